@@ -11,6 +11,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Silo.Chains;
 using OpSync.Storage;
+using OpSync.Sync.Asking;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Storing;
@@ -24,11 +25,17 @@ namespace OpSync.Silo.Storing;
 /// A block stays in memory, counted in the byte budget, until its commit succeeds. So a full disk stalls ranges and loses
 /// nothing. Each chain has lanes of its own, so a store that is slow or broken holds up no other. Blocks that somebody waits for,
 /// such as the newest ones, have one more: a disk that has no room for ranges takes them for a while.
+/// The windows of ranges bound their blocks. Nothing bounds those that are gossiped or posted, so here one of several chains may
+/// hold only a part of the budget with them.
 /// </remarks>
 internal sealed class StoreWriter(
-    ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options,
+    ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options, IByteBudget budget,
     StoreWriterFigures figures, TimeProvider time, ILogger<StoreWriter> log) : BackgroundService, IStoreQueue
 {
+    /// <summary>Blocks of one chain that no range asked for hold an eighth of the budget at most: half of what its ranges leave
+    /// to the other chains.</summary>
+    private const int UnaskedPart = 8;
+
     private static readonly ActivitySource Spans = new("OpSync.Silo");
 
     private readonly FrozenDictionary<(ulong ChainId, bool IsUrgent), Lane> _lanes = chains.ChainIds
@@ -58,10 +65,13 @@ internal sealed class StoreWriter(
             return true;
         }
 
-        if (lane.Queue.Writer.TryWrite(job)) return true;
+        if (HasRoomFor(job) && lane.TryAdd(job)) return true;
         if (isFirst) _queued.TryRemove(key, out _);
         return false;
     }
+
+    private bool HasRoomFor(StoreJob job) => job.Range is not null || chains.Chains.Count == 1
+        || _lanes[(job.ChainId, true)].UnaskedBytes + _lanes[(job.ChainId, false)].UnaskedBytes < budget.Capacity / UnaskedPart;
 
     public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
 
@@ -92,6 +102,7 @@ internal sealed class StoreWriter(
             {
                 await GatherAsync(lane, group).ConfigureAwait(false);
                 if (group.Count > 0) await CommitGuardedAsync(lane, [.. group], stoppingToken).ConfigureAwait(false);
+                group.ForEach(lane.Forget);
                 group.Clear();
             }
         }
@@ -277,6 +288,8 @@ internal sealed class StoreWriter(
     /// <summary>A queue of a chain, with what the one task that commits its blocks remembers.</summary>
     private sealed record Lane(ulong ChainId, int QueueMax, bool IsUrgent)
     {
+        private long _unaskedBytes;
+
         public Channel<StoreJob> Queue { get; } = Channel.CreateBounded<StoreJob>(
             new BoundedChannelOptions(QueueMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
 
@@ -290,6 +303,21 @@ internal sealed class StoreWriter(
 
         /// <summary>Why the store takes no blocks; null while it does.</summary>
         public string? Problem { get; set; }
+
+        /// <summary>Bytes of the blocks in the queue or in a commit that no range asked for.</summary>
+        public long UnaskedBytes => Volatile.Read(ref _unaskedBytes);
+
+        public bool TryAdd(StoreJob job)
+        {
+            Interlocked.Add(ref _unaskedBytes, UnaskedOf(job));
+            if (Queue.Writer.TryWrite(job)) return true;
+            Forget(job);
+            return false;
+        }
+
+        public void Forget(StoreJob job) => Interlocked.Add(ref _unaskedBytes, -UnaskedOf(job));
+
+        private static long UnaskedOf(StoreJob job) => job.Range is null ? job.Item.Block.Wire.Length : 0;
 
         /// <summary>A block with its header, which peers ask for first. Blocks that were gossiped or posted come
         /// without.</summary>

@@ -8,8 +8,8 @@ namespace OpSync.Sync.Asking;
 /// </remarks>
 /// <param name="bytes">Bytes to divide, 1 or more.</param>
 /// <param name="blocks">Heights to divide, 1 or more.</param>
-/// <param name="hasOthers">True if the silo serves several chains. Then the ranges of one chain alone get only
-/// <see cref="AloneMax"/> of everything: if its store takes nothing, the others need memory all the same.</param>
+/// <param name="hasOthers">True if the silo serves several chains. Then the ranges of one chain get at most
+/// <see cref="ChainMax"/> of everything: if its store takes nothing, the others need memory all the same.</param>
 public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
 {
     /// <summary>Heights of all windows of a silo together, unless set otherwise: each may be an active grain with its
@@ -25,8 +25,8 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
     /// <summary>A range that says nothing for so long has ended or moved to another silo.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
 
-    /// <summary>What one chain may have of the memory while no other asks for any.</summary>
-    public const double AloneMax = 0.75;
+    /// <summary>What one chain may have of the memory, however little the others ask for now.</summary>
+    public const double ChainMax = 0.75;
 
     public long Bytes => bytes;
 
@@ -49,11 +49,16 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
                 if (now - claim.Said > Silence) _claims.Remove(key);
             }
 
-            bool isAlone = hasOthers && _claims.Keys.All(k => k.ChainId == range.ChainId);
-            long all = isAlone ? Math.Max(1, (long)(bytes * AloneMax)) : bytes;
-            return new WindowShare(
-                Divide(priority, Math.Max(0, wanted.Bytes), all, BytesMin, static c => c.Bytes),
-                (int)Divide(priority, Math.Max(0, wanted.Blocks), blocks, BlocksMin, static c => c.Blocks));
+            Claim mine = _claims[range];
+            long share = Divide(_claims.Values, mine, bytes, BytesMin, static c => c.Bytes);
+            if (hasOthers)
+            {
+                Claim[] ofChain = [.. _claims.Where(c => c.Key.ChainId == range.ChainId).Select(static c => c.Value)];
+                share = Math.Min(
+                    share, Divide(ofChain, mine, Math.Max(1, (long)(bytes * ChainMax)), BytesMin, static c => c.Bytes));
+            }
+
+            return new WindowShare(share, (int)Divide(_claims.Values, mine, blocks, BlocksMin, static c => c.Blocks));
         }
     }
 
@@ -65,16 +70,17 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
 
     /// <summary>Each range gets the least share. The rest goes to the more urgent first, and is divided equally among equals.
     /// What one of them does not need, the others share.</summary>
-    private long Divide(int priority, long wanted, long total, long leastWanted, Func<Claim, long> part)
+    private static long Divide(
+        IReadOnlyCollection<Claim> claims, Claim mine, long total, long leastWanted, Func<Claim, long> part)
     {
-        long least = Math.Min(leastWanted, total / 2 / _claims.Count), rest = total;
+        long least = Math.Min(leastWanted, total / 2 / claims.Count), rest = total;
         List<long> equals = [];
-        foreach (Claim claim in _claims.Values)
+        foreach (Claim claim in claims)
         {
             long more = Math.Max(0, part(claim) - least);
             rest -= least;
-            if (claim.Priority > priority) rest -= more;
-            else if (claim.Priority == priority) equals.Add(more);
+            if (claim.Priority > mine.Priority) rest -= more;
+            else if (claim.Priority == mine.Priority) equals.Add(more);
         }
 
         rest = Math.Max(0, rest);
@@ -87,7 +93,7 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
             rest -= equals[i];
         }
 
-        return least + Math.Min(Math.Max(0, wanted - least), fair);
+        return least + Math.Min(Math.Max(0, part(mine) - least), fair);
     }
 
     private readonly record struct Claim(int Priority, long Bytes, int Blocks, TimeSpan Said);

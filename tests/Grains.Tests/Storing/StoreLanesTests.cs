@@ -32,7 +32,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
         StoreWriterOptions options = new() { RetryAfter = TimeSpan.FromMilliseconds(1), TriesMax = 3 };
         _writer = new StoreWriter(
             new ChainRegistry([new ServedChain(own, _broken), new ServedChain(other, _well)]), SilentGrains.Create(),
-            Options.Create(options), new StoreWriterFigures(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
+            Options.Create(options), _budget, new StoreWriterFigures(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
         await _writer.StartAsync(Token);
     }
 
@@ -60,6 +60,35 @@ public sealed class StoreLanesTests : IAsyncLifetime
         Enqueue(OtherId, 1);
         await World.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
         Assert.Empty(_broken.Durable);
+    }
+
+    /// <summary>The sequencer goes on, however long the disk is full.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task New_blocks_that_wait_for_one_store_leave_memory_to_the_other_chain(bool isGossiped)
+    {
+        const int size = 1 << 20;
+        _broken.Full = "The disk is full.";
+        int taken = Enumerable.Range(1, 64).Count(n => TryHandOver((ulong)n));
+        Assert.Equal(_budget.Capacity / 8 / size, taken);
+        Enqueue(OtherId, 1);
+        await World.UntilAsync(() => Task.FromResult(_well.Durable.Count == 1), "The other chain waits.");
+
+        _broken.Full = null;
+        await World.UntilAsync(() => Task.FromResult(TryHandOver(64)), "The chain does not get its room back.");
+
+        bool TryHandOver(ulong number)
+        {
+            if (PaidBytes.TryTake(_budget, size, urgent: isGossiped) is not { } paid) return false;
+            var facts = TestChain.Right[number];
+            StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, new byte[size]);
+            Action<AppendResult?>? done = isGossiped ? static _ => { } : null;
+            if (_writer.TryEnqueue(new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid, done)))
+                return true;
+            paid.Dispose();
+            return false;
+        }
     }
 
     /// <summary>Its range fetches them again, and other blocks of the chain may be stored meanwhile.</summary>

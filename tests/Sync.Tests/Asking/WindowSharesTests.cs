@@ -26,6 +26,22 @@ public sealed class WindowSharesTests
             shares.Claimed(new RangeKey(chain, "a", 1), 0, new WindowShare(100 * MiB, 100), TimeSpan.Zero);
     }
 
+    /// <summary>A range keeps what it has fetched. If its store hangs, a short range of another chain must not let it fill the
+    /// memory.</summary>
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 100)]
+    public void Chain_leaves_memory_to_the_others_while_they_have_ranges_too(int priority, long otherMib)
+    {
+        WindowShares shares = new(100 * MiB, 10_000, hasOthers: true);
+        Claim(20, "a", 0, otherMib);
+        Assert.Equal(75 * MiB, Claim(10, "a", priority, 100));
+        Assert.Equal(75 * MiB, Claim(10, "b", priority, 100) + Claim(10, "a", priority, 100));
+
+        long Claim(ulong chain, string id, int urgency, long mib) =>
+            shares.Claimed(new RangeKey(chain, id, 1), urgency, new WindowShare(mib * MiB, 100), TimeSpan.Zero).Bytes;
+    }
+
     [Fact]
     public void Equals_share_equally_and_what_one_does_not_need_goes_to_the_others()
     {
