@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
@@ -48,6 +49,23 @@ public sealed class SpoiltItemTests
 
         Assert.Equal([(ids[1], "running"), (ids[0], "unknown")], listed.Select(r => ((string)r!["id"]!, (string)r["state"]!)));
         Assert.Contains("cannot be asked", (string)listed[1]!["stall"]!["text"]!, StringComparison.Ordinal);
+    }
+
+    /// <summary>Its grains wait for a disk that hangs. A restart would take the other chain away, and mend nothing.</summary>
+    [Fact]
+    public async Task A_chain_that_is_silent_leaves_the_process_alive_and_ready_for_reads()
+    {
+        await using Door door = await Door.OpenAsync(
+            others: [new GatewayChain("well", Networks.OpSepolia)],
+            grains: static inner => StandIn.Over(inner, static (method, args) =>
+                args is not [long id, ..] || id != (long)TestChain.Id ? null
+                : method.ReturnType == typeof(IChainGrain)
+                    ? StandIn.Of<IChainGrain>(static (_, _) => new TaskCompletionSource<ChainReport>().Task)
+                : method.ReturnType == typeof(IHeadGrain)
+                    ? StandIn.Of<IHeadGrain>(static (_, _) => Task.FromException<HeadsReport>(Unreadable))
+                : null));
+        await door.GetAsync("/healthz");
+        await door.GetAsync("/readyz/reads");
     }
 
     [Fact]

@@ -39,10 +39,10 @@ internal static class HealthEndpoints
             : await looks.Alive.TakeAsync(() => LookAliveAsync(settings, chains, grains, time)));
 
     private static async Task<string[]> LookAliveAsync(GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
-        settings.Cluster is null && chains.All is [{ } first, ..]
+        settings.Cluster is null && chains.All is not []
             && await ProbeAsync(
-                () => Task.WhenAll(grains.GetChain(first.ChainId).GetReport(), grains.GetNewReader(time).Ping()), AliveTimeout,
-                time)
+                () => Task.WhenAll(AnyAsync(chains, c => grains.GetChain(c).GetReport()), grains.GetNewReader(time).Ping()),
+                AliveTimeout, time)
                 is { } problem
             ? [$"the grains: {problem}"]
             : [];
@@ -67,13 +67,27 @@ internal static class HealthEndpoints
         GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
     {
         string[] stopping = Stopping(lifetime);
-        if (chains.All is not [{ } first, ..]) return stopping;
+        if (chains.All is []) return stopping;
         OutageFilter.IsLook = true;   // a silent database refuses other calls of readers
 
         // In an upgrade, a gateway is of use once a silo understands its calls. Those of heads are among the newest.
         string? silent = await ProbeAsync(
-            () => Task.WhenAll(grains.GetReader(first.ChainId).Ping(), grains.GetHeads(first.ChainId).GetReport()), ReadyTimeout, time);
+            () => AnyAsync(chains, c => Task.WhenAll(grains.GetReader(c).Ping(), grains.GetHeads(c).GetReport())), ReadyTimeout,
+            time);
         return [.. stopping, .. silent is null ? [] : new[] { $"the silos: {silent}" }];
+    }
+
+    /// <summary>Ends well once one chain has answered. The trouble of one chain must not have the process restarted, or keep
+    /// callers from the others.</summary>
+    private static async Task AnyAsync(GatewayChains chains, Func<ulong, Task> ask)
+    {
+        Task[] calls = [.. chains.All.Select(c => ask(c.ChainId))];
+        await foreach (Task call in Task.WhenEach(calls))
+        {
+            if (call.IsCompletedSuccessfully) return;
+        }
+
+        await calls[0];
     }
 
     private static string[] Stopping(IHostApplicationLifetime lifetime) =>
