@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Net.WebSockets;
 
 namespace OpSync.Silo.Asking;
 
@@ -9,6 +10,7 @@ public static class ConnectionWords
     public static string Of(Exception e) => e switch
     {
         SocketException socket => Of(socket.SocketErrorCode),
+        WebSocketException { InnerException: HttpRequestException opening } => Of(opening),
         HttpRequestException { InnerException: SocketException socket } => Of(socket.SocketErrorCode),
         HttpRequestException { InnerException: CertificateFault fault } => fault.Message,
         HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>

@@ -13,6 +13,10 @@ public sealed class CertificateBook(TimeProvider time)
     /// <summary>A certificate is seen again with each connection, and none is kept for longer than some minutes.</summary>
     private static readonly TimeSpan KeptFor = TimeSpan.FromHours(1);
 
+    /// <summary>One name may stand for several servers, each with its own certificate. The one that ends first counts until it
+    /// was not seen for this long: a little longer than a connection is kept.</summary>
+    private static readonly TimeSpan ReplacedAfter = TimeSpan.FromMinutes(6);
+
     /// <summary>Servers that are remembered.</summary>
     private const int ServersMax = 1_024;
 
@@ -41,7 +45,10 @@ public sealed class CertificateBook(TimeProvider time)
     /// <param name="whose">Host name of the server, or what the certificate is for.</param>
     public void Note(string whose, X509Certificate2 certificate)
     {
-        if (_seen.Count < ServersMax || _seen.ContainsKey(whose))
-            _seen[whose] = (certificate.NotBefore, certificate.NotAfter, time.GetTimestamp());
+        if (_seen.Count >= ServersMax && !_seen.ContainsKey(whose)) return;
+        (DateTimeOffset Begins, DateTimeOffset Ends, long At) seen =
+            (certificate.NotBefore, certificate.NotAfter, time.GetTimestamp());
+        _seen.AddOrUpdate(
+            whose, seen, (_, known) => known.Ends < seen.Ends && time.GetElapsedTime(known.At) < ReplacedAfter ? known : seen);
     }
 }

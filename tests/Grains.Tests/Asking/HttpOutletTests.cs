@@ -50,13 +50,15 @@ public sealed class HttpOutletTests
         await TestTime.UntilAsync(() => AskAsync(rpc, $"http://client.example:{old.Port}"), static a => a.Result == "old");
     }
 
-    [Fact]
-    public async Task Connection_that_does_not_come_about_is_no_late_answer()
+    [Theory]
+    [InlineData("http")]
+    [InlineData("ws")]
+    public async Task Connection_that_does_not_come_about_is_no_late_answer(string scheme)
     {
         FakeTime time = new();
         using DeafPort deaf = new("127.0.0.1", 0);
         using JsonRpcClient rpc = Client(time, "127.0.0.1");
-        CallProblem problem = await FailAsync(rpc, time, $"http://client.example:{deaf.Port}");
+        CallProblem problem = await FailAsync(rpc, time, $"{scheme}://client.example:{deaf.Port}");
         Assert.Equal(CallFault.Unreachable, problem.Fault);
         Assert.Contains("a firewall drops what is sent there", problem.Text, StringComparison.Ordinal);
     }
@@ -90,13 +92,14 @@ public sealed class HttpOutletTests
     [InlineData(-60, -1, "its certificate expired on ")]
     [InlineData(1, 60, "its certificate is valid only from ")]
     [InlineData(-1, 300, "signed by nobody whom this machine trusts")]
-    public async Task Fault_of_a_certificate_is_said_as_such(int begins, int ends, string expected)
+    [InlineData(-60, -1, "its certificate expired on ", "wss")]
+    public async Task Fault_of_a_certificate_is_said_as_such(int begins, int ends, string expected, string scheme = "https")
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
         using NamedServer server = new("127.0.0.1", 0, "there", certificate);
         using JsonRpcClient rpc = Client(TimeProvider.System, "127.0.0.1");
-        (_, CallProblem? problem) = await AskAsync(rpc, $"https://client.example:{server.Port}");
+        (_, CallProblem? problem) = await AskAsync(rpc, $"{scheme}://client.example:{server.Port}");
         Assert.Contains(expected, problem!.Text, StringComparison.Ordinal);
         Assert.Equal(CallFault.Unreachable, problem.Fault);
     }
@@ -117,6 +120,28 @@ public sealed class HttpOutletTests
             TimeProvider.System, book, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
         await AskAsync(rpc, $"https://client.example:{server.Port}");
         Assert.Equal(isTold ? ["client.example"] : [], book.Ending.Select(static e => e.Whose));
+    }
+
+    /// <summary>As with replicas behind one name, of which one was forgotten.</summary>
+    [Fact]
+    public void Certificate_that_runs_out_is_not_hidden_by_a_newer_one_of_the_same_name_while_it_is_seen()
+    {
+        FakeTime time = new(TimeProvider.System.GetUtcNow());
+        CertificateBook book = new(time);
+        DateTimeOffset now = time.GetUtcNow();
+        using X509Certificate2 old = NamedServer.Certificate(now.AddDays(-300), now.AddDays(3));
+        using X509Certificate2 renewed = NamedServer.Certificate(now, now.AddDays(300));
+        for (int i = 0; i < 3; i++)
+        {
+            book.Note("replicas", old);
+            time.Advance(TimeSpan.FromMinutes(5));
+            book.Note("replicas", renewed);
+            Assert.Single(book.Ending);
+        }
+
+        time.Advance(TimeSpan.FromMinutes(5));
+        book.Note("replicas", renewed);
+        Assert.Empty(book.Ending);
     }
 
     private static JsonRpcClient Client(TimeProvider time, params string[] addresses) =>
