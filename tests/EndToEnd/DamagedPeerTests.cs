@@ -2,11 +2,12 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.Libp2p.Identity;
 using OpSync.Storage;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.EndToEnd;
 
-/// <summary>What is stored of one configured peer cannot be read: the service starts, and knows the others.</summary>
+/// <summary>What is stored of a configured peer and of a node cannot be read: the service starts, and goes on.</summary>
 [Long]
 [Trait("Length", "Varies")]
 public sealed class DamagedPeerTests(SharedChains chains)
@@ -23,13 +24,22 @@ public sealed class DamagedPeerTests(SharedChains chains)
         {
             byte[] damaged = [1, 0, 0, 0, .. "{\"score\":"u8];
             Assert.True((await state.State.WriteAsync(new StateKey("peer", ids[0], "peer"), null, damaged, TestContext.Current.CancellationToken)).Done);
+            Assert.True((await state.State.WriteAsync(
+                new StateKey("node", "spoilt", "node"), null, damaged, TestContext.Current.CancellationToken)).Done);
         }
 
-        await using Service service = await Service.StartAsync([.. chain.Names, "--data-dir", temp["data"], .. peers]);
+        await File.WriteAllTextAsync(temp["jwt.hex"], new string('a', 64), TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(temp["opsync.json"], $$"""
+            { "nodes": [{ "name": "spoilt", "engine": "http://127.0.0.1:{{FreePort.Find()}}", "jwtSecret": "jwt.hex" }] }
+            """, TestContext.Current.CancellationToken);
+
+        await using Service service = await Service.StartAsync(
+            [.. chain.Names, "--config", temp["opsync.json"], "--data-dir", temp["data"], .. peers]);
 
         JsonNode known = (await service.Http.GetFromJsonAsync<JsonNode>("/v1/peers", TestContext.Current.CancellationToken))!;
         Assert.Equal([ids[1]], known["items"]!.AsArray().Select(static p => (string)p!["peerId"]!));
         Assert.Equal(0, await service.StopAsync());
         Assert.Contains(ids[0], await service.Errors, StringComparison.Ordinal);
+        Assert.Contains("node spoilt is left out", await service.Errors, StringComparison.Ordinal);
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using OpSync.TestKit;
@@ -43,6 +44,26 @@ public sealed class ServiceManagerTests(SharedChains chains)
 
         Opsync.Result gone = (await Opsync.RunAsync("health", "--config", config)).ExpectExit(1);
         Assert.Contains("No service listens on ", gone.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_silo_that_is_well_does_not_answer_for_a_gateway_that_is_gone()
+    {
+        using TempDirectory temp = new();
+        int silo = FreePort.Find(), gateway = FreePort.Find();
+        using HttpListener door = new() { Prefixes = { $"http://127.0.0.1:{silo}/" } };
+        door.Start();
+        _ = AnswerAsync();
+        string config = temp["opsync.json"];
+        await File.WriteAllTextAsync(config, $$"""
+            { "http": { "listen": ["127.0.0.1:{{gateway}}"] }, "health": { "listen": "127.0.0.1:{{silo}}" } }
+            """, TestContext.Current.CancellationToken);
+
+        Opsync.Result gone = (await Opsync.RunAsync("health", "--config", config, "--role", "gateway")).ExpectExit(1);
+        Assert.Contains($"No service listens on 127.0.0.1:{gateway}.", gone.Error, StringComparison.Ordinal);
+        (await Opsync.RunAsync("health", "--config", config, "--role", "silo")).ExpectExit(0);
+
+        async Task AnswerAsync() => (await door.GetContextAsync()).Response.Close();
     }
 
     /// <summary>Long before there is a command that could stop.</summary>

@@ -38,6 +38,7 @@ internal static partial class SourceRules
         "src/Gateway/Live/", "src/Gateway/Rpc/Sockets/",                 // as long as somebody listens, who comes again
         "src/Gateway/Telemetry/ChainFigures.cs",                         // looks once more at the stop
         "src/Grains/Nodes/NodeGrain.cs",                                 // its timer begins it anew
+        "src/Silo/Heads/SourceWatch.cs",                                 // each tick of its grain begins it anew
         "src/Silo/Storing/StoreWriter.cs", "src/Silo/Asking/Verifier.cs",   // the process ends with them
     ];
 
@@ -234,7 +235,7 @@ internal static partial class SourceRules
     private static partial Regex Remembered();
 
     [GeneratedRegex(
-        @"\bnew PeriodicTimer\b|\bPeriodicTimer \w+ = new\b|\bwhile \(![\w.]+\.IsCancellationRequested\)" +
+        @"\bnew PeriodicTimer\b|\bPeriodicTimer \w+ = new\b|\bwhile \(![\w.]+\.IsCancellationRequested\b" +
         @"|: BackgroundService\b")]
     private static partial Regex EndlessLoop();
 

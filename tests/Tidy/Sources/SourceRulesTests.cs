@@ -93,6 +93,7 @@ public class SourceRulesTests
     [InlineData("using PeriodicTimer timer = new(Period, time);", true)]
     [InlineData("while (!stop.IsCancellationRequested) await LookAsync();", true)]
     [InlineData("while (!_stop.Token.IsCancellationRequested) await LookAsync();", true)]
+    [InlineData("while (!stop.IsCancellationRequested && IsWanted) await LookAsync();", true)]
     [InlineData("class A(int x) : BackgroundService { }", true)]
     [InlineData("class A(int x) : BackgroundService { Task F() => Loop.EveryAsync(Period, time, Look, Tell, stop); }", false)]
     [InlineData("while (open > 0 && !stop.IsCancellationRequested) open--;", false)]
