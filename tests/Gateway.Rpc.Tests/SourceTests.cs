@@ -135,17 +135,19 @@ public sealed class SourceTests
         Assert.False((bool)(await host.ResultAsync(Chain, "eth_syncing"))!);
     }
 
-    [Fact]
-    public async Task Source_of_the_configuration_is_offered_to_a_chain_that_has_none_with_its_key()
+    [Theory]
+    [InlineData(SourceKind.Execution)]
+    [InlineData(SourceKind.Supernode)]
+    public async Task Source_of_the_configuration_is_offered_to_a_chain_that_has_none_with_its_key(SourceKind kind)
     {
         TrustedSourceSettings source =
-            new(new Uri("http://ops:p%40ss@node.example:9545/key"), SourceKind.Execution) { Headers = [("X-Api-Key", "k1")] };
+            new(new Uri("http://ops:p%40ss@node.example:9545/key"), kind) { Headers = [("X-Api-Key", "k1")] };
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(source: source), over: heads.Over);
         SourceOffer? offer;
         while (!heads.Offers.TryDequeue(out offer)) await Task.Delay(5, Token);
 
-        Assert.Equal(("http://ops:p%40ss@node.example:9545/key", SourceKind.Execution), (offer.Url, offer.Kind));
+        Assert.Equal(("http://ops:p%40ss@node.example:9545/key", kind), (offer.Url, offer.Kind));
         Assert.Equal(["X-Api-Key", "k1"], offer.Headers);
         Assert.Contains(
             "was not asked yet", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);

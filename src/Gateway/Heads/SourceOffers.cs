@@ -41,7 +41,7 @@ internal sealed class SourceOffers(
     }
 
     private static SourceOffer OfferOf(TrustedSourceSettings source) => new(
-        source.Url.AbsoluteUri, source.Kind == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode,
+        source.Url.AbsoluteUri, source.Kind ?? SourceKind.OpNode,
         [.. source.Headers.SelectMany(static h => new[] { h.Name, h.Value })],
         IsFoundOut: source.Kind is null or SourceKind.Supernode, Voice: source.Voice);
 }

@@ -83,7 +83,7 @@ internal sealed class HeadGrain(
         _written = Document.ToRecord();
         _look = new HeadLook(chain, following, _store, _ranges, WriteAsync, _written, _steady.GetUtcNow());
         _signers = new HeadSigners(following, Document, time);
-        _source = new HeadSourceState(following, time, Networks.HasInterop(ChainId, time.GetUtcNow()))
+        _source = new HeadSourceState(following, time, ChainId)
         {
             Offered = _source?.Offered ?? [],
         };

@@ -10,8 +10,8 @@ namespace OpSync.Grains.Heads;
 
 /// <summary>The trusted sources of a chain as its head grain knows them: which they are, what they said last, and what they say
 /// together.</summary>
-/// <param name="hasInterop">True if messages of other chains can make a block invalid: only an op-supernode knows.</param>
-internal sealed class HeadSourceState(ChainFollowing following, TimeProvider time, bool hasInterop = false)
+/// <param name="chainId">The chain. Its interop may begin while the service runs.</param>
+internal sealed class HeadSourceState(ChainFollowing following, TimeProvider time, ulong chainId = 0)
 {
     /// <summary>Age at which an answer counts for nothing any more.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(60);
@@ -74,7 +74,7 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
             : new Answer(news.StatusJson, null, time.GetTimestamp()) { Kind = news.Kind ?? endpoint?.Kind };
         if (news.Problem is null) _localSafe = news.LocalSafe?.Id;
         SourceWord word = new(news.Unsafe, news.Safe, news.Finalized, news.At, news.L1);
-        if (hasInterop && news.Kind != SourceKind.Supernode && HasSupernode)
+        if (news.Kind != SourceKind.Supernode && HasSupernode && Networks.HasInterop(chainId, time.GetUtcNow()))
             word = word with { Safe = null, Finalized = null };   // it cannot know which blocks were replaced
         _votes.Take(key, news.Problem is null ? word : null, Now);
     }
@@ -101,7 +101,7 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
             if (!Uri.TryCreate(one.Url, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https")) continue;
             if (!Enum.IsDefined(one.Kind)) continue;
             offered.Add(new SourceEndpoint(
-                url, one.IsFoundOut ? null : one.Kind,
+                url, one is { IsFoundOut: true, Kind: not SourceKind.Supernode } ? null : one.Kind,
                 [.. one.Headers.Chunk(2).Where(static h => h.Length == 2).Select(static h => (h[0], h[1]))])
             { Voice = one.Voice });
         }

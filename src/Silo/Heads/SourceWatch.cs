@@ -132,10 +132,10 @@ internal sealed class SourceWatch(
             // Said once when it changes, not each time.
             if (problem is not null && source.Problem is null or "") Log.SourceFailed(log, name, chainId, problem.ForLog());
             if (problem is null && source.Problem is not null)
-            {
                 Log.SourceAnswers(log, name, chainId, news.Safe?.Id.Number, news.Finalized?.Id.Number);
-                if (!source.IsKnown && news.Kind is not SourceKind.Supernode && Networks.HasInterop(chainId, time.GetUtcNow()))
-                    Log.NoSupernode(log, name, chainId);
+            if (problem is null && !source.IsKnown && Networks.HasInterop(chainId, time.GetUtcNow()))
+            {
+                if (news.Kind is not SourceKind.Supernode) Log.NoSupernode(log, name, chainId);
                 source.IsKnown = true;
             }
 

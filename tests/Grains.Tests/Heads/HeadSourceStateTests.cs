@@ -20,13 +20,25 @@ public sealed class HeadSourceStateTests
     {
         SourceEndpoint[] endpoints = [.. Enumerable.Range(1, 2).Select(
             static i => new SourceEndpoint(new Uri($"http://source-{i}.example/"), null, []))];
-        HeadSourceState sources = new(new ChainFollowing { Sources = endpoints }, new FakeTime(), hasInterop);
+        FakeTime time = new(DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value - 1));
+        HeadSourceState sources = new(new ChainFollowing { Sources = endpoints }, time, Networks.OpMainnet.ChainId);
+        if (hasInterop) time.Advance(TimeSpan.FromSeconds(1));   // Lagoon begins while the service runs
         Tell(endpoints[0], SourceKind.Supernode, 1);
         Tell(endpoints[1], SourceKind.OpNode, 2);
         Assert.Equal(Block(hasInterop ? 1 : 2), sources.Agree(static _ => Block(2).Id.Hash).Safe);
 
         void Tell(SourceEndpoint source, SourceKind kind, byte branch) => sources.Take(
             new SourceNews(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5, Kind: kind));
+    }
+
+    [Theory]
+    [InlineData(SourceKind.Supernode, SourceKind.Supernode)]
+    [InlineData(SourceKind.OpNode, null)]   // a guess
+    public void Source_that_a_gateway_names_stays_one_that_follows_a_supernode(SourceKind offered, SourceKind? expected)
+    {
+        HeadSourceState sources = new(new ChainFollowing(), new FakeTime());
+        sources.Offer(new SourceOffer("http://source.example/", offered, [], IsFoundOut: true));
+        Assert.Equal(expected, Assert.Single(sources.Offered).Kind);
     }
 
     [Fact]

@@ -126,15 +126,18 @@ public sealed class SourcePollTests : IDisposable
             chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
 
     /// <summary>Other chains can make blocks invalid that an op-node by itself calls safe.</summary>
-    [Fact]
-    public async Task Source_that_is_no_supernode_is_named_once_though_it_was_late()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Source_that_is_no_supernode_is_named_once_though_it_was_late(bool isBeforeLagoon)
     {
         _endpoint.Known = ["/ optimism_syncStatus"];
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
         IHeadGrain heads = StandIn.Of<IHeadGrain>(static (_, _) => Task.CompletedTask);
         LogLines<SourceWatch> log = new();
         ShiftedTime time = new();
-        time.SkipWall(Networks.OpMainnet.TimeOf(200_000_000) - time.GetUtcNow());   // interop has begun
+        DateTimeOffset lagoon = DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value);
+        time.SkipWall(lagoon.AddDays(isBeforeLagoon ? -1 : 1) - time.GetUtcNow());
         using SourceWatch watch = new(
             _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!)]), null!,
             StandIn.Of<IGrainFactory>((_, _) => heads),
@@ -142,6 +145,8 @@ public sealed class SourcePollTests : IDisposable
 
         await SaysAsync("does not know its heads yet");
         _endpoint.Result = Status(5, 4, 2);
+        await SaysAsync("answers: safe 4");
+        time.SkipWall(TimeSpan.FromDays(2));
         await SaysAsync("is no op-supernode");
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
         await SaysAsync("does not know its heads yet", times: 2);
