@@ -42,6 +42,9 @@ public sealed class ScriptedOpNode : IAsyncDisposable
     /// <summary>True if a proxy before it passes no questions for single blocks on.</summary>
     public bool IsBehindProxy { get; init; }
 
+    /// <summary>Its execution client has pruned the blocks below this height.</summary>
+    public ulong Lowest { get; init; }
+
     /// <summary>What a base-consensus says of coming upgrades; null for a program that reads none from L1.</summary>
     public string? UpgradeReadiness { get; init; }
 
@@ -124,6 +127,7 @@ public sealed class ScriptedOpNode : IAsyncDisposable
         if (which == "latest" && _kind == OpNodeKind.OpNode)
             return Error(-32602, "invalid argument 0: json: cannot unmarshal hex string without 0x prefix into Go value");
         BlockId? block = which == "latest" ? Model.Executed : Model.At(Convert.ToUInt64(which, 16));
+        if (block?.Number < Lowest) return Error(-32000, "could not get payload: pruned history unavailable");
         if (block is { } found) return $"\"result\":{{\"blockRef\":{Block(found)}}}";
         return _kind != OpNodeKind.OpNode ? Error(-32603, "Internal error") : Error(
             -32000, "failed to get L2 block ref with sync status: failed to determine L2BlockRef of height "

@@ -95,7 +95,7 @@ internal sealed class NodePrograms(TimeProvider time)
     }
 
     /// <summary>Nodes of Base read coming upgrades from a contract on L1. One that applies them while it runs needs no list of
-    /// its own, if its version can do what they ask for.</summary>
+    /// its own. Either kind is ready only if its version is one that L1 asks for.</summary>
     private static async Task<NodeProgram> AskAnnouncedAsync(NodeRpc rpc, NodeProgram program)
     {
         (JsonElement readiness, NodeAnswer? trouble) = await rpc.CallAsync("base_upgradeReadiness", "[]").ConfigureAwait(false);
@@ -103,16 +103,22 @@ internal sealed class NodePrograms(TimeProvider time)
         if (trouble is not null || upgrades.ValueKind != JsonValueKind.Array) return program;
         bool isLive = readiness.Member("mode").Text() is "runtime-admin";
         List<PlannedFork> announced = [];
-        List<ulong> ready = [];
-        foreach (JsonElement upgrade in upgrades.EnumerateArray().Take(AnnouncedMax))
+        HashSet<ulong> ready = [.. program.ForkTimes ?? []];
+
+        // The list begins with the upgrades of years ago. A time that is no date means "never".
+        var latest = upgrades.EnumerateArray().Select(static u => (Upgrade: u, Time: u.Member("activation_timestamp").Number()))
+            .Where(static u => u.Time <= RollupConfig.TimeMax).OrderByDescending(static u => u.Time).Take(AnnouncedMax);
+        foreach ((JsonElement upgrade, ulong time) in latest.Select(static u => (u.Upgrade, u.Time!.Value)))
         {
-            if (upgrade.Member("upgrade_id").Text() is not { Length: > 0 and <= NameLengthMax } name
-                || upgrade.Member("activation_timestamp").Number() is not { } time) continue;
+            if (upgrade.Member("upgrade_id").Text() is not { Length: > 0 and <= NameLengthMax } name) continue;
             announced.Add(new PlannedFork(PlainText.Clean($"{char.ToUpperInvariant(name[0])}{name[1..]}", ' '), time));
-            if (isLive && upgrade.Member("supported").ValueKind == JsonValueKind.True) ready.Add(time);
+            JsonValueKind supported = upgrade.Member("supported").ValueKind;
+            bool isApplied = isLive && upgrade.Member("malformed").ValueKind != JsonValueKind.True;
+            if (supported == JsonValueKind.False) ready.Remove(time);
+            else if (supported == JsonValueKind.True && isApplied) ready.Add(time);
         }
 
-        return program with { Announced = [.. announced], ForkTimes = [.. program.ForkTimes ?? [], .. ready] };
+        return program with { Announced = [.. announced], ForkTimes = [.. ready] };
     }
 
     /// <summary>Programs have a key for each upgrade that they know, under various names.</summary>

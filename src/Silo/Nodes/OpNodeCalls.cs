@@ -30,19 +30,20 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
             return (null, new NodeAnswer(NodeStatusCode.Failed, fault));
         BlockId? safe = Known(status!.SafeL2), finalized = Known(status.FinalizedL2);
         BlockId? head = Known(status.UnsafeL2);
-        if (client == ClientName.OpNode)
+        (BlockId? executed, trouble) = client == ClientName.OpNode ? default : await BlockAsync("latest").ConfigureAwait(false);
+
+        // It may have been silent when it was asked for its program.
+        if (client == ClientName.OpNode || trouble?.Status == NodeStatusCode.OtherForks)
         {
             if (head is not { } own)
                 return (null, new NodeAnswer(NodeStatusCode.NotReady, "It has just started and knows no heads yet."));
-            return (await CheckAsync(new NodeHeads(own, safe, finalized, Client: client)).ConfigureAwait(false), null);
+            return await CheckAsync(new NodeHeads(own, safe, finalized, Client: ClientName.OpNode)).ConfigureAwait(false);
         }
 
-        (BlockId? executed, _) = await BlockAsync("latest").ConfigureAwait(false);
-
         // Without a safe block, its execution client lacks some below the head that it names.
-        head = executed ?? (safe is null ? null : head);
-        return (head is { } newest
-            ? new NodeHeads(newest, safe, finalized, Client: client) { Named = Known(status.UnsafeL2) ?? newest } : null, null);
+        if ((executed ?? (safe is null ? null : head)) is not { } newest) return (null, null);
+        NodeHeads heads = new(newest, safe, finalized, Client: client);
+        return (heads with { Named = head ?? newest, TellsExecuted = executed is not null }, null);
     }
 
     public override Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong number) => BlockAsync(Hex(number));
@@ -71,20 +72,24 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     }
 
     /// <summary>What the execution client of op-node has of the head that op-node names.</summary>
-    private async Task<NodeHeads> CheckAsync(NodeHeads heads)
+    private async Task<(NodeHeads? Heads, NodeAnswer? Trouble)> CheckAsync(NodeHeads heads)
     {
-        // From the named block down in steps of 1, 2, 4 ..., and then by halves.
-        (ulong genesis, ulong lacked, BlockId? has) = (Chain.Genesis.Number, heads.Unsafe.Number + 1, null);
-        for (ulong step = 1; has is null || lacked - has.Value.Number > 1; step *= 2)
+        // From the named block down in steps of 1, 2, 4 ..., and then by halves. A height at which it fails may be pruned, so
+        // the search goes on above that.
+        NodeHeads untold = heads with { TellsExecuted = false };
+        (ulong genesis, ulong named) = (Chain.Genesis.Number, heads.Unsafe.Number);
+        (ulong lacked, ulong? below, BlockId? has) = (named + 1, null, null);
+        for (ulong step = 1; below is null || lacked - below > 1; step *= 2)
         {
-            ulong at = has is { } low ? low.Number + ((lacked - low.Number) / 2) : lacked - Math.Min(step, lacked - genesis);
+            ulong at = below is { } low ? low + ((lacked - low) / 2) : lacked - Math.Min(step, lacked - genesis);
             (BlockId? block, NodeAnswer? trouble) = await BlockAsync(at).ConfigureAwait(false);
-            if (block is not null) has = block;
-            else if (trouble?.Status == NodeStatusCode.Lacking && at > genesis) lacked = at;
-            else return heads with { TellsExecuted = false };
+            if (trouble?.Status is NodeStatusCode.Late or NodeStatusCode.Unreachable && at < named) return (null, trouble);
+            if (trouble?.Status != NodeStatusCode.Lacking) (below, has) = (at, block?.Number == at ? block : null);
+            else if (at > genesis) lacked = at;
+            else return (untold, null);
         }
 
-        return heads with { Unsafe = has.Value, Named = heads.Unsafe };
+        return (has is { } executed ? heads with { Unsafe = executed, Named = heads.Unsafe } : untold, null);
     }
 
     private static BlockId? Known(in L2BlockRef block) => SyncStatus.IsKnown(block) ? block.Id : null;

@@ -30,8 +30,9 @@ public static class NodeTrouble
                     + "or name it by its IP address."),
             NodeStatusCode.NoMethod when kind == NodeKind.Engine => (NodeState.Refusing,
                 $"It has no Engine API there: that has a port of its own, usually 8551.{words}"),
-            NodeStatusCode.NoMethod when answer.Text.Contains("optimism_", StringComparison.Ordinal) => (NodeState.Refusing,
-                $"It, or a proxy before it, lacks a method that every op-node has.{words}"),
+            NodeStatusCode.NoMethod when at is null => (NodeState.Refusing,   // no block was handed over
+                "It, or a proxy before it, lacks optimism_rollupConfig or optimism_syncStatus, which every op-node has."
+                    + words),
             NodeStatusCode.NoMethod => (NodeState.Refusing, $"It takes no blocks: start op-node with --rpc.enable-admin.{words}"),
             NodeStatusCode.TooLarge when kind == NodeKind.OpNode => (NodeState.Refusing,
                 $"op-node takes no request above 5 MiB, and {block} is larger. It gets that one by gossip, from L1, or if its "

@@ -146,15 +146,20 @@ public sealed class NodeRpcTests
 
     /// <summary>In execution-layer mode op-node names each block that it hears of.</summary>
     /// <param name="has">The newest block of its execution client; null if a proxy does not let us ask.</param>
+    /// <param name="lowest">That client has pruned what is below.</param>
+    /// <param name="isNameLost">True if the question for its program got no answer.</param>
     [Theory]
     [InlineData(100UL)]
     [InlineData(98UL)]
     [InlineData(63UL)]
     [InlineData(0UL)]
     [InlineData(null)]
-    public async Task Op_node_is_asked_what_its_client_has_of_the_block_that_it_names(ulong? has)
+    [InlineData(63UL, 60UL)]
+    [InlineData(63UL, 0UL, true)]
+    public async Task Op_node_is_asked_what_its_client_has_of_the_block_that_it_names(
+        ulong? has, ulong lowest = 0, bool isNameLost = false)
     {
-        await using ScriptedOpNode node = new(TestChain.Right.Spec) { IsBehindProxy = has is null };
+        await using ScriptedOpNode node = new(TestChain.Right.Spec) { IsBehindProxy = has is null, Lowest = lowest };
         node.Do(model =>
         {
             for (ulong n = 1; n <= (has ?? 50); n++) model.Take(TestChain.Right.IdAt(n), TestChain.Right.IdAt(n - 1).Hash);
@@ -167,10 +172,36 @@ public sealed class NodeRpcTests
         OpNodeCalls calls = new(
             new NodeRpc(client, OpNode with { Url = node.Url }, TimeProvider.System, Token), TestChain.Right.Spec, node.Url,
             new());
-        (NodeHeads? heads, _) = await calls.LookAsync(ClientName.OpNode);
+        (NodeHeads? heads, _) = await calls.LookAsync(isNameLost ? "" : await calls.NameAsync());
         Assert.Equal(
             (TestChain.Right.IdAt(100), TestChain.Right.IdAt(has ?? 100), has is not null),
             (heads!.Named, heads.Unsafe, heads.TellsExecuted));
+    }
+
+    /// <summary>L1 has each upgrade since the first one, and whatever time somebody wrote there.</summary>
+    /// <param name="own">The time that its own list has for the coming one.</param>
+    [Theory]
+    [InlineData("runtime-admin", true, false, 1, true)]
+    [InlineData("runtime-admin", true, true, 1, false)]
+    [InlineData("runtime-admin", false, false, 1_900_000_000, false)]   // it will halt there
+    [InlineData("metrics-only", true, false, 1_900_000_000, true)]
+    public async Task Node_of_Base_is_ready_only_for_an_upgrade_that_it_supports(
+        string mode, bool isSupported, bool isMalformed, int own, bool isReady)
+    {
+        const ulong coming = 1_900_000_000;
+        var upgrades = Enumerable.Range(1, 20).Select(static n => (ulong)n).Append(coming).Append(ulong.MaxValue).Select(
+            time => new { upgrade_id = "some", activation_timestamp = time, supported = isSupported, malformed = isMalformed });
+        Answers answers = new(method => Task.FromResult(method switch
+        {
+            "optimism_rollupConfig" => $"\"result\":{{\"l2_chain_id\":901,\"base\":{{\"everest\":{own}}}}}",
+            "base_upgradeReadiness" => $"\"result\":{JsonSerializer.Serialize(new { mode, upgrades })}",
+            _ => "\"error\":{}",
+        }));
+        using JsonRpcClient client = new(TimeProvider.System, handler: answers);
+        NodeRpc rpc = new(client, OpNode, TimeProvider.System, Token);
+        (NodeProgram program, _) = await new NodePrograms(TimeProvider.System).FindAsync(
+            OpNode, TestChain.Right.Spec.Genesis, rpc, new OpNodeCalls(rpc, TestChain.Right.Spec, OpNode.Url, new()));
+        Assert.Equal((coming, isReady), (program.Announced.Max(static f => f.Time), program.ForkTimes!.Contains(coming)));
     }
 
     [Theory]

@@ -64,6 +64,17 @@ public sealed class OpNodeQueueTests
         Assert.Contains(words, queue.Status.Text, StringComparison.Ordinal);
     }
 
+    /// <summary>proxyd does not say which method it means.</summary>
+    [Fact]
+    public void Question_that_a_proxy_does_not_pass_on_is_no_matter_of_the_admin_API()
+    {
+        OpNodeQueue queue = new(DateTimeOffset.UnixEpoch);
+        NodeAnswer answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
+        queue.On(new NodeReply.Failed(answer), DateTimeOffset.UnixEpoch);
+        Assert.Contains("a proxy before it", queue.Status.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
+    }
+
     /// <summary>Payloads are lost, the node restarts with fewer blocks, hears some by gossip, or does not answer: it ends at the
     /// tip, and never has more than a window of blocks waiting.</summary>
     [Fact]
