@@ -84,6 +84,30 @@ public sealed class DoctorTests : IDisposable
         Assert.Equal(1, chat.Requests);
     }
 
+    /// <summary>The service asks a source for its heads only. A node that it feeds must tell its chain.</summary>
+    [Fact]
+    public async Task Op_node_behind_proxyd_is_a_good_source_though_it_does_not_tell_its_chain()
+    {
+        await using RpcEndpoint proxyd = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Method = DevnetOpNode.Answer,
+            Listed = ["optimism_syncStatus"],
+        };
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{proxyd.Url}}" } ],
+              "nodes": [ { "name": "a", "opNode": "{{proxyd.Url}}" } ] }
+            """);
+
+        IReadOnlyList<Trial> trials = await DoctorCommand.TryAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+
+        Trial source = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
+        Assert.Contains($"op-node answers, at block {DevnetOpNode.Head}", source.Text, StringComparison.Ordinal);
+        Trial node = Assert.Single(trials, static t => t.About == "node a");
+        Assert.Contains("pass optimism_rollupConfig on", node.Text, StringComparison.Ordinal);
+    }
+
     /// <summary>A message from another chain can make a block invalid that an op-node calls safe.</summary>
     [Theory]
     [InlineData(1_301, false, true)]

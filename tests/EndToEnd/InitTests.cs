@@ -71,6 +71,22 @@ public sealed class InitTests : IDisposable
         Assert.Equal(second.Url.ToString(), (string)chain["source"]!);
     }
 
+    /// <summary>Its key may have changed since this program was made.</summary>
+    [Theory]
+    [InlineData("l1", "http://l1.example:8545")]
+    [InlineData("signer", "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3")]
+    public async Task Who_vouches_is_written_also_for_a_network_whose_signer_is_built_in(string setting, string value)
+    {
+        await using RpcEndpoint client = Client(130);
+
+        (await Opsync.RunAsync(
+            "init", client.Url.ToString(), "--source", "none", $"--{setting}", value, "--config", Config)).ExpectExit(0);
+
+        JsonNode chain = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!["chains"]![0]!;
+        Assert.Equal(("unichain-mainnet", value), ((string?)chain["network"], (string?)chain[setting]));
+        (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
+    }
+
     /// <summary>base-consensus is no sequencer, writes the name of a chain for its number, and has a name of its own among
     /// peers. Half a character and other odd answers end nothing.</summary>
     [Fact]
@@ -180,7 +196,7 @@ public sealed class InitTests : IDisposable
 
     private static RpcEndpoint OpNode() => new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Method = DevnetOpNode.Answer };
 
-    private static RpcEndpoint Client() => new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+    private static RpcEndpoint Client(ulong? chain = null) => new(chain ?? DevnetBlocks.ChainId, DevnetBlocks.Find)
     {
         Method = static m => m is "eth_chainId" or "web3_clientVersion" or "eth_getBlockByNumber"
             ? null : DevnetOpNode.AnswerClosed("none"),

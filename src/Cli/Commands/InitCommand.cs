@@ -21,7 +21,7 @@ internal static class InitCommand
         Option<string?> source = Flag.Of<string?>(
             "--source", "URL", "Which of the nodes is trusted to say what is safe and final, or none [all op-nodes]");
         Option<string?> signer = Flag.Of<string?>(
-            "--signer", "ADDRESS", "Address that signs the new blocks of a chain that is no known network");
+            "--signer", "ADDRESS", "Address that signs the new blocks; that of a known network is built in");
         Option<string?> l1 = new("--l1") { Description = "L1 endpoint that names this address", HelpName = "URL" };
         Option<string?> rollup = CommonOptions.Rollup();
         rollup.Description = "Rollup configuration of a chain that no op-node tells the rules of";

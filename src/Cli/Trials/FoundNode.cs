@@ -48,6 +48,9 @@ internal sealed record FoundNode(Uri Url, FoundKind Kind)
     /// <summary>True for an op-supernode: its clients bear no other driver.</summary>
     public bool IsSupernode { get; init; }
 
+    /// <summary>True for an op-node that tells its heads, and not its chain. That is enough for a trusted source.</summary>
+    public bool HidesChain { get; init; }
+
     /// <summary>The file whose secret opened its Engine API.</summary>
     public string? SecretFile { get; init; }
 

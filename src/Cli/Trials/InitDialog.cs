@@ -81,7 +81,9 @@ internal sealed class InitDialog(InitAnswers answers, NodeScout scout, Func<stri
         {
             InitChain chain = await NameAsync(group.Key, [.. group]);
             chain = chain with { Sources = await ChooseSourcesAsync(chain, [.. group]) };
-            (string? signer, string? l1) = await ChooseSignerAsync(chain, group.Any(static n => n.SystemConfig is not null));
+            (string? signer, string? l1) = IsForKnown(chain, nodes) || Networks.SignerOf(chain.Id) is null
+                ? await ChooseSignerAsync(chain, chain.Network is not null || group.Any(static n => n.SystemConfig is not null))
+                : default;
             chains.Add(chain with { Signer = signer, L1 = l1 });
         }
 
@@ -145,12 +147,17 @@ internal sealed class InitDialog(InitAnswers answers, NodeScout scout, Func<stri
         }
     }
 
-    /// <summary>Who vouches for the newest blocks of a chain that is no known network. With nobody, the sources do it, and all
-    /// nodes stop with them.</summary>
-    /// <param name="isOnL1">True if an op-node said where L1 keeps the signer.</param>
+    /// <summary>True if the command line means a chain whose signer is built in: that key may have changed. One address is for
+    /// one chain, and an L1 endpoint is first of all for those that have no signer.</summary>
+    private bool IsForKnown(InitChain chain, IReadOnlyList<FoundNode> nodes) => answers.Signer is not null
+        ? nodes.All(n => n.ChainId == chain.Id)
+        : answers.L1 is not null && nodes.All(static n => Networks.SignerOf(n.ChainId) is not null);
+
+    /// <summary>Who vouches for the newest blocks of a chain. With nobody, the sources do it, and all nodes stop with
+    /// them.</summary>
+    /// <param name="isOnL1">True if it is known where L1 keeps the signer.</param>
     private async Task<(string? Signer, string? L1)> ChooseSignerAsync(InitChain chain, bool isOnL1)
     {
-        if (Networks.SignerOf(chain.Id) is not null) return default;
         if ((answers.Signer ?? answers.L1) is { } given) return Read(given);
         while (ask is not null)
         {

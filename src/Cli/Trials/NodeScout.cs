@@ -62,7 +62,7 @@ internal sealed class NodeScout(JsonRpcClient rpc, TimeProvider time)
             (JsonElement id, NodeAnswer? silence) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
             if (silence is null && id.Number() is { } chain)
                 return await LookAtClientAsync(url, node, chain, secret, cancellationToken);
-            return new FoundNode(url, FoundKind.Nobody)
+            return await LookBehindProxyAsync(url, node) ?? new FoundNode(url, FoundKind.Nobody)
             {
                 Fault = "Something answers there, but neither as op-node nor as execution client. Look at the port: "
                     + "op-node usually has 9545, an execution client 8545, and its Engine API 8551.",
@@ -76,6 +76,20 @@ internal sealed class NodeScout(JsonRpcClient rpc, TimeProvider time)
             Fault = wantsSecret && secret is null
                 ? "It is an Engine API and wants a JWT secret: name its file with --jwt-secret."
                 : NodeTrouble.Explain(NodeKind.Engine, trouble, null).Text,
+        };
+    }
+
+    /// <summary>An op-node whose proxy passes on the question for its heads only; null if none answers there.</summary>
+    private static async Task<FoundNode?> LookBehindProxyAsync(Uri url, NodeRpc node)
+    {
+        (JsonElement status, NodeAnswer? silence) = await node.CallAsync("optimism_syncStatus", "[]");
+        if (silence is not null || SyncStatus.Read(status, out SyncStatus? heads) is not null) return null;
+        return new FoundNode(url, FoundKind.OpNode)
+        {
+            Program = "op-node",
+            Head = HeadOf(heads),
+            HidesChain = true,
+            Fault = "It is an op-node, and does not say of which chain: let the proxy before it pass optimism_rollupConfig on.",
         };
     }
 
@@ -101,8 +115,7 @@ internal sealed class NodeScout(JsonRpcClient rpc, TimeProvider time)
             Chain = chain,
             Rollup = isRead ? RollupNotes.NameUnplanned(rollup, chain!) : null,
             SystemConfig = config.Member("l1_system_config_address").Text(),
-            Head = heads is not null && SyncStatus.IsKnown(heads.UnsafeL2)
-                ? HeadOf(heads.UnsafeL2.Id.Number, heads.UnsafeL2.Timestamp) : null,
+            Head = HeadOf(heads),
             TakesBlocks = closed?.Status != NodeStatusCode.NoMethod,
             IsSupernode = await IsSupernodeAsync(url, cancellationToken),
             Peer = reached,
@@ -183,6 +196,10 @@ internal sealed class NodeScout(JsonRpcClient rpc, TimeProvider time)
 
     private static string VersionOf(JsonElement text) =>
         new([.. Output.Window.Clean(text.Text() ?? "").Take(VersionLengthMax)]);
+
+    private static (ulong, DateTimeOffset)? HeadOf(SyncStatus? heads) =>
+        heads is not null && SyncStatus.IsKnown(heads.UnsafeL2)
+            ? HeadOf(heads.UnsafeL2.Id.Number, heads.UnsafeL2.Timestamp) : null;
 
     private static (ulong, DateTimeOffset)? HeadOf(ulong number, ulong seconds) =>
         seconds <= RollupConfig.TimeMax ? (number, DateTimeOffset.FromUnixTimeSeconds((long)seconds)) : null;

@@ -155,9 +155,11 @@ internal sealed class PlanTrials(UpPlan plan, NodeScout scout, TimeProvider time
             // An op-supernode answers for each chain below a path of its own.
             FoundNode below = await scout.LookAsync(
                 new Uri(url, chain.ToString(CultureInfo.InvariantCulture)), [], cancellationToken);
-            if (below.Fault is null) found = below;
+            if (below.Fault is null || below.HidesChain) found = below;
         }
 
+        // The service does not ask a source for its chain either.
+        if (found.HidesChain) found = found with { Fault = null, ChainId = chain };
         FoundKind wanted = kind == SourceKind.OpNode ? FoundKind.OpNode : isAny ? found.Kind : FoundKind.Execution;
         if (found.Fault is null && (found.Kind != wanted || found.Kind == FoundKind.Engine))
         {
