@@ -145,6 +145,19 @@ public sealed class PlanChangesTests : IDisposable
         Assert.NotNull(source.Read(out _));
     }
 
+    /// <summary>Silos and gateways share a file, and only silos check its nodes.</summary>
+    [Fact]
+    public void Gateway_goes_on_taking_changes_after_a_node_stood_there_twice()
+    {
+        const string database = """, "postgres": "Host=db.invalid" """;
+        SettingValues values = Values(Config(nodes: $"{Node1}, {Node1}", more: database));
+        PlanSource source = new(values, Role.Gateway);
+        UpPlan running = new UpPlanner(values, Role.Gateway).Make()!;
+        Write("opsync.json", Config(nodes: Node1, token: "two", more: database));
+        PlanChange step = Assert.Single(Find(source, running).Steps);
+        Assert.Equal(Hash("two"), Assert.IsType<PlanChange.Access>(step).Now.Tokens[0].Hash);
+    }
+
     /// <summary>Kubernetes has a link in the place of the file, and swaps the directory that it leads to.</summary>
     [Fact]
     public void Link_that_leads_to_another_file_is_a_change()

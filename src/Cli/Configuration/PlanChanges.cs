@@ -115,16 +115,9 @@ internal sealed record PlanChanges(
     }
 
     /// <summary>What was given in one of the plans and not in the same way in the other.</summary>
-    private static IEnumerable<PlanFact> Differ(UpPlan one, UpPlan other)
-    {
-        Dictionary<string, PlanFact> before = one.Facts.ToDictionary(static f => f.Path);
-        foreach (PlanFact fact in other.Facts)
-        {
-            if (!before.Remove(fact.Path, out PlanFact? former) || former.Hash != fact.Hash) yield return fact;
-        }
-
-        foreach (PlanFact gone in before.Values) yield return gone;
-    }
+    /// <remarks>Two facts may have one path: a gateway does not check the names of nodes, nor a silo those of tokens.</remarks>
+    private static IEnumerable<PlanFact> Differ(UpPlan one, UpPlan other) =>
+        other.Facts.Except(one.Facts).Concat(one.Facts.Except(other.Facts));
 
     private static bool IsNewOrGone(string owner, UpPlan one, UpPlan other) => owner.Length > 0
         && (one.Facts.All(f => f.Owner != owner) || other.Facts.All(f => f.Owner != owner));
