@@ -148,6 +148,10 @@ public sealed class LiveConfigurationTests : IDisposable
         TestContext.Current.TestOutputHelper!.WriteLine($"at most {behind.Max()} blocks behind");
         Assert.True(behind.Max() <= 2, $"A client that stayed was {behind.Max()} blocks behind.");
         Assert.All(_engines, static e => Assert.Empty(e.Model.Mistakes));
+
+        // No command removes a node of the file, so the last ones have to leave with it, too.
+        Write([], "last");
+        await UntilAsync(service, "last");
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 

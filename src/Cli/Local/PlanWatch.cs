@@ -165,9 +165,7 @@ internal sealed class PlanWatch(
                 await ApplyAsync(former, now, services.GetRequiredService<PlanGrains>());
                 break;
             case PlanChange.Node(var name, null):
-                // A silo whose configuration names none leaves the nodes to the others.
-                if (started.Role != Role.Silo || _running!.Nodes.Count + _running.NodeGroups.Count > 0)
-                    await services.GetRequiredService<PlanGrains>().RemoveAsync(name);
+                await services.GetRequiredService<PlanGrains>().RemoveAsync(name);
                 break;
             case PlanChange.Node(var name, var setup):
                 await services.GetRequiredService<PlanGrains>().SetAsync(name, setup);
