@@ -15,6 +15,6 @@ internal static partial class KeepLog
     [LoggerMessage(
         3061, LogLevel.Warning,
         "Chain {ChainId}: 'keep' is {Rule}, and what was deleted for that brought it no nearer. Nothing more is deleted by it "
-        + "until the service starts anew. Look at what the store says it holds, and report this")]
+        + "until it is changed, or the service starts anew. Look at what the store says it holds, and report this")]
     public static partial void Stops(ILogger logger, ulong chainId, KeepRule rule);
 }

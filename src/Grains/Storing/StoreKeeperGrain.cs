@@ -25,6 +25,7 @@ internal sealed class StoreKeeperGrain(IBlockStores stores, DiskForecast forecas
     private Task _pruning = Task.CompletedTask, _deciding = Task.CompletedTask, _tidying = Task.CompletedTask;
     private ulong? _end;   // of the heights that are being deleted
     private bool _cannotTidy;   // said once: looks are frequent
+    private KeepRule? _rule;   // what the next two are about: the configuration may change it
     private bool _isAnnounced;   // the log has what the rule will leave
     private int _misses;
     private string? _kept;   // why a full disk gets no room, though there are blocks that the rule lets go
@@ -43,8 +44,12 @@ internal sealed class StoreKeeperGrain(IBlockStores stores, DiskForecast forecas
         if (room.Problem is null || rule is null) _kept = null;
 
         // Probes wait for this answer. A node that does not tell what it needs must not hold it up.
-        if (rule is { } keep && !room.IsReadOnly && _misses < MissesMax && _pruning.IsCompleted && _deciding.IsCompleted)
-            _deciding = DecideAsync(store, chain, keep, room);
+        if (!room.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
+        {
+            if (rule != _rule) (_rule, _isAnnounced, _misses) = (rule, false, 0);
+            if (rule is { } keep && _misses < MissesMax) _deciding = DecideAsync(store, chain, keep, room);
+        }
+
         if (_tidying.IsCompleted && !room.IsReadOnly) _tidying = TidyReceiptsAsync(store, chain);
 
         return new StoreReport
@@ -108,6 +113,7 @@ internal sealed class StoreKeeperGrain(IBlockStores stores, DiskForecast forecas
                     + $"prune with --force. A node that is away counts for {NodeNeed.AwayMax.Days} days."
                 : null;
             if (allowed <= span.First) return;
+            if (stores.KeepOf(ChainId) != keep) return;   // counting may take long, and somebody has taken the rule back
             if (!_isAnnounced)
                 KeepLog.Begins(log, ChainId, keep, span.First, allowed - 1, span.Last - allowed + 1, span.Last);
             _isAnnounced = true;

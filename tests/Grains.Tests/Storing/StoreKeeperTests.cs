@@ -2,6 +2,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
 using OpSync.Grains.Tests.Kit;
+using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -54,6 +55,26 @@ public sealed class StoreKeeperTests
         await World.UntilAsync(
             async () => (await Keeper(world).Look()) is { Pruning: null, Blocks: 5_700 }, () => "It did not delete three times.");
         for (int look = 0; look < 20; look++) Assert.Equal(5_700, (await Keeper(world).Look()).Blocks);
+
+        // Another rule is not to blame for that.
+        Change(world, new KeepRule(KeepUnit.Blocks, 5_500));
+        await World.UntilAsync(async () => (await Keeper(world).Look()).Blocks == 5_500, () => "The new rule does not count.");
+    }
+
+    /// <summary>Somebody has saved a wrong size, and mends it at once.</summary>
+    [Fact]
+    public async Task Rule_that_is_taken_back_while_it_counts_deletes_nothing()
+    {
+        await using World world = await World.StartAsync();
+        await FillAsync(world.Store, static _ => 1_000);
+        world.Store.FindCut = () =>
+        {
+            Change(world, new KeepRule(KeepUnit.Blocks, 5_900));
+            return Task.FromResult(900ul);
+        };
+        Change(world, new KeepRule(KeepUnit.Bytes, 1_000_000));
+        await World.UntilAsync(async () => (await Keeper(world).Look()).Blocks < 6_000, () => "The new rule does not count.");
+        Assert.Equal(5_900, (await Keeper(world).Look()).Blocks);
     }
 
     [Fact]
@@ -110,6 +131,12 @@ public sealed class StoreKeeperTests
         Assert.Equal("No room, free some.", (await Keeper(world).Look()).Problem);
         world.Store.Full = null;
         Assert.Null((await Keeper(world).Look()).Problem);
+    }
+
+    private static void Change(World world, KeepRule keep)
+    {
+        ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
+        chain.Take(new ServedChain(chain.Spec, chain.Store) { Following = chain.Following, Keep = keep });
     }
 
     private static IStoreKeeperGrain Keeper(World world) => world.Grains.GetStoreKeeper(TestChain.Id);
