@@ -1,3 +1,4 @@
+using Npgsql;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
 using OpSync.StorageWriter;
@@ -86,6 +87,23 @@ public sealed class TwoSilosTests : IAsyncLifetime
                 await _stores[2].GetAsync(number, TrustRank.Signed, Token) is not null
                 && await _stores[2].GetAsync(number + 1, TrustRank.Signed, Token) is not null, $"both at {number}");
         }
+    }
+
+    /// <summary>A silo may freeze in the middle of a commit, and all others wait for it.</summary>
+    [Fact]
+    public async Task Writer_that_has_the_chain_may_be_silent_for_a_few_seconds_only()
+    {
+        const string show = "SHOW idle_in_transaction_session_timeout";
+        await using NpgsqlConnection connection = await _databases[0].Source.OpenConnectionAsync(Token);
+        await using NpgsqlCommand locked = new($"SELECT opsync_lock_chain(1); {show}", connection);
+        await using (NpgsqlDataReader answers = await locked.ExecuteReaderAsync(Token))
+        {
+            Assert.True(await answers.NextResultAsync(Token) && await answers.ReadAsync(Token));
+            Assert.Equal("5s", answers.GetString(0));
+        }
+
+        await using NpgsqlCommand after = new(show, connection);
+        Assert.Equal("30s", await after.ExecuteScalarAsync(Token));
     }
 
     [Fact]

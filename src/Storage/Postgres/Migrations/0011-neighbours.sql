@@ -1,6 +1,9 @@
 -- Two writers of one chain take turns where they decide which blocks are canonical: each sees what the other has written below and
 -- above its own, so that two neighbours always link. Rows of opsync_canonical come first, this lock second.
+-- All writers of the chain wait for whoever has it. So one that freezes or loses its network keeps it no longer than a cluster
+-- takes to give up a silo. If it lives, it repeats its transaction.
 CREATE FUNCTION opsync_lock_chain(chain bigint) RETURNS void LANGUAGE sql SET search_path FROM CURRENT AS $body$
+  SELECT set_config('idle_in_transaction_session_timeout', '5s', true);
   SELECT pg_advisory_xact_lock('opsync_chains'::regclass::oid::integer, hashint8(chain))
 $body$;
 
