@@ -72,6 +72,12 @@ public sealed class DirectorySnapshot : IDisposable
     public static bool IsForeign(string directory) =>
         Path.GetFileName(directory) == "lost+found" || directory.EndsWith(CopyMarks.Partial, StringComparison.Ordinal);
 
+    /// <summary>True for a file of a snapshot that a store wrote. People may keep anything beside those.</summary>
+    public static bool IsStored(string name) =>
+        Path.GetFileName(name)
+            is DataDirectory.BlocksFile or DataDirectory.StateFile or DataDirectory.TrieFile or DataDirectory.ReceiptsFile
+        || Path.GetFileName(Path.GetDirectoryName(name)) == PayloadFiles.DirectoryName;
+
     /// <summary>Directories below another that hold data of its service. A backup that lies there and that nobody has worked with
     /// is none: each copy would have all former ones.</summary>
     internal static IEnumerable<string> Below(string directory) => Directory.EnumerateDirectories(directory).Where(static d =>

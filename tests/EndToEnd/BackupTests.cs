@@ -279,9 +279,34 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
             DataPlaces places = new(_temp["data"], [], null, _temp["opsync.json"]);
             CopiedConfig copied = CopiedConfig.Read(places, hasSecrets: false);
             missing = copied.Missing ?? "";
-            Assert.True(copied.Replaces("configuration/jwt.hex"));   // of an earlier backup
+            Assert.False(copied.Admits("configuration/jwt.hex"));   // of an earlier backup
             return string.Concat(copied.Files.Select(static f => Encoding.UTF8.GetString(f.Content)));
         }
+    }
+
+    [Fact]
+    public async Task Keys_within_the_data_directory_come_back_where_they_were_or_stay_out_of_the_backup()
+    {
+        const string key = "k3y";
+        await chains.ImportMainnetAsync(_temp["data/10"]);
+        await StateDirectory.Open(_temp["data"]).DisposeAsync();
+        string[] secrets = ["own.key", "jwt.hex", "opsync.json.bak"];
+        foreach (string name in secrets) await File.WriteAllTextAsync(_temp[$"data/{name}"], key, Token);
+        await File.WriteAllTextAsync(
+            _temp["data/opsync.json"], """{ "dataDir": ".", "p2p": { "key": "own.key" } }""", Token);
+        new DataPlaces(_temp["data"], [], _temp["data/own.key"], _temp["data/opsync.json"]).Note();
+
+        (await Opsync.RunAsync("backup", _temp["whole"], "--data-dir", _temp["data"])).ExpectExit(0);
+        JsonNode copied = JsonNode.Parse(await File.ReadAllTextAsync(_temp["whole/configuration/opsync.json"], Token))!;
+        Assert.Equal(_temp["whole/own.key"], Path.GetFullPath((string)copied["p2p"]!["key"]!, _temp["whole/configuration"]));
+        Assert.Equal(key, await File.ReadAllTextAsync(_temp["whole/own.key"], Token));
+
+        Opsync.Result bare = await Opsync.RunAsync("backup", _temp["bare"], "--data-dir", _temp["data"], "--without-secrets");
+        Assert.All(secrets, name => Assert.Contains(name, bare.ExpectExit(0).Error, StringComparison.Ordinal));
+        Assert.Equal(["SHA256SUMS", "state.db"],
+            Directory.GetFiles(_temp["bare"]).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.Equal(6, (long)(await Opsync.RunAsync("blocks", "verify", "--network", "op-mainnet", "--data-dir",
+            _temp["bare"], "--json")).ExpectExit(0).Json["verified"]!);
     }
 
     [Fact]

@@ -47,12 +47,12 @@ internal static class BackupCommands
                 if (to == Pipe)
                 {
                     await using TarWriter tar = new(NewFile.OpenStdout(), TarEntryFormat.Pax, leaveOpen: true);
-                    await CopyAsync(snapshot, config, hasSecrets, progress, (name, content) => AddAsync(
+                    await CopyAsync(snapshot, config, progress, (name, content) => AddAsync(
                         tar, name, content, cancellationToken));
                 }
                 else
                 {
-                    await CopyAsync(snapshot, config, hasSecrets, progress, (name, content) => WriteAsync(
+                    await CopyAsync(snapshot, config, progress, (name, content) => WriteAsync(
                         Path.Combine(copy.Place, name), content, cancellationToken));
                     Directory.Delete(databases, recursive: true);
                     copy.Finish();
@@ -162,7 +162,7 @@ internal static class BackupCommands
 
     /// <summary>Writes each file of a backup, and at last their checksums.</summary>
     private static async Task CopyAsync(
-        DirectorySnapshot snapshot, CopiedConfig config, bool hasSecrets, Progress progress, Func<string, Stream, Task> write)
+        DirectorySnapshot snapshot, CopiedConfig config, Progress progress, Func<string, Stream, Task> write)
     {
         CopySums sums = new();
         foreach ((string name, byte[] text) in config.Files)
@@ -173,7 +173,7 @@ internal static class BackupCommands
 
         foreach (SnapshotFile file in snapshot.Files)
         {
-            if (config.Replaces(file.Name) || (!hasSecrets && file.Name == DataPlaces.KeyName)) continue;
+            if (!config.Admits(file.Name)) continue;
             await using Stream content = file.Read();
             await sums.ReadAsync(file.Name, content, progress.Add, c => write(file.Name, c));
             file.Dispose();   // what the service has deleted meanwhile takes space as long as it is open here

@@ -40,6 +40,9 @@ internal static class ChainDirectory
         };
     }
 
+    /// <summary>True for the files by which a directory tells its chain.</summary>
+    public static bool IsNote(string file) => Path.GetFileName(file) is RollupName or FromName;
+
     /// <summary>Where a service keeps the blocks of a chain.</summary>
     public static string Of(string root, ulong chainId) => Path.Combine(root, chainId.ToString(CultureInfo.InvariantCulture));
 

@@ -40,9 +40,15 @@ internal sealed class CopiedConfig
             : $"Its configuration is {file}, with its files beside it. Start the service: opsync up --config {file}";
     }
 
-    /// <summary>True for a file that came from an earlier backup.</summary>
-    public bool Replaces(string name) => (_files.Count > 0 || !_hasSecrets)
-        && name.StartsWith(Directory + "/", StringComparison.Ordinal);
+    /// <summary>Whether a file of the data directory goes into the backup. A configuration that came from an earlier backup
+    /// does not. Without secrets only what a store wrote does: any other file may be a key, whatever its name.</summary>
+    public bool Admits(string name)
+    {
+        if (name.StartsWith(Directory + "/", StringComparison.Ordinal)) return _hasSecrets && _files.Count == 0;
+        if (_hasSecrets || DirectorySnapshot.IsStored(name) || ChainDirectory.IsNote(name)) return true;
+        if (name != DataPlaces.KeyName) _missing.Add(Path.Combine(_places.Root, name));
+        return false;
+    }
 
     /// <param name="places">Of the service. They name its configuration.</param>
     /// <param name="hasSecrets">False to leave out files with secrets.</param>
@@ -98,7 +104,10 @@ internal sealed class CopiedConfig
         switch (setting)
         {
             case "p2p.key":
-                return $"../{DataPlaces.KeyName}";
+                // One within the data directory keeps its name there.
+                string within = Path.GetRelativePath(_places.Root, full);
+                bool isWithin = _places.KeyFile is null && !within.StartsWith("../", StringComparison.Ordinal);
+                return $"../{(isWithin ? within : DataPlaces.KeyName)}";
             case "chains[].dataDir":
                 string at = Path.TrimEndingDirectorySeparator(full);
                 return _places.Elsewhere.FirstOrDefault(e => e.Value == at) is { Value: not null } chain
