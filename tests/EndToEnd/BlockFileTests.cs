@@ -36,6 +36,14 @@ public sealed class BlockFileTests(SharedChains chains) : IDisposable
     }
 
     [Fact]
+    public async Task An_unfinished_file_of_another_program_stays()
+    {
+        await File.WriteAllTextAsync(_temp["blocks.partial"], "mine", Token);
+        await ExportAsync(_temp["blocks"]);
+        Assert.Equal("mine", await File.ReadAllTextAsync(_temp["blocks.partial"], Token));
+    }
+
+    [Fact]
     public async Task A_pipe_is_written_to_and_read_from()
     {
         string pipe = _temp["pipe"];

@@ -48,7 +48,7 @@ internal static class NewFile
         // A link stays one: it may lead to a larger disk.
         string file = new FileInfo(target).LinkTarget is null
             ? target : File.ResolveLinkTarget(target, returnFinalTarget: true)!.FullName;
-        string partial = file + ".partial";
+        string partial = file + ".by-opsync.partial";   // FILE.partial may be the download of another program
         File.Delete(partial);   // of a process that was killed: it may have other rights
         FileStreamOptions options = new()
         {
