@@ -118,6 +118,12 @@ internal sealed class GatewayClient : IDisposable
     /// <summary>Sends a request and gives the bytes of its answer.</summary>
     public async Task<byte[]> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancellationToken)
     {
+        if (method != HttpMethod.Get && _own is { Doubt: not null, Identity: null })
+        {
+            throw new UsageException(
+                $"Nothing was changed: the service at {Address} may be another one. Mend {_own.File}, or give --gateway URL.");
+        }
+
         using HttpRequestMessage request = new(method, path.TrimStart('/'));
         if (body is not null) request.Content = new StringContent(ToJson(body), new MediaTypeHeaderValue("application/json"));
         if (_own?.Identity is { } identity) request.Headers.Add(HostGuard.IdentityHeader, identity);

@@ -16,15 +16,26 @@ internal sealed record OwnService(Uri Address, JwtSecret? Secret, string? Identi
     /// <summary>Where a service that systemd runs has its configuration. Its commands run anywhere.</summary>
     private const string SystemFile = "/etc/opsync/opsync.json";
 
+    /// <summary>Why the file tells nothing, so that the address is a guess; null if it can be read.</summary>
+    public string? Doubt { get; private init; }
+
     /// <summary>Of a configuration that has mistakes, what can be read counts: to explain it is the service's affair.</summary>
     public static OwnService Find()
     {
         string? system = !Surroundings.HasFile && System.IO.File.Exists(SystemFile) ? SystemFile : null;
-        SettingValues values = Surroundings.Read(system);
+        return Of(Surroundings.Read(system));
+    }
+
+    public static OwnService Of(SettingValues values)
+    {
         JwtSecret? secret = null;
         if (values.Text("http.jwtSecret") is { } file) TextFile.TryReadSecret(file, out secret, out _);
-        return new OwnService(new Uri($"http://{Doors(values)[0]}"), secret,
-            system is null && !Surroundings.HasFile ? null : FindIdentity(values), values.ConfigFile);
+        string? config = values.ConfigFile;
+        return new OwnService(new Uri($"http://{Doors(values)[0]}"), secret, config is null ? null : FindIdentity(values), config)
+        {
+            // A file that only the user of the service may read has no mistake.
+            Doubt = values.HasUnreadFile && TextFile.TryRead(config!, out _, out _) ? values.Problems[0].ToString() : null,
+        };
     }
 
     /// <summary>Where the gateway of a configuration answers callers of this machine.</summary>

@@ -42,6 +42,7 @@ internal sealed class RemoteOptions
     {
         string? named = parsed.GetValue(_gateway) ?? Variables.Get(Variable);
         OwnService? own = string.IsNullOrEmpty(named) ? OwnService.Find() : null;
+        if (own?.Doubt is { } doubt) Window.Say($"{doubt} So the service is looked for at {own.Address}.");
         string text = own?.Address.ToString() ?? named!;
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {

@@ -10,7 +10,12 @@ namespace OpSync.Cli.Trials;
 /// <summary>The configuration that stands where a command writes one: what the command does not speak of stays in it.</summary>
 internal static class FormerConfig
 {
+    /// <summary>Pauses for which a command waits for others that change the same file.</summary>
+    private const int TurnPausesMax = 600;
+
     private static readonly string[] s_lists = ["source", "peers", "endpoints"];
+
+    private static readonly TimeSpan TurnPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Where the former file lies once another one has taken its place.</summary>
     public static string BackupOf(string file) => file + ".bak";
@@ -79,10 +84,15 @@ internal static class FormerConfig
     {
         try
         {
+            await using FileStream turn = await TakeTurnAsync(file, cancellationToken);
             if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) throw new IOException($"it {error}");
-            await ReplaceAsync(
-                file, JsonMerge.Apply(text, new JsonObject { ["nodes"] = new JsonArray(node) },
-                    static (known, entry) => Text(known, "name") == Text(entry, "name")), cancellationToken);
+            string changed = JsonMerge.Apply(text, new JsonObject { ["nodes"] = new JsonArray(node) },
+                static (known, entry) => Text(known, "name") == Text(entry, "name"));
+
+            // With a mistake the service would go on, and then refuse its next start.
+            ConfigProblem[] added = [.. FindMistakes(file, Encoding.UTF8.GetBytes(changed)).Except(FindMistakes(file, text))];
+            if (added.Length > 0) throw new IOException($"it would have a mistake. {string.Join<ConfigProblem>(' ', added)}");
+            await ReplaceAsync(file, changed, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
@@ -98,7 +108,8 @@ internal static class FormerConfig
         if (File.Exists(file))
         {
             File.Copy(file, BackupOf(file), overwrite: true);
-            await File.WriteAllBytesAsync(file, bytes, CancellationToken.None);
+            using (FileStream copy = File.OpenRead(BackupOf(file))) DiskSync.Flush(copy);
+            Overwrite(file, bytes);
             return;
         }
 
@@ -114,6 +125,59 @@ internal static class FormerConfig
         IReadOnlyList<string> restart = Plan(BackupOf(file)) is { } former ? PlanChanges.Find(former, former, now).Restart : [];
         return "The service that runs here takes it over within seconds"
             + (restart.Count == 0 ? "." : $", but for {string.Join(", ", restart)}: that counts after a restart.");
+    }
+
+    /// <summary>Scripts add many nodes at once, and each command has to read what the one before it wrote.</summary>
+    /// <remarks>A lock on the file itself would keep the service from reading it.</remarks>
+    private static async Task<FileStream> TakeTurnAsync(string file, CancellationToken cancellationToken)
+    {
+        for (int pauses = 0; ; pauses++)
+        {
+            try
+            {
+                return new FileStream(
+                    file + ".by-opsync.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, 1,
+                    FileOptions.DeleteOnClose);
+            }
+            catch (IOException e) when (IsLocked(e) && pauses < TurnPausesMax)
+            {
+                await Task.Delay(TurnPause, cancellationToken);
+            }
+        }
+
+        // EWOULDBLOCK of Linux and of macOS, and the sharing violation of Windows.
+        static bool IsLocked(IOException e) => e.HResult is 11 or 35 or unchecked((int)0x8007_0020);
+    }
+
+    /// <summary>What a file would be refused for with this text, and the nodes that would be left out.</summary>
+    private static List<ConfigProblem> FindMistakes(string file, ReadOnlyMemory<byte> text) => TextFile.ReadFormer(
+        new Dictionary<string, ReadOnlyMemory<byte>> { [file] = text }, List<ConfigProblem> () =>
+        {
+            SettingValues values = new();
+            values.AddFile(file);
+            new UpPlanner(values, Role.Up).Make();
+            return [.. values.Problems, .. values.Warnings.Where(static w => Setting.Generic(w.Path) == "nodes[]")];
+        });
+
+    /// <summary>Takes the room first, with spaces: a full disk leaves what the file said.</summary>
+    private static void Overwrite(string file, byte[] bytes)
+    {
+        using FileStream stream = new(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, 0);
+        long length = stream.Seek(0, SeekOrigin.End);
+        try
+        {
+            stream.Write(Encoding.UTF8.GetBytes(new string(' ', (int)Math.Max(0, bytes.Length - length))));
+        }
+        catch (IOException)
+        {
+            stream.SetLength(length);
+            throw;
+        }
+
+        stream.Position = 0;
+        stream.Write(bytes);
+        stream.SetLength(bytes.Length);
+        DiskSync.Flush(stream);
     }
 
     private static UpPlan? Plan(string file)
