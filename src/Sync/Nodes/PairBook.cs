@@ -20,6 +20,9 @@ public sealed class PairBook(IEnumerable<PairDecision> known)
     /// <summary>Ages are known to within a message and its answer. What is closer was decided at the same time.</summary>
     private static readonly TimeSpan SameTime = TimeSpan.FromSeconds(10);
 
+    /// <summary>An end that was written down is read again to within this time.</summary>
+    private static readonly TimeSpan SameEnd = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<string, PairDecision> _all = known.ToDictionary(static d => d.Key);
 
     /// <summary>All decisions.</summary>
@@ -38,7 +41,10 @@ public sealed class PairBook(IEnumerable<PairDecision> known)
     {
         PairDecision? last = Find(key);
         if (last is null ? value.Length == 0 : last.Mark is null || last.Mark == mark) return;
-        Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
+
+        // A pause that runs out is nobody's decision. As the later one, it would end a pause that the other got meanwhile.
+        if (value.Length == 0 && last?.End <= now + SameEnd) Done(key, mark);
+        else Set(new PairDecision(key, value, (last?.Own ?? 0) + 1, last?.Others ?? 0, now) { End = end, Mark = mark });
     }
 
     /// <summary>Takes a decision of the other service, with the counts as they are seen from here.</summary>

@@ -46,6 +46,31 @@ public sealed class PairBookTests
         Assert.Equal((counts, counts), (_a.State, _b.State));
     }
 
+    /// <summary>One service is away while the work on the fleet takes longer than was planned.</summary>
+    [Fact]
+    public void Pause_that_runs_out_at_one_does_not_end_a_longer_one_at_the_other()
+    {
+        _a.Decide("paused for an hour", seconds: 3_600);
+        Meet();
+        _a.Pass(1_800);
+        _a.Decide("paused");
+        _a.Pass(1_801);
+        _b.Pass(3_601);
+        _b.Decide("");   // as its timer does
+        Meet();
+        Assert.Equal(("paused", "paused"), (_a.State, _b.State));
+    }
+
+    [Fact]
+    public void Pause_that_is_taken_back_before_its_end_ends_at_both()
+    {
+        _a.Decide("paused for an hour", seconds: 3_600);
+        Meet();
+        _b.Decide("");
+        Meet();
+        Assert.Equal(("", ""), (_a.State, _b.State));
+    }
+
     /// <summary>In any order, and with lost messages, both end with the same.</summary>
     [Fact]
     public void Both_end_with_the_same()
@@ -99,22 +124,28 @@ public sealed class PairBookTests
 
         public void Pass(int seconds) => _now += TimeSpan.FromSeconds(seconds);
 
-        public void Decide(string state)
+        public void Decide(string state, int? seconds = null)
         {
             (State, _mark) = (state, _mark + 1);
-            Look();
+            Look(seconds is { } length ? Now + TimeSpan.FromSeconds(length) : null);
         }
 
         public void Tell(Service other)
         {
             other.Look();
             if (_book.Find("n") is not { } mine) return;
-            PairDecision seen = mine with { Own = mine.Others, Others = mine.Own, At = other.Now + (mine.At - Now) };
+            PairDecision seen = mine with
+            {
+                Own = mine.Others,
+                Others = mine.Own,
+                At = other.Now + (mine.At - Now),
+                End = other.Now + (mine.End - Now),
+            };
             if (!other._book.Take(seen)) return;
             (other.State, other._mark) = (other._book.Find("n")!.Value, other._mark + 1);
             other._book.Done("n", $"{other._mark}");
         }
 
-        private void Look() => _book.Note("n", $"{_mark}", State, null, Now);
+        private void Look(Instant? end = null) => _book.Note("n", $"{_mark}", State, end, Now);
     }
 }
