@@ -18,6 +18,13 @@ internal static class NodeJudge
     /// <summary>Less is made up for within a moment.</summary>
     private const double LateSecondsMin = 30;
 
+    /// <summary>What is said while not even the names of the nodes can be read.</summary>
+    public static Symptom AllUnheard { get; } =
+        new("nodeUnknown", TroubleLevel.Critical, "No node can be asked how it stands. They may get no blocks.")
+        {
+            Advice = "Look at the log, and at the database or the data directory.",
+        };
+
     /// <param name="isChainLate">True if the chain itself is late: then that is what is wrong.</param>
     public static Symptom? Judge(NodeReport node, bool isChainLate)
     {

@@ -63,7 +63,7 @@ internal sealed class WatchGrain(
         DateTimeOffset now = time.GetUtcNow();
         List<Incident> news = _book.Take(
             [
-                .. chains.SelectMany(c => Judge(c, now)), .. JudgeOthers(fleet ?? []),
+                .. chains.SelectMany(c => Judge(c, now)), .. fleet is null ? [NodeJudge.AllUnheard] : JudgeOthers(fleet),
                 .. _certificates.Judge(now, time.GetElapsedTime(0)),
                 .. _configuration.Judge(time.GetElapsedTime(0)), .. PairJudge.Judge(other),
             ],

@@ -5,6 +5,7 @@ using OpSync.Contracts.Watching;
 using OpSync.Grains.Tests.Kit;
 using OpSync.Grains.Watching;
 using OpSync.TestKit;
+using Orleans.Storage;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Watching;
@@ -77,6 +78,34 @@ public sealed class WatchGrainTests
                 return !verdict.Ok && told == "left nodeStopped , lost nodeUnknown ";
             },
             () => told);
+    }
+
+    [Fact]
+    public async Task Nothing_is_called_well_while_the_names_of_the_nodes_cannot_be_read()
+    {
+        ShiftedTime time = new();
+        await using World world = await World.StartAsync(new WorldOptions
+        {
+            Time = time,
+            Services = static services =>
+            {
+                ServiceDescriptor known = services.Last(
+                    static d => d.ServiceType == typeof(IGrainStorage) && GrainStorageNames.OpSync.Equals(d.ServiceKey));
+                services.AddKeyedSingleton(GrainStorageNames.OpSync, StandIn.Over(
+                    (IGrainStorage)known.KeyedImplementationInstance!,
+                    static (method, args) => method.Name == nameof(IGrainStorage.ReadStateAsync) && args[0] is "nodebook"
+                        ? Task.FromException(new IOException("The disk fails.")) : null));
+            },
+        });
+        world.ExpectFaults();
+        Assert.NotEqual(VerdictState.Well, (await world.Grains.GetWatch().Look()).State);
+        await World.UntilAsync(
+            async () =>
+            {
+                time.Skip(TimeSpan.FromSeconds(31));
+                return (await world.Grains.GetWatch().Look()).Troubles.Any(static t => t is { Code: "nodeUnknown", Node: null });
+            },
+            "Nobody is told.");
     }
 
     [Fact]
