@@ -20,7 +20,8 @@ internal sealed class AlarmDuty(IEnumerable<Incident> held, TimeSpan start)
     /// <summary>The first one looks every 5 s, and may be patient for a little longer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
-    private static readonly string[] OfChain = ["chainSilent", "blocksLate", "sourceSilent", "sourcesDiffer"];
+    private static readonly string[] OfChain =
+        ["chainSilent", "blocksLate", "sourceSilent", "sourceStopped", "sourceLate", "sourceElsewhere", "sourcesDiffer"];
 
     private readonly Dictionary<long, (Incident Incident, TimeSpan Since, TimeSpan? ToldAt)> _held =
         held.ToDictionary(static i => i.Id, i => (i, start, (TimeSpan?)null));

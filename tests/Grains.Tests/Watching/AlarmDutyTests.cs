@@ -29,6 +29,14 @@ public sealed class AlarmDutyTests
         Assert.Equal([s_node], Take([s_node], s_first with { IsSecond = false }, 0));
     }
 
+    [Theory]
+    [InlineData("sourceSilent")]
+    [InlineData("sourceStopped")]
+    [InlineData("sourceLate")]
+    [InlineData("sourceElsewhere")]
+    public void Trouble_of_a_source_is_left_to_the_first(string code) =>
+        Assert.Empty(Take([s_node with { Code = code, Node = null }], s_first, 0));
+
     [Fact]
     public void Second_one_is_silent_about_what_the_first_tells_until_that_is_gone()
     {
