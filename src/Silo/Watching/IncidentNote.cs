@@ -68,7 +68,7 @@ internal sealed record IncidentNote(
                 new ContentNote(plain.Length > ContentMax ? plain[..ContentMax] : plain, new Mentions([])),
                 WebhookJson.Default.ContentNote),
             JsonSerializer.SerializeToUtf8Bytes(
-                Incidents.Select(i => AlertNote.Of(i, Service)).ToArray(), WebhookJson.Default.AlertNoteArray),
+                Incidents.SelectMany(i => AlertNote.Of(i, Service)).ToArray(), WebhookJson.Default.AlertNoteArray),
         ];
     }
 
@@ -101,12 +101,19 @@ internal sealed record AlertNote(
     /// <summary>What is not told again within 5 minutes has ended for Alertmanager, unless it was given an end.</summary>
     private static readonly TimeSpan LastsMax = TimeSpan.FromDays(30), TrialLasts = TimeSpan.FromMinutes(5);
 
-    public static AlertNote Of(Incident incident, string service)
+    /// <summary>Alertmanager knows an alert by its labels. An incident may have had another level when it began, so its end is
+    /// told for both.</summary>
+    public static AlertNote[] Of(Incident incident, string service) =>
+        incident is { Ended: not null, Level: > TroubleLevel.Notice }
+            ? [Of(incident, TroubleLevel.Critical, service), Of(incident, TroubleLevel.Warning, service)]
+            : [Of(incident, incident.Level, service)];
+
+    private static AlertNote Of(Incident incident, TroubleLevel level, string service)
     {
         Dictionary<string, string> labels = new()
         {
             ["alertname"] = incident.Code,
-            ["severity"] = EnumText<TroubleLevel>.Of(incident.Level),
+            ["severity"] = EnumText<TroubleLevel>.Of(level),
             ["service"] = service,
         };
         if (incident.ChainId is { } chain) labels["chain"] = string.Create(CultureInfo.InvariantCulture, $"{chain}");

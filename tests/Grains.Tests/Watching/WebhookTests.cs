@@ -168,8 +168,10 @@ public sealed class WebhookTests
     }
 
     /// <summary>It takes what is not told again for the end, unless the end is given.</summary>
-    [Fact]
-    public async Task Alertmanager_gets_alerts_that_last_until_they_are_over()
+    [Theory]
+    [InlineData(TroubleLevel.Critical)]
+    [InlineData(TroubleLevel.Warning)]
+    public async Task Alertmanager_gets_alerts_that_last_until_they_are_over(TroubleLevel atTheEnd)
     {
         using Receivers receivers = new(static (_, _) => 200) { TakesAlerts = true };
         using Webhooks webhooks = new(
@@ -177,9 +179,13 @@ public sealed class WebhookTests
             new LogLines<Webhooks>(), receivers);
         await webhooks.StartAsync(Token);
         webhooks.Tell([IncidentOf(1)], s_verdict);
-        webhooks.Tell([IncidentOf(1) with { Ended = s_began.AddMinutes(5) }], s_verdict);
+        webhooks.Tell([IncidentOf(1) with { Ended = s_began.AddMinutes(5), Level = atTheEnd }], s_verdict);
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Taken("a.example")), static taken => taken.Length == 2);
-        JsonNode[] alerts = [.. receivers.Taken("a.example").Select(static a => Assert.Single(a.AsArray())!)];
+        JsonNode[] alerts =
+        [
+            .. receivers.Taken("a.example").Select(
+                static a => Assert.Single(a.AsArray(), static one => (string?)one!["labels"]!["severity"] == "critical")!),
+        ];
         Assert.Equal(
             ("nodeUnreachable", "critical", "10", "node-1", "Start it."),
             ((string?)alerts[0]["labels"]!["alertname"], (string?)alerts[0]["labels"]!["severity"],
