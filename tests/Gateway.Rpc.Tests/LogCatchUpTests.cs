@@ -60,6 +60,23 @@ public sealed class LogCatchUpTests : IAsyncDisposable
             isReplaced ? [.. Logs(s_left, 6, SplitAt - 1), .. Logs(s_taken, SplitAt, Last)] : Logs(s_left, 6, Last));
     }
 
+    /// <summary>More heads are told before its first call than are remembered.</summary>
+    [Fact]
+    public async Task Filter_that_has_read_nothing_yet_misses_nothing()
+    {
+        await _host.StartAsync(5);
+        string filter = await _host.NewFilterAsync(Query);
+        string heads = (string)(await _host.Rpc.ResultAsync(Samples.ChainId, "eth_newBlockFilter", "[]"))!;
+        for (ulong first = 6; first < 600; first += 200)
+        {
+            await _host.GrowAsync(first, first + 199);
+            await _host.ReadAsync(heads, 200);
+        }
+
+        string[] expected = Logs(s_left, 6, 605);
+        Assert.Equal(expected, (await _host.ReadAsync(filter, expected.Length)).Select(KeyOf));
+    }
+
     /// <summary>Its exceptions are those of a lost connection, and here there is none.</summary>
     [Fact]
     public async Task Subscription_outlives_a_store_that_is_away_for_a_moment()

@@ -54,8 +54,20 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _lock = new();
     private long _sequence;
     private BlockId? _told;
+    private (long Sequence, BlockId? Block) _place;
+
+    /// <summary>Where a new reader begins: an event of the log, and the highest block of the chain by then, if that is
+    /// known.</summary>
+    public (long Sequence, BlockId? Block) Place
+    {
+        get
+        {
+            lock (_lock) return _place;
+        }
+    }
 
     /// <summary>Ends when it is known which blocks are new, or fails if that cannot be found out.</summary>
     public Task Ready => _ready.Task;
@@ -97,6 +109,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
             HeadsReport report = await heads.GetReport();
             _sequence = report.Sequence;
             _told = report.Stored;
+            lock (_lock) _place = (Log.Last, _told);
             _ready.TrySetResult();
         }
         catch (Exception e)
@@ -117,9 +130,9 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
         ulong first = Math.Max(next, stored.Number - Math.Min(stored.Number, (ulong)ToldOf(chain.Spec) - 1));
         if (await ReadAsync(reader, first, stored) is not { } found) return;
         BlockId below = found[0].Below;
-        if (first > next && _told is not null) Tell(Gap, new ToldGap(next, below).ToJson());
+        if (first > next && _told is not null) Tell(Gap, new ToldGap(next, below).ToJson(), below);
         else if (_told is { } last && below != last) return;
-        foreach ((_, _, byte[] header) in found) Tell(Head, header);
+        foreach ((BlockId block, _, byte[] header) in found) Tell(Head, header, block);
         _told = stored;
     }
 
@@ -153,17 +166,25 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
     {
         if (await FindLeftAsync(chain.Spec, reader, blocks, _told) is var (headers, stayed))
         {
-            if (headers.Length > 0) Tell(Left, headers);
+            if (headers.Length > 0) Tell(Left, headers, stayed);
             _told = stayed;
         }
         else
         {
-            Tell(Lost, []);
+            Tell(Lost, [], null);
             _told = null;
         }
     }
 
-    private void Tell(string type, byte[] json) => Log.Set($"{Log.Last}", type, json);   // each is a thing of its own
+    /// <param name="top">The highest block of the chain after this event.</param>
+    private void Tell(string type, byte[] json, BlockId? top)
+    {
+        lock (_lock)
+        {
+            Log.Set($"{Log.Last}", type, json);   // each is a thing of its own
+            _place = (Log.Last, top);
+        }
+    }
 
     /// <summary>The headers of these blocks; null if the chain changed since the report. Then the next one is on its
     /// way.</summary>

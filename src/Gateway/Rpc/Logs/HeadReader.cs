@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Live;
 
@@ -27,7 +28,7 @@ internal readonly record struct HeadPart(IReadOnlyList<byte[]>? Things, bool IsW
 /// <param name="write">Writes a head for a reader of blocks.</param>
 internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, byte[]> write)
 {
-    private long _place = feed.Log.Last;
+    private long _place = Begin(feed, logs);
     private LiveEvent? _open;   // the event that is being told
     private bool _isBehind;
 
@@ -54,5 +55,13 @@ internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, b
         if (part is { Things: not null, IsWhole: true }) (_place, _open) = (_open.Sequence, null);
         if (part.IsBehind) (_isBehind, _open) = (true, null);
         return part;
+    }
+
+    /// <summary>A reader of logs can catch up from its first block, also if it has read nothing yet.</summary>
+    private static long Begin(HeadFeed feed, LogTail? logs)
+    {
+        (long sequence, BlockId? block) = feed.Place;
+        logs?.BeginAbove(block);
+        return sequence;
     }
 }

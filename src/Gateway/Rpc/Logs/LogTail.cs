@@ -44,6 +44,9 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
     private BlockId? _last;   // all logs from there up to this block were told
     private ulong _at;   // how far an event is that is told in parts
 
+    /// <summary>The logs above this block are the first ones to tell; null if nobody knows the block.</summary>
+    public void BeginAbove(BlockId? block) => _last = block;
+
     /// <summary>What an event brings. One that is not whole goes on with the next call.</summary>
     public async Task<HeadPart> TakeAsync(LiveEvent told)
     {
