@@ -20,6 +20,9 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     /// <summary>Percentiles of one call, as many as geth takes.</summary>
     private const int PercentilesMax = 100;
 
+    /// <summary>Blocks whose receipts are asked for at once.</summary>
+    private const int AtOnce = 64;
+
     /// <summary>What op-geth suggests at least: 0.001 gwei. The sequencer takes it while blocks are not full.</summary>
     private const ulong TipMin = 1_000_000;
 
@@ -36,6 +39,8 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
             return null;
         }
 
+        using IDisposable? reading = await logs.EnterAsync(call);
+        if (reading is null) return LogSearch.Busy;
         UInt128 tip = await SuggestAsync(call, fees!);
         Write(call.Result, call.Method == "eth_gasPrice" ? fees!.BaseFee + tip : tip);
         return null;
@@ -54,19 +59,31 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
         if (named is not { } last || last > head?.Number)
             return RpcError.Server($"request beyond head block: requested {named}, head {head?.Number}");
+        if (last < call.Chain.Spec.Genesis.Number)
+            return RpcError.InvalidParameters($"parameter 1 is below the first block, {call.Chain.Spec.Genesis.Number}");
         count = Math.Min(Math.Min(count, BlocksMax), last - call.Chain.Spec.Genesis.Number + 1);
         List<BlockFees> found = [];
-        List<UInt128[]> rewards = [];
         for (ulong number = last - count + 1; number <= last; number++)
         {
             (bool isFound, BlockFees? fees, error) = await ReadAsync(call, number);
             if (!isFound) return error ?? RpcError.Server($"block {number} is not stored here: post a range that has it");
             if (found is [.., var below] && fees!.ParentHash != below.Place.Block.Hash) return RpcError.Moved;
             found.Add(fees!);
-            if (percentiles.Length == 0) continue;
-            (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [fees!.Place]);
-            if (receipts[0] is not { } list) return LogSearch.NoReceipts(number, problem);
-            rewards.Add(fees.Rewards(list, percentiles));
+        }
+
+        List<UInt128[]> rewards = [];
+        while (percentiles.Length > 0 && rewards.Count < found.Count)
+        {
+            using IDisposable? reading = await logs.EnterAsync(call);
+            if (reading is null) return LogSearch.Busy;
+            BlockFees[] some = [.. found.Skip(rewards.Count).Take(AtOnce)];
+            (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [.. some.Select(static f => f.Place)]);
+            int read = 0;
+            for (; read < some.Length && receipts[read] is { } list; read++) rewards.Add(some[read].Rewards(list, percentiles));
+
+            // Without a problem, one answer had no room for all.
+            if (read < some.Length && (read == 0 || problem.Length > 0))
+                return LogSearch.NoReceipts(some[read].Place.Block.Number, problem);
         }
 
         Write(call.Result, found, rewards);
