@@ -63,6 +63,9 @@ public sealed class RpcEndpoint : IAsyncDisposable
     /// <summary>Gives the receipts of a block as JSON, by its hash; null for none.</summary>
     public Func<string, byte[]?> Receipts { get; set; } = static _ => null;
 
+    /// <summary>Gives the receipt of a transaction as JSON, by its hash; null for none.</summary>
+    public Func<string, byte[]?> Receipt { get; set; } = static _ => null;
+
     /// <summary>Gives a transaction as JSON, by its hash; null for none.</summary>
     public Func<string, byte[]?> Transaction { get; set; } = static _ => null;
 
@@ -213,6 +216,7 @@ public sealed class RpcEndpoint : IAsyncDisposable
             "eth_chainId" => Encoding.ASCII.GetBytes($"\"0x{_chainId:x}\""),
             "web3_clientVersion" => "\"scripted/v1\""u8,
             "eth_getBlockReceipts" => Receipts(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
+            "eth_getTransactionReceipt" => Receipt(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
             "eth_getTransactionByHash" => Transaction(call.GetProperty("params")[0].GetString()!) ?? "null"u8,
             _ => Block(call.GetProperty("params")[0].GetString()!),
         });
