@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using OpSync.Libp2p.Identity;
@@ -98,6 +99,16 @@ internal sealed class Stranger : IDisposable
         return TrySendAsync(frame, cancellationToken);
     }
 
+    /// <summary>Speaks gossip: opens his stream, takes that of the target, and from then on answers only its pings.</summary>
+    /// <returns>True once the target has named its topics; false if it closes before.</returns>
+    public async Task<bool> TryGossipAsync(CancellationToken cancellationToken)
+    {
+        TaskCompletionSource<bool> heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (!await TryOpenAsync(1, "/meshsub/1.2.0", [], cancellationToken)) return false;
+        _ = ListenAsync(heard, cancellationToken);
+        return await heard.Task;
+    }
+
     /// <summary>Reads and drops until the target closes; returns the bytes that came.</summary>
     public async Task<long> DrainAsync(CancellationToken cancellationToken)
     {
@@ -125,6 +136,43 @@ internal sealed class Stranger : IDisposable
         _channel?.Abort();
         _socket.Dispose();
         _identity.Dispose();
+    }
+
+    private async Task ListenAsync(TaskCompletionSource<bool> heard, CancellationToken cancellationToken)
+    {
+        byte[] rest = [];
+        try
+        {
+            while (await _channel!.ReadAsync(cancellationToken) is { Length: > 0 } more)
+            {
+                rest = [.. rest, .. more.Span];
+                while (YamuxHeader.Read(rest, uint.MaxValue, out YamuxHeader frame) == OperationStatus.Done)
+                {
+                    int end = YamuxHeader.Size + (frame.Type == YamuxType.Data ? (int)frame.Length : 0);
+                    if (rest.Length < end) break;
+                    if (rest.AsSpan(..end).IndexOf("/optimism/"u8) >= 0) heard.TrySetResult(true);
+                    else if (AnswerTo(frame, rest[..end]) is { } answer) await TrySendAsync(answer, cancellationToken);
+                    rest = rest[end..];
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
+        {
+            // The connection has ended.
+        }
+        finally
+        {
+            heard.TrySetResult(false);
+        }
+    }
+
+    /// <summary>A ping is sent back, and so is what the target proposes on a stream of its own: that agrees to it.</summary>
+    private static byte[]? AnswerTo(YamuxHeader frame, byte[] whole)
+    {
+        bool isProposal = frame is { Type: YamuxType.Data, Length: > 0 } && frame.StreamId % 2 == 0 && whole[^1] == '\n';
+        if (!isProposal && !(frame.Type == YamuxType.Ping && frame.Has(YamuxFlags.Syn))) return null;
+        (frame with { Flags = YamuxFlags.Ack }).Write(whole.AsSpan(0, YamuxHeader.Size));
+        return whole;
     }
 
     private static byte[] Line(string text) => [(byte)(text.Length + 1), .. System.Text.Encoding.ASCII.GetBytes(text), (byte)'\n'];

@@ -1,0 +1,57 @@
+using System.Diagnostics;
+using System.Net;
+using OpSync.Abuse.Kit;
+using OpSync.EndToEnd;
+using OpSync.Libp2p.Swarms;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Abuse;
+
+/// <summary>What strangers do to an <c>opsync up</c> that follows its chain by gossip.</summary>
+[Collection(TargetCollection.Name)]
+[Long]
+public sealed class GossipAbuseTests(Target target)
+{
+    /// <summary>Strangers of one subnet: too few to give way as a crowd that is never idle.</summary>
+    private const int Crowd = 8;
+
+    private static CancellationToken Ct => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Strangers_that_speak_gossip_and_do_nothing_keep_no_newcomer_out()
+    {
+        using TempDirectory temp = new();
+        IPEndPoint door = new(IPAddress.Loopback, FreePort.Find());
+        using Process process = Opsync.Start(
+            "up", "--rollup", target.Rollup, "--data-dir", temp["data"], "--signer", "0x" + new string('1', 40), "--p2p-listen",
+            $"/ip4/127.0.0.1/tcp/{door.Port}", "--p2p-discovery", "false", "--http-listen", "127.0.0.1:0",
+            "--log-level", "error");
+        List<Stranger> all = [];
+        try
+        {
+            if (await process.StandardOutput.ReadLineAsync(Ct).AsTask().WaitAsync(TestTime.Max, Ct) is null)
+                Assert.Fail("up ended: " + await process.StandardError.ReadToEndAsync(Ct));
+            int places = new SwarmOptions().InboundConnectionsMax;
+            for (int i = 0; i < places; i++) all.Add(await JoinAsync(door, Stranger.Source(i / Crowd, 1 + (i % Crowd))));
+            all.Add(await JoinAsync(door, Stranger.Source(places)));
+        }
+        finally
+        {
+            all.ForEach(static s => s.Dispose());
+            if (!process.HasExited) process.Kill(entireProcessTree: true);
+            await process.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    /// <summary>Tries until a stranger is connected, and has heard of the chain's topics.</summary>
+    private static async Task<Stranger> JoinAsync(IPEndPoint door, IPAddress source) => (await TestTime.UntilAsync(
+        async () =>
+        {
+            if (await Stranger.SecureAsync(door, source, Ct) is not { } stranger) return null;
+            if (await stranger.TryGossipAsync(Ct).WaitAsync(TestTime.Max, Ct)) return stranger;
+            stranger.Dispose();
+            return null;
+        },
+        static stranger => stranger is not null, _ => $"{source} was not let in."))!;
+}
