@@ -98,6 +98,7 @@ public sealed record HeadsReport
 /// <param name="StatusJson">Its last answer to <c>optimism_syncStatus</c>; null if there is none that counts.</param>
 /// <param name="Safe">What it called safe in its last answer; null if that counts for nothing, or named none.</param>
 /// <param name="Trouble">Stable name of the problem; null if there is none.</param>
+/// <param name="SilentSince">When one that is silent answered last; null if it is not silent, or has never answered.</param>
 [GenerateSerializer, Immutable, Alias("opsync.source-report")]
 public sealed record SourceReport(
     [property: Id(0)] SourceKind Kind,
@@ -105,4 +106,5 @@ public sealed record SourceReport(
     [property: Id(2)] string? Problem,
     [property: Id(3)] byte[]? StatusJson,
     [property: Id(4)] BlockId? Safe = null,
-    [property: Id(5)] string? Trouble = null);
+    [property: Id(5)] string? Trouble = null,
+    [property: Id(6)] DateTimeOffset? SilentSince = null);

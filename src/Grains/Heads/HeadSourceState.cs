@@ -17,6 +17,7 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(60);
 
     private readonly long _began = time.GetTimestamp();
+    private readonly SteadyTime _steady = new(time);
     private readonly SourceVotes _votes = new(default);
     private readonly Dictionary<string, Answer> _answers = new(StringComparer.Ordinal);
     private BlockId? _safe;   // what they called safe together last
@@ -71,7 +72,7 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
         _answers.TryGetValue(key, out Answer? before);
         _answers[key] = news.Problem is { } problem
             ? (before ?? new Answer(null, null, null)) with { Problem = problem }
-            : new Answer(news.StatusJson, null, time.GetTimestamp()) { Kind = news.Kind ?? endpoint?.Kind };
+            : new Answer(news.StatusJson, null, time.GetTimestamp()) { Kind = news.Kind ?? endpoint?.Kind, Heard = _steady.Now };
         if (news.Problem is null) _localSafe = news.LocalSafe?.Id;
         SourceWord word = new(news.Unsafe, news.Safe, news.Finalized, news.At, news.L1);
         if (news.Kind != SourceKind.Supernode && HasSupernode && Networks.HasInterop(chainId, time.GetUtcNow()))
@@ -114,7 +115,9 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
     {
         Answer? answer = _answers.GetValueOrDefault(e.Key);
         (string? trouble, string? problem) = Explain(e, answer);
-        return new SourceReport(answer?.Kind ?? e.Kind ?? SourceKind.OpNode, e.Place, problem, null, null, trouble);
+        return new SourceReport(
+            answer?.Kind ?? e.Kind ?? SourceKind.OpNode, e.Place, problem, null, null, trouble,
+            StandingOf(e) == SourceStanding.Silent ? HeardAt(answer) : null);
     })];
 
     /// <summary>All of them together, for people and for the gateways.</summary>
@@ -170,7 +173,7 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
     {
         SourceStanding.Silent => (
             "sourceSilent",
-            $"the trusted source of this chain (setting source) has not answered {SilenceOf(endpoint)}: {WhySilent(answer)}"),
+            $"the trusted source of this chain (setting source) has not answered {SilenceOf(answer)}: {WhySilent(answer)}"),
         SourceStanding.Stopped => (
             "sourceStopped",
             "it answers, but its safe blocks stand still while the chain goes on: look whether it has its L1 endpoint"),
@@ -180,8 +183,11 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
         _ => (null, null),
     };
 
-    private string SilenceOf(SourceEndpoint endpoint) => _answers.GetValueOrDefault(endpoint.Key)?.At is null ? "yet"
-        : $"for {(IsHeard(endpoint) ? SourceVotes.SilentAfter : StaleAfter).TotalSeconds:0} s";
+    /// <summary>A time, and no length: the text is kept, and a length in it would soon be wrong.</summary>
+    private string SilenceOf(Answer? answer) =>
+        HeardAt(answer) is { } at ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC") : "yet";
+
+    private DateTimeOffset? HeardAt(Answer? answer) => answer?.Heard is { } at ? _steady.TimeOfDay(at) : null;
 
     private static string WhySilent(Answer? answer) => answer?.Problem ?? "it was not asked yet";
 
@@ -212,5 +218,8 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
     private sealed record Answer(byte[]? StatusJson, string? Problem, long? At)
     {
         public SourceKind? Kind { get; init; }
+
+        /// <summary>The same as <see cref="At"/>, to be told as a time of day.</summary>
+        public Instant? Heard { get; init; }
     }
 }

@@ -18,6 +18,9 @@ internal static class ChainJudge
     /// <summary>A block reaches everybody within this time after it was due.</summary>
     private static readonly TimeSpan OnTheWay = TimeSpan.FromSeconds(4);
 
+    /// <summary>A source that is restarted answers again within this time of its last answer.</summary>
+    private static readonly TimeSpan SilencePatience = TimeSpan.FromMinutes(1);
+
     private const double DaysLeftMin = 7;
 
     public const string RangeStalled = "rangeStalled";
@@ -97,12 +100,20 @@ internal static class ChainJudge
         if (heads.Sources is []) return heads.Source?.Problem is { } silent   // a silo of a former version says no more
             ? [new Symptom("sourceSilent", TroubleLevel.Warning, Sentence(silent))] : [];
         bool areSilent = heads.Sources.All(static s => s.Trouble == "sourceSilent");
-        return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g => new Symptom(
-            g.Key, TroubleLevel.Warning, string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
+        return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
         {
-            Advice = !areSilent ? null
-                : (heads.Signer is null ? "No" : "New blocks go on, but no")
-                    + " block becomes safe or final meanwhile. Start it, or name a second source.",
+            Symptom found = new(
+                g.Key, TroubleLevel.Warning, string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
+            {
+                Advice = g.Key != "sourceSilent" ? null
+                    : !areSilent ? "The other sources decide alone what is safe and final. Start it, or take it out."
+                    : (heads.Signer is null ? "No" : "New blocks go on, but no")
+                        + " block becomes safe or final meanwhile. Start it, or name a second source.",
+            };
+
+            // The outage began with the last answer, and not when the silence was noticed.
+            DateTimeOffset? since = g.Min(static s => s.SilentSince);
+            return since is null ? found : found with { Since = since, Patience = SilencePatience };
         });
     }
 

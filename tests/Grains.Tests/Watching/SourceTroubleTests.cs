@@ -57,6 +57,21 @@ public sealed class SourceTroubleTests
         Assert.Empty(troubles);
     }
 
+    [Fact]
+    public void Silence_has_one_length_in_the_text_and_in_the_history()
+    {
+        for (int second = 0; second < 300; second++) LookAfterASecond(Manner.Good);
+        DateTimeOffset last = _time.GetUtcNow();
+        for (int second = 0; second < 108; second++) LookAfterASecond(Manner.Silent);
+        Assert.Contains(
+            FormattableString.Invariant($"has not answered since {last:yyyy-MM-dd HH:mm:ss} UTC"),
+            Assert.Single(_book.Verdict.Troubles).Text, StringComparison.Ordinal);
+
+        for (int second = 0; second < 90; second++) LookAfterASecond(Manner.Good);
+        Incident outage = Assert.Single(_book.List(_time.GetUtcNow()));
+        Assert.Equal((last, last.AddSeconds(111)), (outage.Began, outage.Ended));   // it is asked again 112 s after that answer
+    }
+
     /// <summary>The chain makes a block every second, L1 one every twelve, and the source is asked every four.</summary>
     private Incident[] LookAfterASecond(Manner manner)
     {
