@@ -390,10 +390,10 @@ internal sealed class NodeGrain(
         // The chain hears of it too: if others agree, a block is wrong for everybody.
         if (feed.Client is not { } client || Document.Kind != NodeKind.Engine || Document.IsHalted) return;
         ClientStanding standing = new(
-            Name, client, feed.Server?.Address, feed.Facts.Executed?.Block, feed.Refused,
+            Name, client, feed.Server?.Address, feed.Word.Executed, feed.Word.Refused,
             Run: $"{feed.Program?.Version} {Document.PausedAt:O} {Document.Returns}");
         TimeSpan pause = standing == _said ? SayAgainPeriod : SayPeriod;
-        if (_said?.Refused == feed.Refused && _said is not null && time.GetElapsedTime(_saidAt) < pause) return;
+        if (_said?.Refused == standing.Refused && _said is not null && time.GetElapsedTime(_saidAt) < pause) return;
         (_said, _saidAt) = (standing, time.GetTimestamp());
         await GrainFactory.GetHeads(Document.ChainId).ClientStands(standing);
     }

@@ -6,7 +6,7 @@ namespace OpSync.Sync.Heads;
 /// <param name="Node">Its name.</param>
 /// <param name="Client">Which program it is; empty if it does not say, and then its no does not count.</param>
 /// <param name="Machine">Where it runs; empty if nobody knows.</param>
-/// <param name="Executed">The newest block that it has executed.</param>
+/// <param name="Executed">The newest block that it has executed; null while it is away.</param>
 /// <param name="Refused">The block that it called invalid last. Those before count on, though the chain may have left
 /// them.</param>
 /// <param name="Run">Another one if the client has another version, or was resumed: it takes back what it called invalid.</param>

@@ -14,6 +14,7 @@ public abstract class NodeFeed(DateTimeOffset now)
     private readonly DateTimeOffset _start = now;
     private RateMeter _rate;
     private BlockId? _named;
+    private BlockId? _calledInvalid;   // in an answer to this feed, by the version that runs now
     private (BlockId?, BlockId?) _settled;
     private bool _tellsExecuted, _isAway;
     private TimeSpan _pause;
@@ -44,6 +45,12 @@ public abstract class NodeFeed(DateTimeOffset now)
     /// <summary>The block that the node called invalid, or null.</summary>
     public BlockId? Refused { get; protected set; }
 
+    /// <summary>What the chain is to hear of it: where it waits for blocks, and what it calls invalid. A node that is away waits
+    /// nowhere. What it refused before this feed began, or as another version, is not said again: it may have been
+    /// upgraded.</summary>
+    public (BlockId? Executed, BlockId? Refused) Word =>
+        (_isAway ? null : Facts.Executed?.Block, Refused == _calledInvalid ? Refused : null);
+
     /// <summary>How often it came back after it could not be reached. It may have another configuration then, and know a fork
     /// that it did not know.</summary>
     public int Returns { get; private set; }
@@ -73,12 +80,15 @@ public abstract class NodeFeed(DateTimeOffset now)
         else if (reply is NodeReply.Looked && _isAway) (_isAway, Refused, Returns) = (false, null, Returns + 1);
         if (reply is NodeReply.Looked { Heads: var heads })
         {
+            if (heads.Program?.Version != Program?.Version) _calledInvalid = null;
             (Client, Server, Program, _named, _tellsExecuted) =
                 (heads.Client, heads.Server, heads.Program, heads.Named, heads.TellsExecuted);
             _settled = (heads.Safe, heads.Finalized);
         }
         else if (reply is NodeReply.Headless) _named = null;
         Take(reply, now);
+        NodeAnswer? answer = (reply as NodeReply.Pushed)?.Answer ?? (reply as NodeReply.Chosen)?.Answer;
+        if (answer?.Status == NodeStatusCode.Invalid) _calledInvalid = Refused;
         Facts = Facts.Become(
             _named, _tellsExecuted ? Head : null, Refused is { } refused ? (refused, RefusedWhy) : null, Untold, now);
         if (Head?.Number > before) _rate.Add(now - _start, (long)(Head.Value.Number - before.Value), 0);

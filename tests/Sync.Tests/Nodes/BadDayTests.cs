@@ -66,6 +66,28 @@ public sealed class BadDayTests
         Assert.Equal((null, 1), (queue.Refused, queue.Returns));
     }
 
+    /// <summary>A refused block is offered to nobody. An old word that is said again would keep it so for ever.</summary>
+    [Fact]
+    public void Chain_hears_only_what_the_client_that_runs_now_has_said()
+    {
+        OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
+        DateTimeOffset now = DateTimeOffset.UnixEpoch;
+        EngineQueue queue = new(new EngineQueueOptions { Refused = chain[300] }, now);
+        Look("1");
+        Assert.Equal((chain[299], null), queue.Word);
+        queue.On(new NodeReply.Pushed(null, 0, PushEnd.Refused, new NodeAnswer(NodeStatusCode.Invalid), chain[300]), now);
+        Look("1");
+        Assert.Equal((chain[299], chain[300]), queue.Word);
+        Look("2");
+        Assert.Equal((chain[299], null), queue.Word);
+        queue.On(new NodeReply.Failed(new NodeAnswer(NodeStatusCode.Unreachable)), now);
+        Assert.Equal((null, null), queue.Word);
+
+        void Look(string version) => queue.On(
+            new NodeReply.Looked(new NodeHeads(chain[299], Program: new NodeProgram("reth", version)), StoredPlace.Canonical),
+            now);
+    }
+
     /// <summary>A far head would begin a staged sync, which in newer versions of reth only a restart ends.</summary>
     [Fact]
     public void Client_that_is_to_be_handed_its_blocks_never_hears_of_a_far_head()

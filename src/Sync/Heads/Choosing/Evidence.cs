@@ -84,6 +84,7 @@ public sealed record Evidence
         Clients = Clients.ToImmutableDictionary(static c => c.Key, c => c.Value with
         {
             At = now,
+            Waits = null,
             Invalid = [.. c.Value.Invalid.Select(i => i with { Since = Earlier(i.Since, now) })],
         }),
     };
@@ -125,11 +126,13 @@ public sealed record Evidence
     {
         ClientEvidence? before = Clients.GetValueOrDefault(said.Node);
         if (before is null && Clients.Count >= ClientsMax) return this;
+        ClientWait? waits = said.Executed is not { } head ? null
+            : before?.Said.Run == said.Run && before.Waits?.On == head ? before.Waits : new ClientWait(head, now);
         if (before?.Said.Executed?.Number > (said.Executed?.Number ?? 0)) said = said with { Executed = before.Said.Executed };
         ImmutableList<InvalidWord> invalid = before?.Said.Run == said.Run ? before.Invalid : [];
         if (said.Refused is { } block && !invalid.Exists(i => i.Block == block))
             invalid = invalid.RemoveRange(0, Math.Max(0, invalid.Count - InvalidMax + 1)).Add(new InvalidWord(block, now));
-        return this with { Clients = Clients.SetItem(said.Node, new ClientEvidence(said, invalid, now)) };
+        return this with { Clients = Clients.SetItem(said.Node, new ClientEvidence(said, invalid, now, waits)) };
     }
 
     /// <summary>Forgets clients that have fallen silent.</summary>
@@ -188,7 +191,12 @@ public sealed record SignedBranch(L2BlockRef Tip, DateTimeOffset HeardAt);
 
 /// <summary>What an execution client said last.</summary>
 /// <param name="Invalid">Blocks that it calls invalid.</param>
-public sealed record ClientEvidence(ClientWord Said, ImmutableList<InvalidWord> Invalid, DateTimeOffset At);
+/// <param name="Waits">Null while it is away.</param>
+public sealed record ClientEvidence(
+    ClientWord Said, ImmutableList<InvalidWord> Invalid, DateTimeOffset At, ClientWait? Waits = null);
+
+/// <summary>The block on which a client waits for the next one, and since when.</summary>
+public readonly record struct ClientWait(BlockId On, DateTimeOffset Since);
 
 /// <summary>A block that a client calls invalid, and since when.</summary>
 public readonly record struct InvalidWord(BlockId Block, DateTimeOffset Since);

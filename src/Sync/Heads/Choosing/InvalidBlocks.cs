@@ -6,11 +6,15 @@ namespace OpSync.Sync.Heads.Choosing;
 /// were set up in the same way: two have to agree for some seconds.</summary>
 /// <remarks>Two kinds of client are right. Nearly all are of one kind, so two machines count as well, unless the sources have
 /// gone past the block: their own client took it. Where any client has executed the block, those who refuse it are outdated,
-/// and they alone stop.</remarks>
+/// and they alone stop. So a client that waits right below the block has its say first: nobody gets a wrong block, and it could
+/// never show that the block is right.</remarks>
 internal static class InvalidBlocks
 {
     /// <summary>Time in which others execute a block and say so.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>Time in which a client that waits for a block gets it and answers: thousands may be fetched first.</summary>
+    private static readonly TimeSpan SayTime = TimeSpan.FromHours(1);
 
     /// <param name="safe">What it descends from is right.</param>
     public static List<BlockId> Find(Evidence evidence, Ancestry tree, BlockId? safe, DateTimeOffset now)
@@ -27,11 +31,15 @@ internal static class InvalidBlocks
             bool isAgreed = AreTwo(against, static c => c.Client, now)
                 || (!isPassed && AreTwo(against, static c => c.Machine, now));
             bool isRight = executed.Any(e => tree.Descends(e, block)) || (safe is { } s && tree.Descends(s, block));
-            if (isAgreed && !isRight) wrong.Add(block);
+            if (isAgreed && !isRight && !evidence.Clients.Values.Any(c => IsToSay(c, block, tree, now))) wrong.Add(block);
         }
 
         return wrong;
     }
+
+    private static bool IsToSay(ClientEvidence client, BlockId block, Ancestry tree, DateTimeOffset now) =>
+        client.Waits is { } waits && waits.On.Number + 1 == block.Number && now - waits.Since < SayTime
+        && !client.Invalid.Exists(i => i.Block == block) && tree.Descends(block, waits.On);
 
     private static bool AreTwo(
         IEnumerable<(ClientWord Said, DateTimeOffset Since)> words, Func<ClientWord, string> nameOf, DateTimeOffset now)

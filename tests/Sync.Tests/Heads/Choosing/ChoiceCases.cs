@@ -128,6 +128,34 @@ public sealed class ChoiceCases
         },
         hasSource: false, swingsMax: 0);
 
+    /// <summary>It was away at the upgrade, or is the first of a forgotten fleet to get the new version.</summary>
+    [Theory]
+    [InlineData("executes", true)]
+    [InlineData("refuses", false)]
+    [InlineData("goes away", false)]
+    [InlineData("says nothing for an hour", false)]
+    public async Task Client_that_comes_to_an_invalid_block_has_its_say(string what, bool isRight)
+    {
+        ChoiceWorld world = new(hasSource: false);
+        await world.RunAsync(Start);
+        BlockId block = world.Tip.Id, below = new(block.Number - 1, world.Tip.ParentHash);
+        world.CallInvalid(block, "reth", "a");
+        world.CallInvalid(block, "reth", "b");
+        await world.RunAsync(60);
+        Assert.Equal(below, world.Look.Heads.Whole);
+
+        world.CallValid(below, "reth", "c");
+        await world.RunAsync(10);
+        Assert.Equal(world.Tip.Id, world.Look.Heads.Whole);
+
+        if (what == "executes") world.CallValid(block, "reth", "c");
+        else if (what == "refuses") world.CallInvalid(block, "reth", "c");
+        else if (what == "goes away") world.CallValid(null, "reth", "c");
+        else world.Skipped = TimeSpan.FromHours(1);
+        await world.RunAsync(20);
+        Assert.Equal(isRight ? world.Tip.Id : below, world.Look.Heads.Whole);
+    }
+
     [Fact]
     public Task Source_knows_nothing_of_the_replacement() => PlayAsync(async w =>
     {

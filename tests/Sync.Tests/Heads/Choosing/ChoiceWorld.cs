@@ -164,7 +164,7 @@ internal sealed class ChoiceWorld
     public void CallInvalid(BlockId block, string client, string machine) =>
         Look.Take(new ClientWord(machine, client, machine, null, block, IsKept: true), Clock);
 
-    public void CallValid(BlockId block, string client, string machine) =>
+    public void CallValid(BlockId? block, string client, string machine) =>
         Look.Take(new ClientWord(machine, client, machine, block, null, IsKept: true), Clock);
 
     /// <summary>A client is another version now.</summary>
