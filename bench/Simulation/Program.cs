@@ -10,6 +10,8 @@ switch (args)
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, SeedRun.Fault);
     case ["followers", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, FollowRun.Fault);
+    case ["clients", ..]:
+        return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, NodeRun.Fault);
     case ["turns", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, TurnWorld.Fault);
     case ["follower", ..]:
@@ -29,7 +31,7 @@ switch (args)
     default:
         Console.Error.WriteLine(
             "usage: seeds COUNT [FIRST] | one SEED | trace SEED EVENTS | times COUNT | figures"
-                + " | followers COUNT [FIRST] | follower SEED EVENTS | turns COUNT [FIRST]");
+                + " | followers COUNT [FIRST] | follower SEED EVENTS | clients COUNT [FIRST] | turns COUNT [FIRST]");
         return 2;
 }
 

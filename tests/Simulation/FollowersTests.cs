@@ -1,4 +1,3 @@
-using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.SimulationKit;
 using OpSync.SimulationKit.Following;
@@ -9,23 +8,19 @@ namespace OpSync.Simulation;
 [Trait("Length", "Varies")]
 public sealed class FollowersTests
 {
-    private const int Usual = 50;
-    private const int Long = 400;
-
     [Fact]
     public void Followers_hold_whatever_their_seed()
     {
-        if (Number(SeedRun.SeedVariable) is { } one)
-        {
-            string? fault = FollowRun.Fault(one);
-            Assert.True(fault is null, fault);
-            return;
-        }
-
-        bool isLong = Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1";
-        string faults = SeedRun.Faults(0, Number(SeedRun.CountVariable) ?? (isLong ? Long : Usual), FollowRun.Fault);
+        string faults = SeedRun.Play(usual: 50, FollowRun.Fault);
         Assert.True(faults.Length == 0, faults);
     }
+
+    /// <summary>No client knew the upgrade, and the first one that got it was never offered the block that the others
+    /// refuse.</summary>
+    [Theory]
+    [InlineData(87)]
+    [InlineData(116)]
+    public void Followers_that_did_not_hold_once_do(int seed) => Assert.Null(FollowRun.Fault(seed));
 
     [Fact]
     public void Followers_of_one_seed_are_one_run()
@@ -58,7 +53,4 @@ public sealed class FollowersTests
         foreach (FollowNode node in world.Nodes) node.Store.IsCareless = true;
         Assert.Contains("does not descend from", Assert.Throws<SimulationException>(world.Run).Message, StringComparison.Ordinal);
     }
-
-    private static int? Number(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int number) ? number : null;
 }

@@ -44,6 +44,9 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     public void OnPointed(BlockId block) =>
         Unless(_vouched.Contains(block.Hash), $"made {block.Hash} canonical at {block.Number}, for which nobody vouches");
 
+    /// <summary>Somebody is told that a block is final.</summary>
+    public void OnFinal(BlockId block) => _final.Add(block);
+
     /// <summary>An event was dealt with.</summary>
     /// <param name="isDone">True if all that was wanted lately could be carried out.</param>
     public void OnStepped(bool isDone)
@@ -52,7 +55,7 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         ulong head = record.Unsafe?.Id.Number ?? 0, safe = record.Safe?.Id.Number ?? 0;
         Unless(safe <= head, $"has its safe head {safe} above its head {head}");
         Unless((record.Finalized?.Id.Number ?? 0) <= safe, $"has its finalized head {record.Finalized?.Id.Number} above {safe}");
-        if (record.Finalized is { } final) _final.Add(final.Id);
+        if (record.Finalized is { } final) OnFinal(final.Id);
         if (isDone) CheckRefused(record);
         if (FindTwice(record.Filling.Values) is var (one, other)) Unless(false, $"has {one} and {other} fetched at a time");
         if (record.Solid == _whole || record.Solid != record.Unsafe?.Id || record.Solid is not { } whole) return;

@@ -38,6 +38,7 @@ public sealed class FollowNode
             i => new SimSource(world, plan, $"{i}"))];
         _store = new SimHeadStore(Store, world.Tree, world.Replacements) { Meddle = Disturb };
         _ranges = new SimHeadRanges(Store, hash => world.Fetch(this, hash), _store.Call);
+        Clients = [.. Enumerable.Range(0, plan.Clients).Select(i => new FollowClient(world, this, $"client {i} of {name}"))];
         Start();
     }
 
@@ -45,12 +46,17 @@ public sealed class FollowNode
 
     public IReadOnlyList<SimSource> Sources { get; }
 
+    public IReadOnlyList<FollowClient> Clients { get; }
+
     public FollowChecks Checks { get; }
 
     public StoredChain Store { get; }
 
     /// <summary>What it knows and tells.</summary>
     public FollowRecord Record { get; private set; } = new();
+
+    /// <summary>True if none of its blocks is known to be right.</summary>
+    public bool IsUnsure => _look.Heads.IsUnsure;
 
     public bool IsUp { get; private set; }
 
@@ -91,6 +97,7 @@ public sealed class FollowNode
         After(_world.Short(), Tick);
         if (_plan.SourceLag is not null) After(_world.Short(), AskSources);
         if (_world.Plan.HasOthers) After(_world.Others.Pause(), Meddle);
+        foreach (FollowClient client in Clients) client.Start();
     }
 
     /// <summary>Ends the process, wherever it is. What was stored and written remains.</summary>
@@ -98,6 +105,7 @@ public sealed class FollowNode
     {
         IsUp = false;
         _life++;
+        foreach (FollowClient client in Clients) client.Feed.Stop();
     }
 
     /// <summary>A gossiped block came.</summary>
@@ -123,9 +131,8 @@ public sealed class FollowNode
         });
     }
 
-    /// <summary>An execution client behind it calls a block invalid.</summary>
-    public void CallInvalid(BlockId block, string client) =>
-        _look.Take(new ClientWord(client, client, "", null, block, IsKept: true), Steady);
+    /// <summary>An execution client says where it stands.</summary>
+    public void Take(ClientWord word) => _look.Take(word, Steady);
 
     /// <summary>Arranges something within this life.</summary>
     public void After(TimeSpan delay, Action act)
@@ -191,9 +198,13 @@ public sealed class FollowNode
         FollowRecord before = Record;
         Record = HeadView.Of(_look);
         if ((before.Solid, before.Unsafe?.Id, before.Safe?.Id) != (Record.Solid, Record.Unsafe?.Id, Record.Safe?.Id))
+        {
             _world.Trace.Add(
                 _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Record.Solid)} below "
                     + $"{EventText.Of(Record.Unsafe?.Id)}, safe {EventText.Of(Record.Safe?.Id)}");
+            foreach (FollowClient client in Clients) client.Feed.Hear();
+        }
+
         if (before.Finalized?.Id != Record.Finalized?.Id)
             _world.Trace.Add(_world.Agenda.Now, $"{Name} calls {Record.Finalized?.Id} final");
         if (_hasLooked && !Store.HasChangedSince(Record.ChangesSeen)) Check();

@@ -51,6 +51,9 @@ public sealed record FollowPlan
     /// <summary>The signer changes after so many blocks.</summary>
     public int? RotatedAfter { get; init; }
 
+    /// <summary>The first block of an upgrade, which half of the clients do not know; null for none.</summary>
+    public ulong? UpgradeAt { get; init; }
+
     /// <summary>True if strangers, and signers whose time is over, send blocks of their own.</summary>
     public required bool HasLiars { get; init; }
 
@@ -63,8 +66,10 @@ public sealed record FollowPlan
         Random random = new(seed);
         bool isRough = random.Next(4) != 0;
         double Share(double max) => isRough && random.Next(3) != 0 ? max * random.NextDouble() : 0;
-        int blocks = random.Next(100, 400);
-        TimeSpan blockTime = TimeSpan.FromSeconds(random.Next(6) switch { 0 => 1, 1 => 60, 2 => 0.2, _ => 2 });
+        int before = random.Next(1, 300), blocks = random.Next(100, 400);
+
+        // At a minute each, the time of a former signer runs out within the world. Such a world costs as much as ten others.
+        TimeSpan blockTime = TimeSpan.FromSeconds(random.Next(40) switch { 0 => 60, < 10 => 0.2, < 20 => 1, _ => 2 });
 
         // The new signer has to sign the last blocks: who was down at the change knows no other.
         int rotated = random.Next(blocks);
@@ -73,10 +78,8 @@ public sealed record FollowPlan
         {
             Seed = seed,
             Followers = [.. Enumerable.Range(0, random.Next(2, 6)).Select(_ => FollowerPlan.Next(random))],
-
-            // At a minute each, the time of a former signer runs out within the world.
             BlockTime = blockTime,
-            BlocksBefore = random.Next(1, 300),
+            BlocksBefore = before,
             Blocks = blocks,
             Loss = Share(0.3),
             Doubled = Share(0.2),
@@ -86,6 +89,7 @@ public sealed record FollowPlan
             Outages = Share(0.1),
             DisturbedEvery = isRough ? random.Next(10, 100) : int.MaxValue,
             RotatedAfter = random.Next(2) == 0 && isHeard ? rotated : null,
+            UpgradeAt = random.Next(2) == 0 ? (ulong)(before + 1 + random.Next(blocks)) : null,
             HasLiars = random.Next(2) == 0,
             HasGhosts = random.Next(3) == 0,
             HasInvalid = random.Next(3) == 0,
@@ -100,11 +104,13 @@ public sealed record FollowPlan
 /// <param name="SourceLag">Blocks that its trusted source is behind; null without one.</param>
 /// <param name="SafeLag">Blocks from the source's newest block down to its safe one.</param>
 /// <param name="Sources">Trusted sources that it has, if any.</param>
-public sealed record FollowerPlan(ulong Depth, int? SourceLag, int SafeLag, int Sources)
+/// <param name="Clients">Execution clients that it feeds.</param>
+public sealed record FollowerPlan(ulong Depth, int? SourceLag, int SafeLag, int Sources, int Clients)
 {
     public static FollowerPlan Next(Random random) => new(
         random.Next(4) switch { 0 => ulong.MaxValue, 1 => (ulong)random.Next(1, 200), _ => 0 },
         random.Next(2) == 0 ? null : random.Next(3) == 0 ? random.Next(200) : random.Next(5),
         random.Next(2) == 0 ? random.Next(10) : random.Next(200),
-        random.Next(1, 4));
+        random.Next(1, 4),
+        random.Next(5) == 0 ? random.Next(1, 5) : 0);
 }

@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Following;
 /// that alone.</summary>
 internal sealed class FollowReader
 {
-    private readonly SortedDictionary<ulong, Hash32> _copy = [];
+    private readonly List<BlockId> _copy = [];
     private BlockId? _told;
     private long _seen;
 
@@ -25,8 +25,8 @@ internal sealed class FollowReader
             if (store.Find(n) is not { Rank: >= TrustRank.Signed }) return;   // it has changed again: the next word is on its way
         }
 
-        foreach (ulong gone in _copy.Keys.Where(n => n >= next || n < from).ToArray()) _copy.Remove(gone);
-        for (ulong n = next; n <= stored.Number; n++) _copy[n] = store.Find(n)!.Value.Hash;
+        _copy.RemoveAll(b => b.Number >= next || b.Number < from);
+        for (ulong n = next; n <= stored.Number; n++) _copy.Add(new BlockId(n, store.Find(n)!.Value.Hash));
         (_told, _seen) = (stored, record.Reorganisations is [.., var latest] ? latest.Sequence : 0);
         foreach ((ulong n, Hash32 hash) in _copy)
         {

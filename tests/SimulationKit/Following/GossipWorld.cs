@@ -92,7 +92,9 @@ public sealed class GossipWorld
         TimeSpan limit = Agenda.Now + SettleMax + (10 * Plan.BlockTime);
         while (Nodes.Any(n => FindLack(n) is not null))
         {
-            if (Agenda.TryStep(limit)) continue;
+            TimeSpan next = Agenda.Now + TimeSpan.FromSeconds(1);   // to look costs more than a step
+            while (Agenda.Now < next && Agenda.TryStep(limit)) { }
+            if (Agenda.Now >= next) continue;
             IEnumerable<string> lacks = Nodes.Where(n => FindLack(n) is not null).Select(n => $"{n.Name} {FindLack(n)}");
             throw new SimulationException(string.Join("; ", lacks));
         }
@@ -160,6 +162,8 @@ public sealed class GossipWorld
         if (record.Unsafe?.Id != _tip.Id) return $"has the head {record.Unsafe?.Id}, not {_tip.Id}";
         if (record.Solid != _tip.Id) return $"is whole up to {record.Solid} only, not {_tip.Id}";
         if (record.Dispute is { } dispute) return $"is in {dispute}";
+        if (node.Clients.FirstOrDefault(c => c.Model.OutdatedFrom is null && c.Model.Head != _tip.Id) is { } client)
+            return $"leaves {client} at {client.Model.Head}: {client.Feed.Queue.Status}";
         return node.State == FollowState.Behind ? "says that it is behind" : node.Store.FindBreak(record.From!.Value, _tip.Id);
     }
 
@@ -204,7 +208,7 @@ public sealed class GossipWorld
         if (_tip.Id.Number < _lastAt) Agenda.AfterAnyway(Plan.BlockTime * pause, Produce);
     }
 
-    /// <summary>Execution clients behind each service call a block invalid.</summary>
+    /// <summary>Execution clients that silos of the last release feed call a block invalid: they say so once.</summary>
     private void CallInvalid(BlockId block, params string[] clients)
     {
         foreach (FollowNode node in Nodes)
@@ -212,7 +216,7 @@ public sealed class GossipWorld
             foreach (string client in clients)
             {
                 TimeSpan delay = TimeSpan.FromSeconds(20 * Random.NextDouble());
-                Agenda.AfterAnyway(delay, () => node.CallInvalid(block, client));
+                Agenda.AfterAnyway(delay, () => node.Take(new ClientWord(client, client, "", null, block, IsKept: true)));
             }
         }
     }
@@ -226,6 +230,10 @@ public sealed class GossipWorld
         {
             (node.Side, node.Skew) = (0, TimeSpan.Zero);
             node.Start();
+
+            // Where no client knows the upgrade, one gets it. The others stay as they are, and must hold up nobody.
+            if (node.Clients is [var first, ..] && node.Clients.All(static c => c.Model.OutdatedFrom is not null))
+                first.Upgrade();
         }
     }
 
@@ -233,7 +241,7 @@ public sealed class GossipWorld
     {
         FollowNode node = Nodes[Random.Next(Nodes.Count)];
         TimeSpan time = Plan.BlockTime * Random.Next(1, 60);
-        switch (Random.Next(4))
+        switch (Random.Next(node.Clients.Count > 0 ? 6 : 4))
         {
             case 0:
                 Trace.Add(Agenda.Now, "restarted", node.Name);
@@ -252,6 +260,9 @@ public sealed class GossipWorld
                 {
                     foreach (FollowNode other in Nodes) other.Side = 0;
                 });
+                break;
+            case > 3:
+                node.Clients[Random.Next(node.Clients.Count)].Kill(time);
                 break;
             default:
                 node.Skew = TimeSpan.FromSeconds(Random.Next(-70, 70));

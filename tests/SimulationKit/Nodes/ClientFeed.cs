@@ -21,6 +21,9 @@ public sealed class ClientFeed(IFedChain chain, ClientModel model, ClientPlan pl
     /// <summary>What the service knows of the chain and of itself.</summary>
     public EngineQueueOptions Options { get; init; } = new();
 
+    /// <summary>What the client says of its program; null for nothing.</summary>
+    public NodeProgram? Program { get; set; }
+
     protected override NodeFeed MakeQueue(DateTimeOffset now) =>
         new EngineQueue(Options with { Refused = Refused, Mode = plan.Mode, IsAlone = Queue?.IsAlone ?? false }, now);
 
@@ -30,7 +33,7 @@ public sealed class ClientFeed(IFedChain chain, ClientModel model, ClientPlan pl
         {
             case NodeStep.Look:
                 model.Work();
-                NodeHeads heads = new(model.Head, model.Safe, model.Finalized, model.Progress, model.Name);
+                NodeHeads heads = new(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Program: Program);
                 return (new NodeReply.Looked(heads, PlaceOf(model.Head)), default);
             case NodeStep.Compare { Number: var number }:
                 return (model.Tells(number) ? new NodeReply.Compared(number, model.At(number), Stored(number))

@@ -19,6 +19,9 @@ public abstract class FeedShell(IFedChain chain, IFeedWorld world, string name, 
     /// <summary>Called after each step.</summary>
     public Action Stepped { get; init; } = static () => { };
 
+    /// <summary>Called when the node needs blocks that are not stored.</summary>
+    public Action<NodeStep.Fetch> Ordered { get; init; } = static _ => { };
+
     /// <summary>Lives of the node that have ended.</summary>
     public int Deaths { get; set; }
 
@@ -113,9 +116,10 @@ public abstract class FeedShell(IFedChain chain, IFeedWorld world, string name, 
         After(world.Short(), () =>
         {
             int deaths = Deaths;
+            if (step is NodeStep.Fetch fetch) Ordered(fetch);
             (NodeReply reply, TimeSpan time) = !IsUp ? (Unreachable(), TimeSpan.Zero)
                 : step is NodeStep.Fetch ? (new NodeReply.Ordered("They are being fetched."), TimeSpan.Zero) : Carry(step, said);
-            world.Trace.Add(world.Agenda.Now, $"{name} {step} -> {reply}");
+            world.Trace.Add(world.Agenda.Now, name, detail: (step, reply));
             After(delay + time, () =>
             {
                 Queue.On(deaths == Deaths ? reply : Unreachable(), world.Agenda.Wall);

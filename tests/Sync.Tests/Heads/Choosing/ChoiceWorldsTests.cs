@@ -1,17 +1,13 @@
-using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.TestKit;
+using OpSync.SimulationKit;
 
 namespace OpSync.Sync.Tests.Heads.Choosing;
 
 /// <summary>Random worlds of one to four events. One seed is one world: <c>OPSYNC_SEED</c> plays it alone, and tells it step by
 /// step.</summary>
-[Trait("Length", "Varies")]
 public sealed class ChoiceWorldsTests
 {
-    private const int Usual = 150, Long = 300;
-
     private static readonly string[] Ordinary =
     [
         "failover", "replace", "l1", "silent", "reset", "anchor", "jumps", "older", "deaf", "restart", "crash", "away", "flaky",
@@ -22,21 +18,12 @@ public sealed class ChoiceWorldsTests
     private static readonly string[] Broken = ["ghost", "mixed", "lost", "plain", "justSynced"];
 
     [Fact]
-    public async Task Worlds_hold_whatever_their_seed()
+    public void Worlds_hold_whatever_their_seed()
     {
-        int? one = Number("OPSYNC_SEED");
-        int first = one ?? 0, count = one is null ? Number("OPSYNC_SEEDS") ?? (Rounds.AreMany ? Long : Usual) : 1;
-        List<string> faults = [];
-        for (int seed = first; seed < first + count; seed++)
-        {
-            if (await PlayAsync(seed, isTold: one is not null) is { } fault) faults.Add(fault);
-        }
-
-        Assert.True(faults.Count == 0, $"{faults.Count} of {count} worlds:\n{string.Join('\n', faults.Take(40))}");
+        bool isTold = Environment.GetEnvironmentVariable(SeedRun.SeedVariable) is not null;
+        string faults = SeedRun.Play(usual: 150, seed => PlayAsync(seed, isTold).GetAwaiter().GetResult());   // nothing waits
+        Assert.True(faults.Length == 0, faults);
     }
-
-    private static int? Number(string variable) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int number) ? number : null;
 
     private static async Task<string?> PlayAsync(int seed, bool isTold)
     {

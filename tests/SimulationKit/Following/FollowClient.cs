@@ -1,0 +1,117 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
+
+namespace OpSync.SimulationKit.Following;
+
+/// <summary>An op-reth behind a service. It is fed with what the service's look has published, and what it executes or refuses
+/// goes into the evidence. It dies now and then, and may not know the upgrade of its world.</summary>
+public sealed class FollowClient : IFedChain, IFeedWorld
+{
+    private readonly GossipWorld _world;
+    private readonly FollowNode _node;
+    private readonly string _name;
+    private int _returns, _counted;
+
+    public FollowClient(GossipWorld world, FollowNode node, string name)
+    {
+        (_world, _node, _name) = (world, node, name);
+        Model = new ClientModel(Genesis, ClientKind.Reth) { Clock = () => Agenda.Wall };
+        ulong has = world.Tip.Id.Number - (ulong)world.Random.Next((int)Math.Min(50, world.Tip.Id.Number));
+        foreach (L2BlockRef block in Down(world.Tree.Ancestor(world.Tip, has), 1).Reverse())
+            Model.NewPayload(block.Id, block.ParentHash);
+        Model.Choose(world.Tree.Ancestor(world.Tip, has).Id, null, null);
+        if (world.Random.Next(2) == 0) Model.OutdatedFrom = world.Plan.UpgradeAt;
+
+        ClientPlan plan = new(ClientKind.Reth, 0, IsDeadFinal: false, Short(), HasPeers: false, NodeSyncMode.ConsensusLayer);
+        Feed = new ClientFeed(this, Model, plan, this, name)
+        {
+            Options = new EngineQueueOptions { BlockTime = world.Plan.BlockTime },
+            Stepped = Say,
+            Ordered = Fetch,
+        };
+    }
+
+    public ClientModel Model { get; }
+
+    public ClientFeed Feed { get; }
+
+    public Agenda Agenda => _world.Agenda;
+
+    public Trace Trace => _world.Trace;
+
+    public BlockId Genesis => _world.Chain.Genesis;
+
+    public BlockId? Stored => _node.IsUnsure ? null : _node.Record.Solid;
+
+    public BlockId? Safe => _node.Record.Safe?.Id;
+
+    public BlockId? Finalized => _node.Record.Finalized?.Id;
+
+    public override string ToString() => _name;
+
+    public CanonicalEntry? At(ulong number) => _node.Store.Find(number);
+
+    public Hash32? ParentOf(Hash32 hash) => _node.Store.Has(hash) ? _world.Tree.Find(hash)?.ParentHash : null;
+
+    public TimeSpan Short() => _world.Short();
+
+    public void OnChoose(NodeStep.Choose heads, BlockId? said)
+    {
+        if (heads.Finalized is { } final) _node.Checks.OnFinal(final);
+        L2BlockRef head = _world.Tree.Find(heads.Head.Hash) ?? new L2BlockRef(Genesis, default, 0, null, 0);
+        foreach (BlockId? named in (BlockId?[])[heads.Safe, heads.Finalized])
+        {
+            if (named is { Number: > 0 } below && _world.Tree.Ancestor(head, below.Number).Id != below)
+                throw new SimulationException($"{this} hears of the head {heads.Head} and of {below}, which is not below");
+        }
+    }
+
+    /// <summary>The service begins to feed it.</summary>
+    public void Start()
+    {
+        _counted = 0;
+        Feed.Start();
+    }
+
+    /// <summary>It dies, loses its newest blocks, and comes back after a time.</summary>
+    public void Kill(TimeSpan time)
+    {
+        Trace.Add(Agenda.Now, "killed", _name, 0, time);
+        (Feed.IsUp, Feed.Deaths) = (false, Feed.Deaths + 1);
+        Model.Restart(_world.Random.Next(4));
+        Agenda.AfterAnyway(time, () => Feed.IsUp = true);
+    }
+
+    /// <summary>It gets a version that knows the upgrade.</summary>
+    public void Upgrade()
+    {
+        (Model.OutdatedFrom, Feed.Program) = (null, new NodeProgram(Model.Name, "new"));
+        Kill(TimeSpan.FromSeconds(_world.Random.Next(1, 20)));
+    }
+
+    private void Say()
+    {
+        NodeFeed feed = Feed.Queue;
+        (_returns, _counted) = (_returns + feed.Returns - _counted, feed.Returns);
+        if (feed.Client is not { } client) return;
+        string run = $"{feed.Program?.Version} {_returns}";
+        _node.Take(new ClientWord(_name, client, _name, feed.Word.Executed, feed.Word.Refused, run));
+    }
+
+    /// <summary>A range gets what it needs from below the stored blocks.</summary>
+    private void Fetch(NodeStep.Fetch wanted)
+    {
+        if (Stored is not { } top || _world.Fetch(_node, top.Hash) is not { } anchor) return;
+        foreach (L2BlockRef block in Down(anchor, wanted.First)) _node.Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
+    }
+
+    private IEnumerable<L2BlockRef> Down(L2BlockRef top, ulong first)
+    {
+        for (L2BlockRef? at = top; at is { } block && block.Id.Number >= first; at = _world.Tree.Find(block.ParentHash))
+            yield return block;
+    }
+}
