@@ -33,7 +33,6 @@ public static class LongChainBench
         if (PostgresServer.Obstacle is { } obstacle) throw new InvalidOperationException(obstacle);
         await using PostgresServer server = await PostgresServer.StartAsync(isDurable: true);
         Console.WriteLine(await server.VersionAsync());
-        await CompareAppendsAsync(await server.CreateDatabaseAsync());
         foreach (string arg in args)
         {
             long blocks = long.Parse(arg, CultureInfo.InvariantCulture);
@@ -48,47 +47,6 @@ public static class LongChainBench
         }
 
         return 0;
-    }
-
-    /// <summary>Appends with the triggers that keep runs and hashes up to date, and without them, in turns.</summary>
-    private static async Task CompareAppendsAsync(string connectionString)
-    {
-        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(
-            new PostgresOptions { ConnectionString = connectionString });
-        PostgresBlockStore store = await database.OpenBlocksAsync(new ChainIdentity(901, default), default);
-        Appender appender = new(store, tip: 0);
-        // One call at a time: the pool has one connection, and so one process of the server works for us.
-        await using NpgsqlCommand ask = database.Source.CreateCommand("SELECT pg_backend_pid()");
-        using Process backend = Process.GetProcessById((int)(await ask.ExecuteScalarAsync())!);
-        foreach (int group in (int[])[1, Group])
-        {
-            List<double>[] times = [[], []], processor = [[], []];
-            for (int turn = 0; turn < 24; turn++)
-            {
-                string how = turn % 2 == 0 ? "ENABLE" : "DISABLE";
-                await using NpgsqlCommand set = database.Source.CreateCommand(
-                    $"ALTER TABLE opsync_canonical {how} TRIGGER USER; ALTER TABLE opsync_blocks {how} TRIGGER USER");
-                await set.ExecuteNonQueryAsync();
-                await appender.AppendAsync(group);   // plans are made anew
-                backend.Refresh();
-                TimeSpan before = backend.TotalProcessorTime;
-                int rounds = group == 1 ? 200 : 12;
-                for (int i = 0; i < rounds; i++)
-                {
-                    Stopwatch time = Stopwatch.StartNew();
-                    await appender.AppendAsync(group);
-                    times[turn % 2].Add(time.Elapsed.TotalMilliseconds);
-                }
-
-                backend.Refresh();
-                processor[turn % 2].Add((backend.TotalProcessorTime - before).TotalMilliseconds / rounds);
-            }
-
-            Console.WriteLine($"append of {group}, with and without triggers: {Median(times[0]):F2} and {Median(times[1]):F2} ms,"
-                + $" of the server's processor time {Median(processor[0]):F2} and {Median(processor[1]):F2} ms");
-        }
-
-        static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
     }
 
     /// <summary>Makes a long chain in a data directory, or looks at it. In two processes, the memory of the second is that of a
@@ -126,6 +84,10 @@ public static class LongChainBench
         await ReportAsync("by hash, the newest", Rounds, i => store.GetAsync(HashOf(tip - (ulong)i), default).AsTask());
         await ReportAsync("by hash, the oldest", Rounds, i => store.GetAsync(HashOf((ulong)i), default).AsTask());
         await ReportAsync("by hash, not stored", Rounds, i => store.GetAsync(HashOf(~(ulong)i), default).AsTask());
+
+        LookBench heads = new(store, tip, HashOf);
+        await ReportAsync("first look at the heads", Rounds, _ => heads.BeginAsync());
+        await ReportAsync("look at the heads", Rounds, _ => heads.LookAsync());
 
         Appender appender = new(store, tip);
         await ReportAsync("append one block", Rounds, _ => appender.AppendAsync(1));
