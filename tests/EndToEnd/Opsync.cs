@@ -7,6 +7,11 @@ namespace OpSync.EndToEnd;
 /// <summary>Runs the <c>opsync</c> command: in a process of its own, as users do, or in this one, which saves a start.</summary>
 internal static class Opsync
 {
+    /// <summary>What starts the program. <c>TESTED_OPSYNC</c> names a published one: that is what users run, and it starts in
+    /// half the time.</summary>
+    public static string[] Command { get; } = Environment.GetEnvironmentVariable("TESTED_OPSYNC") is { Length: > 0 } published
+        ? [published] : ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
+
     /// <summary>Runs a command to its end. Only the long form of the tests starts a process for it.</summary>
     public static Task<Result> RunAsync(params string[] arguments) =>
         Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? RunApartAsync(arguments) : RunHereAsync(arguments);
@@ -71,7 +76,7 @@ internal static class Opsync
     /// <summary>Starts it by another program, which runs the command that follows its own arguments and becomes it.</summary>
     public static Process StartBehind(string[] launcher, string[] arguments)
     {
-        string[] command = [.. launcher, "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll"), .. arguments];
+        string[] command = [.. launcher, .. Command, .. arguments];
         return Process.Start(new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,

@@ -8,8 +8,8 @@ namespace OpSync.EndToEnd;
 /// <summary>An <c>opsync up</c> in a process of its own.</summary>
 internal sealed class Service : IAsyncDisposable
 {
-
     private readonly Process _process;
+    private bool _isDisposed;
 
     private Service(Process process, string address)
     {
@@ -96,6 +96,8 @@ internal sealed class Service : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (_isDisposed) return;   // an error here would hide why a test has failed
+        _isDisposed = true;
         await KillAsync();
         Http.Dispose();
         _process.Dispose();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OpSync.EndToEnd;
 using OpSync.TestKit;
 using Xunit;
 
@@ -39,7 +40,10 @@ internal sealed class ReleasedProgram
     /// <summary>Starts a member with this program in the place of today's, until <see cref="Leave"/> is told its name.</summary>
     /// <param name="name">A file that is not there yet.</param>
     public string[] Launcher(string name) =>
-        ["sh", "-c", $"if [ -e '{name}' ]; then exec \"$@\"; fi; shift 3; exec dotnet exec '{_program}' \"$@\"", "sh"];
+    [
+        "sh", "-c",
+        $"if [ -e '{name}' ]; then exec \"$@\"; fi; shift {Opsync.Command.Length}; exec dotnet exec '{_program}' \"$@\"", "sh",
+    ];
 
     /// <summary>Has the next start of a member take today's program.</summary>
     public void Leave(string name) => File.WriteAllText(name, "");
