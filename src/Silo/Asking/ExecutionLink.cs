@@ -9,6 +9,7 @@ using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
 using OpSync.Libp2p.Swarms;
+using OpSync.Libp2p.Transport;
 using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Asking;
@@ -177,15 +178,8 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork nodes, LinkCon
     private async Task<Connected?> DialAsync()
     {
         _rest = TimeSpan.Zero;
-        foreach (EnodeUrl url in nodes.Members.Count > 0 ? _addresses : [])
+        await foreach ((EnodeUrl url, IPEndPoint address) in ResolveAsync().ConfigureAwait(false))
         {
-            IPEndPoint? address = await ResolveAsync(url).ConfigureAwait(false);
-            if (address is null)
-            {
-                _problem = $"{url.Host} has no address";
-                continue;
-            }
-
             ExecutionNetwork.Member member = nodes.Members[_guess % nodes.Members.Count];
             ConnectResult? result = await nodes.DialAsync(member, url.PublicKey, address, Stopped).ConfigureAwait(false);
             _rest = nodes.RestOf(address);
@@ -200,16 +194,23 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork nodes, LinkCon
         return null;
     }
 
-    private async Task<IPEndPoint?> ResolveAsync(EnodeUrl url)
+    /// <summary>Each address of each name: one of a family that the client does not listen on leads nowhere.</summary>
+    private async IAsyncEnumerable<(EnodeUrl, IPEndPoint)> ResolveAsync()
     {
-        try
+        foreach (EnodeUrl url in nodes.Members.Count > 0 ? _addresses : [])
         {
-            IPAddress[] found = await Dns.GetHostAddressesAsync(url.Host, Stopped).ConfigureAwait(false);
-            return found.Length == 0 ? null : new IPEndPoint(found[0], url.TcpPort);
-        }
-        catch (System.Net.Sockets.SocketException)
-        {
-            return null;
+            IPAddress[] found;
+            try
+            {
+                found = await Dns.GetHostAddressesAsync(url.Host, Stopped).ConfigureAwait(false);
+            }
+            catch (System.Net.Sockets.SocketException)
+            {
+                found = [];
+            }
+
+            if (found.Length == 0) _problem = $"{url.Host} has no address";
+            foreach (IPAddress ip in found.Take(TcpTransport.ResolvedMax)) yield return (url, new IPEndPoint(ip, url.TcpPort));
         }
     }
 
