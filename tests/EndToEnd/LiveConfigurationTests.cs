@@ -63,6 +63,10 @@ public sealed class LiveConfigurationTests : IDisposable
         // A second start here, and a command, know the service by the same file.
         Assert.Contains("OpSync runs already", (await Opsync.RunAsync(
             "up", "--config", _temp["opsync.json"])).ExpectExit(1).Error, StringComparison.Ordinal);
+
+        // A command that has read the file of another service names that one.
+        service.Http.DefaultRequestHeaders.Add("OpSync-Service", "another");
+        Assert.Equal(HttpStatusCode.MisdirectedRequest, (await AskAsync(service, "two")).StatusCode);
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 
