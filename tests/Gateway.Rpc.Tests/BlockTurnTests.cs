@@ -24,17 +24,15 @@ public sealed class BlockTurnTests
         using World world = new(places: 1);
 
         // Another caller comes while the block is fetched, and is the next one then.
-        Task<IDisposable?>? other = null;
+        Task<IDisposable>? other = null;
         world.Reader.Read = () =>
         {
             other ??= world.Blocks.EnterAsync(world.CallOf(2)).AsTask();
             return Page();
         };
-        (BlockTransactions? block, RpcError? error) = await world.Blocks.ReadTransactionsAsync(
-            world.CallOf(1), Id, new TransactionMemory(1, 1));
-        Assert.Null(error);
+        BlockTransactions? block = await world.Blocks.ReadTransactionsAsync(world.CallOf(1), Id, new TransactionMemory(1, 1));
         Assert.NotEmpty(block!.Transactions);
-        (await other!)!.Dispose();
+        (await other!).Dispose();
     }
 
     /// <summary>The calls of a batch look for their transactions at the same time, and in the same blocks.</summary>
@@ -67,15 +65,27 @@ public sealed class BlockTurnTests
             lock (counting) most = Math.Max(most, ++held);
             return Page();
         };
-        RpcError?[] errors = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => world.Blocks.WriteAsync(
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => world.Blocks.WriteAsync(
             world.CallOf(1), new BlockName(Id.Number), (_, _) =>
             {
                 lock (counting) held--;
-                return null;
             })));
-        Assert.All(errors, Assert.Null);
         Assert.Equal(0, held);
         Assert.InRange(most, 1, places);
+    }
+
+    /// <summary>The sync status is the trusted source's. It only takes a later head from here.</summary>
+    [Fact]
+    public async Task Caller_without_a_turn_is_refused_a_block_but_does_without_the_head()
+    {
+        using World world = new(places: 1, patience: TimeSpan.FromMilliseconds(1));
+        world.Reader.Read = Page;
+        using IDisposable taken = await world.Blocks.EnterAsync(world.CallOf(2));
+
+        RpcException refusal = await Assert.ThrowsAsync<RpcException>(
+            () => world.Blocks.LookAsync(world.CallOf(1), new BlockName(Id.Number), static _ => true));
+        Assert.Equal(RpcError.Busy("blocks are read"), refusal.Error);
+        Assert.Null(await world.Blocks.ReadHeadAsync(world.CallOf(1)));
     }
 
     private BlockPage Page() =>
@@ -87,13 +97,13 @@ public sealed class BlockTurnTests
         private readonly GatewaySettings _settings;
         private readonly CallerMetrics _metrics = new();
 
-        public World(int places)
+        public World(int places, TimeSpan? patience = null)
         {
             _settings = Samples.Settings(limits: new RpcLimits
             {
                 BlocksMax = places,
                 CallerBlocksMax = places,
-                TurnTimeout = TestTime.Max,
+                TurnTimeout = patience ?? TestTime.Max,
             });
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;
@@ -124,6 +134,7 @@ public sealed class BlockTurnTests
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
             if (targetMethod!.Name == nameof(IBlockReaderGrain.Read)) return Task.FromResult(Read());
+            if (targetMethod.Name == nameof(IBlockReaderGrain.GetHead)) return Task.FromResult<BlockId?>(Read().Blocks[0].Block);
             object grain = Create<IBlockReaderGrain, Reader>();
             ((Reader)grain).Read = Read;
             return grain;

@@ -91,14 +91,14 @@ public sealed class ReaderTests : IAsyncDisposable
         });
         OldTransactions transactions = new(StandIn.Of<IGrainFactory>((_, _) => reader), null!, time);
         RpcCall call = new(RpcHost.Chain(s_chain.Spec), "eth_getTransactionByHash", default, null!, 0, null!);
-        RpcError? last = null;
+        Exception? last = null;
         for (int i = 0; i < 1_200; i++)
         {
             if (i == 1_100) time.Advance(TimeSpan.FromSeconds(1));
-            last = (await transactions.AskAsync(call, Hash32.Parse($"0x{i:x64}"))).Error;
+            last = await Record.ExceptionAsync(() => transactions.AskAsync(call, Hash32.Parse($"0x{i:x64}")));
         }
 
-        Assert.Equal((1_005, -32005), (asked, last?.Code));
+        Assert.Equal((1_005, -32005), (asked, Assert.IsType<RpcException>(last).Error.Code));
     }
 
     private static JsonArray ReceiptsAt(ulong number) =>

@@ -55,18 +55,30 @@ internal sealed class BatchAhead(RecentTransactions transactions, NamedBlocks bl
 
     private async Task<ReceiptsPlace?> FindAsync(RpcCall call)
     {
+        try
+        {
+            return await LookAsync(call);
+        }
+        catch (RpcException)
+        {
+            return null;   // the receipts of the other calls are still worth reading
+        }
+    }
+
+    private async Task<ReceiptsPlace?> LookAsync(RpcCall call)
+    {
         bool isHash = call.TryGetHash(0, out Hash32 hash);
         if (call.Method.StartsWith("eth_getTransaction", StringComparison.Ordinal))
         {
             // Of a transaction itself, few need more than its place.
-            ReceiptsPlace? found = isHash ? (await transactions.FindAsync(call, hash)).Block : null;
+            ReceiptsPlace? found = isHash ? (await transactions.FindAsync(call, hash))?.Block : null;
             return call.Method == "eth_getTransactionReceipt" ? found : null;
         }
 
         BlockName? name = isHash ? BlockName.Of(hash)
             : call.TryGetQuantity(0, out ulong number) ? new BlockName(number) : null;
         if (name is not { } block) return null;   // a tag: only one of them
-        (bool isFound, ReceiptsPlace place, _) = await blocks.LookAsync(call, block, BlockLogs.PlaceOf);
+        (bool isFound, ReceiptsPlace place) = await blocks.LookAsync(call, block, BlockLogs.PlaceOf);
         return isFound ? place : null;
     }
 }

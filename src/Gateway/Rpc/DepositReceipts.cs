@@ -31,27 +31,25 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
 
     /// <summary>How something of a block is written.</summary>
     /// <param name="receipts">Null where they are not known.</param>
-    public delegate RpcError? Writer(Utf8JsonWriter result, ExecutionPayloadView payload, Receipt[]? receipts);
+    public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload, Receipt[]? receipts);
 
     /// <summary>Writes something of a block, or null where there is none.</summary>
     /// <param name="only">Place of the only transaction that is written; null for all.</param>
-    public async Task<RpcError?> WriteAsync(RpcCall call, BlockName? name, int? only, Writer write)
+    public async Task WriteAsync(RpcCall call, BlockName? name, int? only, Writer write)
     {
         bool mayAsk = call.Caller.Waited < 2 * WaitMax;
         ReceiptsPlace? missing = null;
-        RpcError? error = await blocks.WriteAsync(call, name, (result, payload) =>
+        await blocks.WriteAsync(call, name, (result, payload) =>
         {
             Receipt[]? kept = logs.FindKept(payload.BlockHash);
-            if (kept is not null || !mayAsk || !NeedsReceipt(payload, only)) return write(result, payload, kept);
-            missing = BlockLogs.PlaceOf(payload);
-            return null;
+            if (kept is not null || !mayAsk || !NeedsReceipt(payload, only)) write(result, payload, kept);
+            else missing = BlockLogs.PlaceOf(payload);
         });
-        if (missing is not { } place) return error;
+        if (missing is not { } place) return;
 
         // Nobody holds the block while a client is asked.
         Receipt[]? receipts = await AskAsync(call, place);
-        return await blocks.WriteAsync(
-            call, BlockName.Again(place.Block), (result, payload) => write(result, payload, receipts));
+        await blocks.WriteAsync(call, BlockName.Again(place.Block), (result, payload) => write(result, payload, receipts));
     }
 
     private static bool NeedsReceipt(ExecutionPayloadView payload, int? only)

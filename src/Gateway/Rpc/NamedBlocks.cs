@@ -29,69 +29,66 @@ internal sealed class NamedBlocks(
     private readonly RecentMemory<StoredPayload> _read = new(ReadBytes, static block => block.Wire.Length);
     private readonly CallerBudget _places = new(settings.RpcLimits.BlocksMax, settings.RpcLimits.CallerBlocksMax);
 
-    public delegate RpcError? Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
+    public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
 
-    /// <summary>The height that a parameter names. Null with no error where the chain has no such block here.</summary>
-    public Task<(ulong? Number, Hash32? Hash, RpcError? Error)> ResolveAsync(RpcCall call, int index) =>
+    /// <summary>The height that a parameter names. Null where the chain has no such block here.</summary>
+    public Task<(ulong? Number, Hash32? Hash)> ResolveAsync(RpcCall call, int index) =>
         ResolveAsync(call, call[index], $"parameter {index}");
 
     /// <summary>The same for a value that stands elsewhere.</summary>
     /// <param name="name">What it is called in an error.</param>
-    public async Task<(ulong? Number, Hash32? Hash, RpcError? Error)> ResolveAsync(RpcCall call, JsonElement value, string name)
+    public async Task<(ulong? Number, Hash32? Hash)> ResolveAsync(RpcCall call, JsonElement value, string name)
     {
-        if (!RpcCall.TryReadHeight(value, name, out ulong number, out string? tag, out RpcError? error))
-            return (null, null, error);
+        (ulong number, string? tag) = RpcCall.ReadHeight(value, name);
         switch (tag)
         {
             case null:
-                return (number, null, null);
+                return (number, null);
             case "earliest":
-                return (call.Chain.Spec.Genesis.Number, null, null);
+                return (call.Chain.Spec.Genesis.Number, null);
             case "latest":
-                return await latest.FindAsync(call.Chain.ChainId) is { } head ? (head.Number, head.Hash, null) : (null, null, null);
+                return await latest.FindAsync(call.Chain.ChainId) is { } head ? (head.Number, head.Hash) : (null, null);
             default:
                 TrustedHeads told = await heads.FindSourceAsync(call.Chain.ChainId);
-                if (told.Problem is { } problem) return (null, null, RpcError.Server($"the {tag} block is not known: {problem}"));
+                if (told.Problem is { } problem) throw RpcException.Server($"the {tag} block is not known: {problem}");
                 return (tag == "safe" ? told.Safe : told.Finalized) is { } block
-                    ? (block.Number, block.Hash, null)
-                    : (null, null, RpcError.Server($"the {tag} block is not known: the trusted source of this chain does not know it yet"));
+                    ? (block.Number, block.Hash)
+                    : throw RpcException.Server(
+                        $"the {tag} block is not known: the trusted source of this chain does not know it yet");
         }
     }
 
-    /// <summary>The canonical block that a parameter names by its height or a tag. Null with no error where it is not
-    /// here.</summary>
-    public async Task<(BlockName? Block, RpcError? Error)> NameAsync(RpcCall call, int index)
+    /// <summary>The canonical block that a parameter names by its height or a tag. Null where it is not here.</summary>
+    public async Task<BlockName?> NameAsync(RpcCall call, int index)
     {
-        (ulong? number, Hash32? hash, RpcError? error) = await ResolveAsync(call, index);
-        if (error is not null || number is null) return (null, error);
+        (ulong? number, Hash32? hash) = await ResolveAsync(call, index);
+        if (number is null) return null;
         string? tag = call[index].ValueKind == JsonValueKind.String ? call[index].GetString() : null;
-        return (tag is "safe" or "finalized" ? new BlockName(number, hash, tag) : new BlockName(number), null);
+        return tag is "safe" or "finalized" ? new BlockName(number, hash, tag) : new BlockName(number);
     }
 
     /// <summary>Reads a canonical block and looks at it, in one turn of the caller.</summary>
     /// <param name="isQuick">Whether this takes about as long as to unpack it.</param>
-    /// <returns>What was seen; false with no error where the block is not here.</returns>
-    public async Task<(bool IsFound, T? Seen, RpcError? Error)> LookAsync<T>(
+    /// <returns>What was seen; false where the block is not here.</returns>
+    public async Task<(bool IsFound, T? Seen)> LookAsync<T>(
         RpcCall call, BlockName name, StoredPayloads.Look<T> look, bool isQuick = false)
     {
         if (name.Number is { } number) await genesis.FetchAsync(call.Chain.Spec, number);
         else await genesis.FetchAsync(call.Chain.Spec, name.Hash!.Value);
-        using IDisposable? place = await EnterAsync(call);
-        return place is null
-            ? (false, default, RpcError.Busy("blocks are read")) : await LookInTurnAsync(call, name, look, isQuick);
+        using IDisposable place = await EnterAsync(call);
+        return await LookInTurnAsync(call, name, look, isQuick);
     }
 
-    private async Task<(bool IsFound, T? Seen, RpcError? Error)> LookInTurnAsync<T>(
+    private async Task<(bool IsFound, T? Seen)> LookInTurnAsync<T>(
         RpcCall call, BlockName name, StoredPayloads.Look<T> look, bool isQuick)
     {
-        (StoredPayload? block, RpcError? error) = await ReadAsync(grains.GetReader(call.Chain.ChainId), name);
-        if (block is null) return (false, default, error);
+        if (await ReadAsync(grains.GetReader(call.Chain.ChainId), name) is not { } block) return (false, default);
         return isQuick && block.Wire.Length <= SmallBytes
-            ? (true, StoredPayloads.Read(call.Chain.Spec, block, look), null)
-            : (true, await LookAsync(call.Chain.Spec, block, look), null);
+            ? (true, StoredPayloads.Read(call.Chain.Spec, block, look))
+            : (true, await LookAsync(call.Chain.Spec, block, look));
     }
 
-    private async Task<(StoredPayload? Block, RpcError? Error)> ReadAsync(IBlockReaderGrain reader, BlockName name)
+    private async Task<StoredPayload?> ReadAsync(IBlockReaderGrain reader, BlockName name)
     {
         if (name.Number is { } number)
         {
@@ -99,38 +96,44 @@ internal sealed class NamedBlocks(
             StoredPayload? only = page.Blocks is [{ } read] ? read : null;
             if (only is not null) _read.Add(only.Block.Hash, only);
             return name.Hash is { } expected && only?.Block.Hash != expected
-                ? (null, Missing(name.Tag!, new BlockId(number, expected), only)) : (only, null);
+                ? throw Missing(name.Tag!, new BlockId(number, expected), only) : only;
         }
 
         // What lost its height, or has only some caller's word for it, is not served.
         Hash32 hash = name.Hash!.Value;
-        if ((_read.Find(hash) ?? await reader.GetByHash(hash)) is not { } block) return (null, null);
+        if ((_read.Find(hash) ?? await reader.GetByHash(hash)) is not { } block) return null;
         _read.Add(hash, block);
-        return name.IsKnown || await reader.GetRank(block.Block) is not null ? (block, null) : (null, null);
+        return name.IsKnown || await reader.GetRank(block.Block) is not null ? block : null;
     }
 
     public Task<T> LookAsync<T>(ChainSpec chain, StoredPayload block, StoredPayloads.Look<T> look) =>
         _threads.RunAsync(() => StoredPayloads.Read(chain, block, look));
 
-    /// <summary>The highest stored block as op-node names it; null where there is none, or it belongs to another chain.</summary>
+    /// <summary>The highest stored block as op-node names it; null where there is none, it belongs to another chain, or the
+    /// caller's turn did not come.</summary>
     public async Task<L2BlockRef?> ReadHeadAsync(RpcCall call)
     {
         IBlockReaderGrain reader = grains.GetReader(call.Chain.ChainId);
         if (await reader.GetHead() is not { } head) return null;
-        return (await LookAsync(call, BlockName.Again(head), payload =>
-            L2BlockRef.TryRead(payload, call.Chain.Spec, out L2BlockRef read) ? read : (L2BlockRef?)null)).Seen;
+        try
+        {
+            return (await LookAsync(call, BlockName.Again(head), payload =>
+                L2BlockRef.TryRead(payload, call.Chain.Spec, out L2BlockRef read) ? read : (L2BlockRef?)null)).Seen;
+        }
+        catch (RpcException)
+        {
+            return null;   // a status is worth having without it
+        }
     }
 
-    /// <summary>The hashes of a canonical block's transactions. Null with no error where the block is not here.</summary>
+    /// <summary>The hashes of a canonical block's transactions. Null where the block is not here.</summary>
     /// <param name="known">Keeps them. If another call has read them meanwhile, they are there.</param>
-    public async Task<(BlockTransactions? Block, RpcError? Error)> ReadTransactionsAsync(
-        RpcCall call, BlockId id, TransactionMemory known)
+    public async Task<BlockTransactions?> ReadTransactionsAsync(RpcCall call, BlockId id, TransactionMemory known)
     {
         await genesis.FetchAsync(call.Chain.Spec, id.Number);
-        using IDisposable? place = await EnterAsync(call);
-        if (place is null) return (null, RpcError.Busy("blocks are read"));
-        if (known.Find(id.Hash) is { } read) return (read, null);
-        (_, BlockTransactions? block, RpcError? error) = await LookInTurnAsync(call, new BlockName(id.Number), payload =>
+        using IDisposable place = await EnterAsync(call);
+        if (known.Find(id.Hash) is { } read) return read;
+        (_, BlockTransactions? block) = await LookInTurnAsync(call, new BlockName(id.Number), payload =>
         {
             if (payload.BlockHash != id.Hash) return null;
             Hash32[] hashes = new Hash32[payload.Transactions.Count];
@@ -138,7 +141,7 @@ internal sealed class NamedBlocks(
             return new BlockTransactions(id, payload.ParentHash, payload.ReceiptsRoot, hashes);
         }, isQuick: false);
         if (block is not null) known.Add(block);
-        return (block, error);
+        return block;
     }
 
     public Task<byte[]> ReadHeaderAsync(ChainSpec chain, StoredPayload block) => LookAsync(chain, block, static payload =>
@@ -150,30 +153,34 @@ internal sealed class NamedBlocks(
 
     public void Dispose() => _threads.Dispose();
 
-    /// <summary>Waits for a place among the calls that read blocks or states, to be given back; null where none came free in
-    /// time.</summary>
-    public async ValueTask<IDisposable?> EnterAsync(RpcCall call)
+    /// <summary>Waits for a place among the calls that read blocks or states, to be given back.</summary>
+    /// <param name="what">What the error calls the work, if no place comes free in time.</param>
+    public async ValueTask<IDisposable> EnterAsync(RpcCall call, string what = "blocks are read")
     {
         IDisposable? place = await _places.TakeAsync(
             call.Caller.Id, 1, settings.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
         if (place is null) metrics.Refused(nameof(RpcLimits.BlocksMax));
-        return place;
+        return place ?? throw new RpcException(RpcError.Busy(what));
     }
 
     /// <summary>The source knows a block that is not here. Null would say that there is none; and op-node takes every text with "block
     /// not found", "header not found" or "unknown block" in it for the same (op-service/eth), so that it would begin anew at genesis
     /// or at its own finalized block.</summary>
-    private static RpcError Missing(string tag, BlockId expected, StoredPayload? stored) => RpcError.Server(stored is null
+    private static RpcException Missing(string tag, BlockId expected, StoredPayload? stored) => RpcException.Server(stored is null
         ? $"the {tag} block {expected.Number} {expected.Hash} is named by the trusted source of this chain but is not stored here yet: post a range that covers it"
         : $"block {expected.Number} is stored here as {stored.Block.Hash}, but the trusted source of this chain names {expected.Hash} as {tag}");
 
     /// <summary>Writes a block, or null where there is none.</summary>
     /// <param name="isQuick">Whether this takes about as long as to unpack it.</param>
-    public async Task<RpcError?> WriteAsync(RpcCall call, BlockName? name, Writer write, bool isQuick = false)
+    public async Task WriteAsync(RpcCall call, BlockName? name, Writer write, bool isQuick = false)
     {
-        (bool isFound, RpcError? fault, RpcError? error) = name is { } block
-            ? await LookAsync(call, block, payload => write(call.Result, payload), isQuick) : default;
-        if (!isFound && error is null) call.Result.WriteNullValue();
-        return error ?? fault;
+        bool isWritten = name is { } block && (await LookAsync(call, block, Write, isQuick)).IsFound;
+        if (!isWritten) call.Result.WriteNullValue();
+
+        bool Write(ExecutionPayloadView payload)
+        {
+            write(call.Result, payload);
+            return true;
+        }
     }
 }

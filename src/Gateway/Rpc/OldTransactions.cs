@@ -1,6 +1,5 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Asking;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Rpc.Logs;
 
@@ -39,55 +38,51 @@ internal sealed class OldTransactions(IGrainFactory grains, NamedBlocks blocks, 
     private long _countedAt = time.GetTimestamp();
 
     // Null for one that nobody knew.
-    private readonly Dictionary<(ulong ChainId, Hash32 Transaction), (long At, (ReceiptsPlace Block, int Index)? Place)>
-        _known = [];
+    private readonly Dictionary<(ulong ChainId, Hash32 Transaction), (long At, TransactionPlace? Place)> _known = [];
 
     /// <summary>The block that has a transaction, and its place there, where it was found lately or the receipts of that block
-    /// are stored; else null with no error.</summary>
-    public async Task<(ReceiptsPlace? Block, int Index, RpcError? Error)> FindStoredAsync(RpcCall call, Hash32 transaction)
+    /// are stored; else null.</summary>
+    public async Task<TransactionPlace?> FindStoredAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
-        if (Recall(chainId, transaction) is { Place: var (block, index) } last)
+        if (Recall(chainId, transaction) is { Place: { } place } last)
         {
             bool stands = time.GetElapsedTime(last.At) < StandsFor;
-            if (!stands && (stands = await grains.GetReader(chainId).GetRank(block.Block) is not null))
+            if (!stands && (stands = await grains.GetReader(chainId).GetRank(place.Block.Block) is not null))
                 Remember(chainId, transaction, last.Place);
-            if (stands) return (block, index, null);
+            if (stands) return place;
         }
 
         return await LocateStoredAsync(grains.GetReceipts(chainId), transaction) is { } hash
-            ? await LookAsync(call, BlockName.Again(hash), transaction) : default;
+            ? await LookAsync(call, BlockName.Again(hash), transaction) : null;
     }
 
-    /// <summary>The same, as clients say. Null with no error where nobody knows it, or its block is not stored.</summary>
-    public async Task<(ReceiptsPlace? Block, int Index, RpcError? Error)> AskAsync(RpcCall call, Hash32 transaction)
+    /// <summary>The same, as clients say. Null where nobody knows it, or its block is not stored.</summary>
+    public async Task<TransactionPlace?> AskAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
-        if (Recall(chainId, transaction) is { Place: null }) return default;
-        if (!TryTake()) return (null, 0, RpcError.Busy("transactions are looked for that are not stored here"));
+        if (Recall(chainId, transaction) is { Place: null }) return null;
+        if (!TryTake()) throw new RpcException(RpcError.Busy("transactions are looked for that are not stored here"));
         Hash32? told = await grains.GetReceipts(chainId).Locate(transaction);
-        (ReceiptsPlace? Block, int Index, RpcError? Error) found =
-            told is { } hash ? await LookAsync(call, BlockName.Of(hash), transaction) : default;
-        if (found is { Block: null, Error: null }) Remember(chainId, transaction, null);
+        TransactionPlace? found = told is { } hash ? await LookAsync(call, BlockName.Of(hash), transaction) : null;
+        if (found is null) Remember(chainId, transaction, null);
         return found;
     }
 
     /// <summary>Looks for a transaction in the block that is said to have it.</summary>
-    private async Task<(ReceiptsPlace? Block, int Index, RpcError? Error)> LookAsync(
-        RpcCall call, BlockName name, Hash32 transaction)
+    private async Task<TransactionPlace?> LookAsync(RpcCall call, BlockName name, Hash32 transaction)
     {
-        (_, (ReceiptsPlace, int)? place, RpcError? error) = await blocks.LookAsync(call, name, payload =>
+        (_, TransactionPlace? place) = await blocks.LookAsync(call, name, payload =>
         {
             int index = payload.Transactions.Count - 1;
             while (index >= 0 && Keccak256.Hash(payload.Transactions[index]) != transaction) index--;
-            return index < 0 ? ((ReceiptsPlace, int)?)null : (BlockLogs.PlaceOf(payload), index);
+            return index < 0 ? (TransactionPlace?)null : new TransactionPlace(BlockLogs.PlaceOf(payload), index);
         }, isQuick: true);
-        if (place is not var (block, at)) return (null, 0, error);
-        Remember(call.Chain.ChainId, transaction, place);
-        return (block, at, null);
+        if (place is not null) Remember(call.Chain.ChainId, transaction, place);
+        return place;
     }
 
-    private (long At, (ReceiptsPlace Block, int Index)? Place)? Recall(ulong chainId, Hash32 transaction)
+    private (long At, TransactionPlace? Place)? Recall(ulong chainId, Hash32 transaction)
     {
         lock (_lock)
         {
@@ -96,7 +91,7 @@ internal sealed class OldTransactions(IGrainFactory grains, NamedBlocks blocks, 
         }
     }
 
-    private void Remember(ulong chainId, Hash32 transaction, (ReceiptsPlace Block, int Index)? place)
+    private void Remember(ulong chainId, Hash32 transaction, TransactionPlace? place)
     {
         lock (_lock)
         {

@@ -14,20 +14,17 @@ internal sealed class RecentTransactions(
     private readonly Dictionary<ulong, TransactionMemory> _chains =
         settings.Chains.ToDictionary(c => c.ChainId, _ => new TransactionMemory(2 * settings.RpcLimits.RecentBlocksMax, 2 * settings.RpcLimits.RecentTransactionsMax));
 
-    /// <summary>The block that has a transaction, and its place there. Null with no error where no stored block is known to have
-    /// it.</summary>
-    public async Task<(ReceiptsPlace? Block, int Index, RpcError? Error)> FindAsync(RpcCall call, Hash32 transaction)
+    /// <summary>Null where no stored block is known to have it.</summary>
+    public async Task<TransactionPlace?> FindAsync(RpcCall call, Hash32 transaction)
     {
         // First where it probably is: to read the newest blocks takes long, and clients answer only so often.
-        bool isNear = _chains[call.Chain.ChainId].Mentions(transaction);
-        (ReceiptsPlace? Block, int Index, RpcError? Error) found =
-            isNear ? await FindRecentAsync(call, transaction) : await older.FindStoredAsync(call, transaction);
-        if (found is { Block: null, Error: null })
-            found = isNear ? await older.FindStoredAsync(call, transaction) : await FindRecentAsync(call, transaction);
-        return found is { Block: null, Error: null } ? await older.AskAsync(call, transaction) : found;
+        TransactionPlace? found = _chains[call.Chain.ChainId].Mentions(transaction)
+            ? await FindRecentAsync(call, transaction) ?? await older.FindStoredAsync(call, transaction)
+            : await older.FindStoredAsync(call, transaction) ?? await FindRecentAsync(call, transaction);
+        return found ?? await older.AskAsync(call, transaction);
     }
 
-    private async Task<(ReceiptsPlace? Block, int Index, RpcError? Error)> FindRecentAsync(RpcCall call, Hash32 transaction)
+    private async Task<TransactionPlace?> FindRecentAsync(RpcCall call, Hash32 transaction)
     {
         TransactionMemory memory = _chains[call.Chain.ChainId];
         BlockId? next = await latest.FindAsync(call.Chain.ChainId);
@@ -36,22 +33,22 @@ internal sealed class RecentTransactions(
         {
             BlockTransactions? block = memory.Find(id.Hash);
             bool isNew = block is null;
-            if (block is null)
-            {
-                (block, RpcError? error) = await blocks.ReadTransactionsAsync(call, id, memory);
-                if (block is null) return (null, 0, error);
-            }
+            block ??= await blocks.ReadTransactionsAsync(call, id, memory);
+            if (block is null) return null;
 
             // Another call may have read the block meanwhile.
             if ((isNew || memory.Mentions(transaction)) && Array.IndexOf(block.Transactions, transaction) is >= 0 and int index)
-                return (new ReceiptsPlace(block.Block, block.ReceiptsRoot), index, null);
+                return new TransactionPlace(new ReceiptsPlace(block.Block, block.ReceiptsRoot), index);
             seen += block.Transactions.Length;
             next = id.Number == 0 ? null : new BlockId(id.Number - 1, block.ParentHash);
         }
 
-        return (null, 0, null);
+        return null;
     }
 }
+
+/// <summary>The block that has a transaction, and its place there.</summary>
+internal readonly record struct TransactionPlace(ReceiptsPlace Block, int Index);
 
 /// <summary>The hashes of a block's transactions.</summary>
 internal sealed record BlockTransactions(BlockId Block, Hash32 ParentHash, Hash32 ReceiptsRoot, Hash32[] Transactions);

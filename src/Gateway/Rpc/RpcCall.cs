@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
 using OpSync.Codec.Primitives;
@@ -22,6 +21,9 @@ internal sealed record RpcCall(GatewayChain Chain, string Method, JsonElement Pa
 
     public bool TryGetHash(int index, out Hash32 hash) => TryReadHash(this[index], out hash);
 
+    public Hash32 GetHash(int index) => TryGetHash(index, out Hash32 hash)
+        ? hash : throw RpcException.InvalidParameters($"parameter {index} is no 32-byte hash in hex (0x...)");
+
     public static bool TryReadHash(JsonElement value, out Hash32 hash)
     {
         hash = default;
@@ -40,19 +42,14 @@ internal sealed record RpcCall(GatewayChain Chain, string Method, JsonElement Pa
 
     /// <summary>Reads what names a height by number or tag.</summary>
     /// <param name="name">What it is called in an error.</param>
-    public static bool TryReadHeight(
-        JsonElement value, string name, out ulong number, out string? tag, [NotNullWhen(false)] out RpcError? error)
+    public static (ulong Number, string? Tag) ReadHeight(JsonElement value, string name)
     {
-        number = 0;
-        tag = null;
-        error = null;
         string? text = value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-        if (text is "latest" or "safe" or "finalized" or "earliest") tag = text;
-        else if (text is "pending") error = RpcError.InvalidParameters("there is no pending block here: this service executes nothing");
-        else if (!TryReadQuantity(value, out number))
-            error = RpcError.InvalidParameters(
-                $"{name} is neither a block number in hex (0x...) nor latest, safe, finalized or earliest");
-        return error is null;
+        if (text is "latest" or "safe" or "finalized" or "earliest") return (0, text);
+        if (text is "pending")
+            throw RpcException.InvalidParameters("there is no pending block here: this service executes nothing");
+        return TryReadQuantity(value, out ulong number) ? (number, null) : throw RpcException.InvalidParameters(
+            $"{name} is neither a block number in hex (0x...) nor latest, safe, finalized or earliest");
     }
 }
 

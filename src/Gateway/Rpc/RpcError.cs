@@ -12,9 +12,6 @@ internal sealed record RpcError(int Code, string Message)
     /// <summary>A method that is not served.</summary>
     public static RpcError UnknownMethod(string method) => new(-32601, $"the method {method} does not exist/is not available");
 
-    /// <summary>Parameters of another form.</summary>
-    public static RpcError InvalidParameters(string why) => new(-32602, $"invalid argument: {why}");
-
     /// <summary>A fault on this side.</summary>
     public static RpcError Internal { get; } = new(-32603, "internal error");
 
@@ -26,12 +23,6 @@ internal sealed record RpcError(int Code, string Message)
     /// -32000.</summary>
     public static RpcError NotNow(string why) => new(-32603, $"{why}; try again");
 
-    /// <summary>The call was understood and cannot be answered.</summary>
-    public static RpcError Server(string why) => new(-32000, why);
-
-    /// <summary>The caller may not do this.</summary>
-    public static RpcError Unauthorized(string method) => new(-32001, $"the method {method} needs a token with the admin scope");
-
     /// <summary>More than <see cref="RpcLimits.ResponseBytesMax"/>.</summary>
     public static RpcError TooLarge { get; } = new(-32003, "response too large");
 
@@ -41,4 +32,25 @@ internal sealed record RpcError(int Code, string Message)
     /// <summary>More calls than <see cref="GatewayLimits.AnonymousRate"/> or <see cref="GatewayLimits.TokenRate"/>.</summary>
     public static RpcError TooOften(int rate) =>
         new(-32005, $"more than the {rate} calls per second that this caller may make, each call of a batch being one, and no room for this one came in time; try again in a second");
+}
+
+/// <summary>Ends a call with an error. <see cref="RpcServer"/> catches it and drops what the method has written.</summary>
+/// <remarks>To throw costs more than a cheap call. So what honest callers meet all the time stays a value: a block or a
+/// transaction that is not here, and a method that is not served.</remarks>
+internal sealed class RpcException(RpcError error) : Exception(error.Message)
+{
+    public RpcError Error => error;
+
+    /// <summary>Parameters of another form.</summary>
+    public static RpcException InvalidParameters(string why) => new(new RpcError(-32602, $"invalid argument: {why}"));
+
+    /// <summary>The call was understood and cannot be answered.</summary>
+    public static RpcException Server(string why) => new(new RpcError(-32000, why));
+
+    /// <summary>The caller may not do this.</summary>
+    public static RpcException Unauthorized(string method) =>
+        new(new RpcError(-32001, $"the method {method} needs a token with the admin scope"));
+
+    /// <summary>The method exists, but not for what this call wants.</summary>
+    public static RpcException NotOffered(string why) => new(new RpcError(-32601, why));
 }

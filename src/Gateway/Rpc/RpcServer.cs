@@ -170,19 +170,15 @@ internal sealed class RpcServer(
         try
         {
             if (call.Parameters.ValueKind is not (JsonValueKind.Array or JsonValueKind.Undefined or JsonValueKind.Null))
-                return RpcError.InvalidParameters("parameters are given by position, in an array");
-            if (call.Method is SubscriptionMethods.Subscribe or SubscriptionMethods.Unsubscribe)
-                return await subscriptions.CallAsync(call);
-            if (call.Method == "net_peerCount") return await peers.CallAsync(call);
-            if (PlainMethods.TryAnswer(call, out RpcError? plain)) return plain;
-            return call.Method.Split('_', 2)[0] switch
-            {
-                "eth" or "net" or "web3" => await eth.CallAsync(call),
-                "optimism" => await optimism.CallAsync(call),
-                "opp2p" => await peers.CallAsync(call),
-                "admin" => await admin.CallAsync(call),
-                _ => RpcError.UnknownMethod(call.Method),
-            };
+                throw RpcException.InvalidParameters("parameters are given by position, in an array");
+            bool isServed = PlainMethods.TryAnswer(call) || await eth.TryAnswerAsync(call)
+                || await subscriptions.TryAnswerAsync(call) || await optimism.TryAnswerAsync(call)
+                || await peers.TryAnswerAsync(call) || await admin.TryAnswerAsync(call);
+            return isServed ? null : RpcError.UnknownMethod(call.Method);
+        }
+        catch (RpcException e)
+        {
+            return e.Error;
         }
         catch (Exception e) when (e is not (OperationCanceledException or AnswerTooLongException) || (e is OperationCanceledException && !call.Caller.Aborted.IsCancellationRequested))
         {

@@ -13,49 +13,48 @@ internal sealed class StateBlocks(IGrainFactory grains, NamedBlocks blocks)
     /// <summary>Heights that an error lists.</summary>
     private const int ListedMax = 8;
 
-    /// <summary>The state of a block, stored or to be had from an RPC endpoint; or why there is none.</summary>
-    public async Task<(StoredState? State, RpcError? Error)> FindAsync(RpcCall call, int index)
+    /// <summary>The state of a block, stored or to be had from an RPC endpoint.</summary>
+    public async Task<StoredState> FindAsync(RpcCall call, int index)
     {
-        (ulong? number, Hash32? hash, bool isCanonical, RpcError? error) = await ReadAsync(call, index);
-        if (error is not null) return (null, error);
+        (ulong? number, Hash32? hash, bool isCanonical) = await ReadAsync(call, index);
         StoredState[] states = (await grains.GetStateReader(call.Chain.ChainId).GetStates()).States;
         StoredState[] named = [.. states.Where(s => hash is { } h ? s.Block.Hash == h : s.Block.Number == number)];
         foreach (StoredState state in named)
         {
-            if (!isCanonical || await IsCanonicalAsync(call.Chain.ChainId, state.Block)) return (state, null);
+            if (!isCanonical || await IsCanonicalAsync(call.Chain.ChainId, state.Block)) return state;
         }
 
         // What the chain has here, an RPC endpoint may prove.
         if (named.Length == 0 && (number is not null || hash is not null)
             && await grains.GetStateReader(call.Chain.ChainId).Locate(hash is null ? number : null, hash) is { } elsewhere)
-            return (elsewhere, null);
+            return elsewhere;
         string what = hash?.ToString() ?? number?.ToString(CultureInfo.InvariantCulture) ?? "that was asked for";
-        return (null, RpcError.Server(named.Length > 0
+        throw RpcException.Server(named.Length > 0
             ? $"the state of block {what} is stored, but the chain has another block at its height"
-            : $"the state of block {what} is not available: {Describe(states)}"));
+            : $"the state of block {what} is not available: {Describe(states)}");
     }
 
-    private async Task<(ulong? Number, Hash32? Hash, bool IsCanonical, RpcError? Error)> ReadAsync(RpcCall call, int index)
+    private async Task<(ulong? Number, Hash32? Hash, bool IsCanonical)> ReadAsync(RpcCall call, int index)
     {
         if (call[index].ValueKind == JsonValueKind.Object) return Read(call[index], index);
-        if (call.TryGetHash(index, out Hash32 named)) return (null, named, false, null);
-        (ulong? number, Hash32? hash, RpcError? error) = await blocks.ResolveAsync(call, index);
+        if (call.TryGetHash(index, out Hash32 named)) return (null, named, false);
+        (ulong? number, Hash32? hash) = await blocks.ResolveAsync(call, index);
 
         // A tag has led to a hash that the chain has just named.
-        return (number, hash, hash is null, error);
+        return (number, hash, hash is null);
     }
 
     /// <summary>Reads an object that names a block (EIP-1898).</summary>
-    public static (ulong? Number, Hash32? Hash, bool IsCanonical, RpcError? Error) Read(JsonElement block, int index)
+    public static (ulong? Number, Hash32? Hash, bool IsCanonical) Read(JsonElement block, int index)
     {
         bool hasNumber = block.TryGetProperty("blockNumber"u8, out JsonElement number);
         bool hasHash = block.TryGetProperty("blockHash"u8, out JsonElement hash);
         block.TryGetProperty("requireCanonical"u8, out JsonElement flag);
         bool isCanonical = flag.ValueKind == JsonValueKind.True;
-        if (hasNumber && !hasHash && RpcCall.TryReadQuantity(number, out ulong height)) return (height, null, true, null);
-        if (hasHash && !hasNumber && RpcCall.TryReadHash(hash, out Hash32 id)) return (null, id, isCanonical, null);
-        return (null, null, false, RpcError.InvalidParameters(
-            $"parameter {index} has neither a blockNumber in hex (0x...) nor a blockHash of 32 bytes, or both"));
+        if (hasNumber && !hasHash && RpcCall.TryReadQuantity(number, out ulong height)) return (height, null, true);
+        if (hasHash && !hasNumber && RpcCall.TryReadHash(hash, out Hash32 id)) return (null, id, isCanonical);
+        throw RpcException.InvalidParameters(
+            $"parameter {index} has neither a blockNumber in hex (0x...) nor a blockHash of 32 bytes, or both");
     }
 
     /// <summary>True unless the chain has another block at the height. Where its blocks were pruned, nobody contradicts the

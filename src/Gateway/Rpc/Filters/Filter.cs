@@ -41,7 +41,7 @@ internal sealed class Filter(
     public long UsedAt { get; set; }
 
     /// <summary>Writes what came since the last call, as one array.</summary>
-    public async Task<RpcError?> WriteChangesAsync(RpcCall call)
+    public async Task WriteChangesAsync(RpcCall call)
     {
         await _turn.WaitAsync(call.Caller.Aborted);
         try
@@ -51,7 +51,7 @@ internal sealed class Filter(
             long started = time.GetTimestamp();
             while (bytes < most && !isLacking && time.GetElapsedTime(started) < LookMax && await _heads.NextAsync() is { } part)
             {
-                if (part.IsLost && bytes == 0) return FilterBook.NotFound;
+                if (part.IsLost && bytes == 0) throw FilterBook.NotFound();
                 if (part.IsLost) break;
                 isLacking = part.Things is null;
                 bytes = Add(part.Things ?? []);
@@ -60,12 +60,11 @@ internal sealed class Filter(
             // What nobody can tell yet comes with the next call. Who waits for long has to know why.
             _lackingSince = isLacking ? _lackingSince ?? time.GetTimestamp() : null;
             if (bytes == 0 && _lackingSince is { } since && time.GetElapsedTime(since) > LogTail.Patience)
-                return RpcError.NotNow(LogTail.Lacking);
+                throw new RpcException(RpcError.NotNow(LogTail.Lacking));
 
             // What a caller that has gone was waiting for comes with its next call.
             call.Caller.Aborted.ThrowIfCancellationRequested();
             lock (_gate) Write(call, most);
-            return null;
         }
         finally
         {

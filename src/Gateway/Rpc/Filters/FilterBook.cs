@@ -14,9 +14,6 @@ internal sealed class FilterBook : IDisposable
     /// <summary>A filter that nobody asks is closed after this time, as by geth.</summary>
     public static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>Programs know this text, and open a new filter.</summary>
-    public static readonly RpcError NotFound = RpcError.Server("filter not found");
-
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromMinutes(1);
 
     private readonly HeadFeeds _feeds;
@@ -34,12 +31,15 @@ internal sealed class FilterBook : IDisposable
         _sweeper = time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
     }
 
+    /// <summary>Programs know this text, and open a new filter.</summary>
+    public static RpcException NotFound() => RpcException.Server("filter not found");
+
     /// <param name="logs">What it gives the logs of; null for blocks.</param>
-    /// <returns>Its id, or why there is none.</returns>
-    public async Task<(string? Id, RpcError? Error)> AddAsync(RpcCall call, LogTail? logs = null)
+    /// <returns>Its id.</returns>
+    public async Task<string> AddAsync(RpcCall call, LogTail? logs = null)
     {
         Caller caller = call.Caller.Id;
-        if (_places.TryEnter(caller) is not null) return (null, RpcError.Busy("filters are open"));
+        if (_places.TryEnter(caller) is not null) throw new RpcException(RpcError.Busy("filters are open"));
         try
         {
             HeadFeed feed = await _feeds.EnterAsync(call.Chain);
@@ -47,7 +47,7 @@ internal sealed class FilterBook : IDisposable
             JsonElement query = call[0].ValueKind == JsonValueKind.Undefined ? default : call[0].Clone();
             Filter filter = new(call.Chain.ChainId, caller, feed, logs, query, _time) { UsedAt = _time.GetTimestamp() };
             lock (_lock) _open.Add(id, filter);
-            return (id, null);
+            return id;
         }
         catch
         {

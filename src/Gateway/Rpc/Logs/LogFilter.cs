@@ -28,41 +28,36 @@ internal sealed class LogFilter
     public ulong[][] Wanted { get; }
 
     /// <summary>Reads <c>address</c> and <c>topics</c> of an object, and heights between which new logs are wanted.</summary>
-    public static RpcError? Read(JsonElement json, out LogFilter? filter)
+    public static LogFilter Read(JsonElement json)
     {
-        filter = null;
-        if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null)
-        {
-            filter = new LogFilter([], []);
-            return null;
-        }
-
-        if (json.ValueKind != JsonValueKind.Object) return RpcError.InvalidParameters("the filter is no object");
+        if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null) return new LogFilter([], []);
+        if (json.ValueKind != JsonValueKind.Object) throw RpcException.InvalidParameters("the filter is no object");
         json.TryGetProperty("address"u8, out JsonElement address);
         if (ReadValues(address, Address.Size) is not { } addresses)
-            return RpcError.InvalidParameters($"address is neither one of 20 bytes in hex nor a list of up to {AlternativesMax}");
+            throw RpcException.InvalidParameters(
+                $"address is neither one of 20 bytes in hex nor a list of up to {AlternativesMax}");
         json.TryGetProperty("topics"u8, out JsonElement places);
         if (places.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Array))
-            return RpcError.InvalidParameters("topics is no list");
+            throw RpcException.InvalidParameters("topics is no list");
         List<byte[][]> topics = [];
         if (places.ValueKind == JsonValueKind.Array)
         {
-            if (places.GetArrayLength() > TopicsMax) return RpcError.InvalidParameters("exceed max topics");   // geth's words
+            if (places.GetArrayLength() > TopicsMax) throw RpcException.InvalidParameters("exceed max topics");   // geth's words
             foreach (JsonElement place in places.EnumerateArray())
             {
                 if (ReadValues(place, Hash32.Size) is not { } alternatives)
-                    return RpcError.InvalidParameters(
+                    throw RpcException.InvalidParameters(
                         $"a topic is null, 32 bytes in hex, or a list of up to {AlternativesMax} of these");
                 topics.Add(alternatives);
             }
         }
 
-        filter = new LogFilter(addresses, [.. topics]);
+        LogFilter filter = new(addresses, [.. topics]);
         if (json.TryGetProperty("fromBlock"u8, out JsonElement from) && RpcCall.TryReadQuantity(from, out ulong first))
             filter._first = first;
         if (json.TryGetProperty("toBlock"u8, out JsonElement to) && RpcCall.TryReadQuantity(to, out ulong last))
             filter._last = last;
-        return null;
+        return filter;
     }
 
     /// <summary>Whether a height is among those that were named.</summary>

@@ -24,68 +24,67 @@ internal sealed class LogSearch(
     private const double TimeShare = 0.6;
 
     /// <summary>Writes the logs that pass a filter, as one array.</summary>
-    public async Task<RpcError?> WriteAsync(RpcCall call, JsonElement query)
+    public async Task WriteAsync(RpcCall call, JsonElement query)
     {
-        if (LogFilter.Read(query, out LogFilter? filter) is { } fault) return fault;
+        LogFilter filter = LogFilter.Read(query);
         if (query.ValueKind == JsonValueKind.Object && query.TryGetProperty("blockHash"u8, out JsonElement hash)
             && hash.ValueKind != JsonValueKind.Null)
-            return await WriteOfBlockAsync(call, hash, filter!);
-        (ulong from, ulong to, RpcError? error) = await ReadRangeAsync(call, query);
-        return error ?? await WriteAsync(call, filter!, from, to);
+        {
+            await WriteOfBlockAsync(call, hash, filter);
+            return;
+        }
+
+        (ulong from, ulong to) = await ReadRangeAsync(call, query);
+        await WriteAsync(call, filter, from, to);
     }
 
-    private async Task<RpcError?> WriteOfBlockAsync(RpcCall call, JsonElement named, LogFilter filter)
+    private async Task WriteOfBlockAsync(RpcCall call, JsonElement named, LogFilter filter)
     {
         if (!RpcCall.TryReadHash(named, out Hash32 hash))
-            return RpcError.InvalidParameters("blockHash is no 32-byte hash in hex (0x...)");
-        (bool isFound, ReceiptsPlace place, RpcError? error) =
-            await blocks.LookAsync(call, BlockName.Of(hash), BlockLogs.PlaceOf);
-        if (!isFound) return error ?? RpcError.Server("unknown block");
-        using IDisposable? reading = await logs.EnterAsync(call);
-        if (reading is null) return Busy;
+            throw RpcException.InvalidParameters("blockHash is no 32-byte hash in hex (0x...)");
+        (bool isFound, ReceiptsPlace place) = await blocks.LookAsync(call, BlockName.Of(hash), BlockLogs.PlaceOf);
+        if (!isFound) throw RpcException.Server("unknown block");
+        using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
         (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [place]);
-        if (receipts[0] is not { } found) return NoReceipts(place.Block.Number, problem);
-        using IDisposable? turn = await blocks.EnterAsync(call);
-        if (turn is null) return RpcError.Busy("blocks are read");
+        if (receipts[0] is not { } found) throw NoReceipts(place.Block.Number, problem);
+        using IDisposable turn = await blocks.EnterAsync(call);
         call.Result.WriteStartArray();
         foreach (byte[] log in await logs.FindAsync(call.Chain, place.Block, found, filter) ?? [])
             call.Result.WriteRawValue(log, skipInputValidation: true);
         call.Result.WriteEndArray();
-        return null;
     }
 
     /// <summary>Why receipts are not there. They may be in a moment: clients repeat such a call.</summary>
-    public static RpcError NoReceipts(ulong number, string problem) =>
-        RpcError.NotNow($"the receipts of block {number} are not available: {problem}");
+    public static RpcException NoReceipts(ulong number, string problem) =>
+        new(RpcError.NotNow($"the receipts of block {number} are not available: {problem}"));
 
-    public static RpcError Busy { get; } = RpcError.Busy("receipts are read");
+    public static RpcException Busy() => new(RpcError.Busy("receipts are read"));
 
-    private async Task<(ulong From, ulong To, RpcError? Error)> ReadRangeAsync(RpcCall call, JsonElement query)
+    private async Task<(ulong From, ulong To)> ReadRangeAsync(RpcCall call, JsonElement query)
     {
         if (await grains.GetReader(call.Chain.ChainId).GetHead() is not { } head)
-            return (0, 0, RpcError.Server("no block of this chain is stored yet"));
+            throw RpcException.Server("no block of this chain is stored yet");
         ulong usual = (await latest.FindAsync(call.Chain.ChainId) ?? head).Number;
         ulong[] ends = [usual, usual];
         foreach ((int place, string name) in ((int, string)[])[(0, "fromBlock"), (1, "toBlock")])
         {
             if (query.ValueKind != JsonValueKind.Object || !query.TryGetProperty(name, out JsonElement end)
                 || end.ValueKind == JsonValueKind.Null) continue;
-            (ulong? number, _, RpcError? error) = await blocks.ResolveAsync(call, end, name);
-            if (error is not null) return (0, 0, error);
+            (ulong? number, _) = await blocks.ResolveAsync(call, end, name);
             ends[place] = number ?? usual;
         }
 
         if (ends[0] > ends[1])
-            return (0, 0, RpcError.InvalidParameters("invalid block range params: fromBlock is above toBlock"));
+            throw RpcException.InvalidParameters("invalid block range params: fromBlock is above toBlock");
         if (ends[1] > head.Number)
-            return (0, 0, RpcError.InvalidParameters($"block range extends beyond current head block {head.Number}"));
+            throw RpcException.InvalidParameters($"block range extends beyond current head block {head.Number}");
         int most = settings.RpcLimits.LogBlocksMax;
         return ends[1] - ends[0] < (ulong)most
-            ? (ends[0], ends[1], null)
-            : (0, 0, TooMuch($"query exceeds max block range {most}", ends[0], ends[0] + (ulong)most - 1));
+            ? (ends[0], ends[1])
+            : throw TooMuch($"query exceeds max block range {most}", ends[0], ends[0] + (ulong)most - 1);
     }
 
-    private async Task<RpcError?> WriteAsync(RpcCall call, LogFilter filter, ulong from, ulong to)
+    private async Task WriteAsync(RpcCall call, LogFilter filter, ulong from, ulong to)
     {
         long started = time.GetTimestamp();
         TimeSpan patience = settings.Limits.RequestTimeout * TimeShare;
@@ -100,8 +99,7 @@ internal sealed class LogSearch(
             for (int at = 0; at < places.Blocks.Length;)
             {
                 ReceiptsPlace[] some = [.. places.Blocks.Skip(at).Take(AtOnce)];
-                using IDisposable? reading = await logs.EnterAsync(call);
-                if (reading is null) return Busy;
+                using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
                 (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, some);
                 int begun = at;
                 for (int i = 0; i < some.Length; i++, at++)
@@ -112,42 +110,41 @@ internal sealed class LogSearch(
                         if (i > 0 && problem.Length == 0) break;   // one answer had no room for all
 
                         // Who asks for the rest later may get it: clients grant so much in a second.
-                        RpcError error = NoReceipts(number, problem);
-                        return number > from ? TooMuch(error.Message, from, number - 1) : error;
+                        RpcException error = NoReceipts(number, problem);
+                        throw number > from ? TooMuch(error.Message, from, number - 1) : error;
                     }
 
-                    using IDisposable? turn = await blocks.EnterAsync(call);
-                    if (turn is null) return RpcError.Busy("blocks are read");
-                    if (await logs.FindAsync(call.Chain, some[i].Block, found, filter) is not { } matches) return RpcError.Moved;
+                    using IDisposable turn = await blocks.EnterAsync(call);
+                    if (await logs.FindAsync(call.Chain, some[i].Block, found, filter) is not { } matches)
+                        throw new RpcException(RpcError.Moved);
                     count += matches.Count;
                     long bytes = call.Result.BytesCommitted + call.Result.BytesPending
                         + matches.Sum(static m => (long)m.Length + 1);
                     if (number > from && (count > settings.RpcLimits.LogsMax || bytes > call.BytesMax))
-                        return TooMuch($"query returned more than {settings.RpcLimits.LogsMax} results", from, number - 1);
+                        throw TooMuch($"query returned more than {settings.RpcLimits.LogsMax} results", from, number - 1);
                     foreach (byte[] log in matches) call.Result.WriteRawValue(log, skipInputValidation: true);
                 }
 
                 call.Caller.Aborted.ThrowIfCancellationRequested();
                 ulong done = some[at - begun - 1].Block.Number;
-                if (time.GetElapsedTime(started) > patience && done < to) return TooMuch("query timeout exceeded", from, done);
+                if (time.GetElapsedTime(started) > patience && done < to) throw TooMuch("query timeout exceeded", from, done);
             }
 
             if (places.IsMissing)
-                return RpcError.Server(
+                throw RpcException.Server(
                     $"block {places.Next} is not stored here, so its logs are not known: post a range that has it");
             next = places.Next;
         }
 
         // If the highest block is still the same, so are those that it links to.
-        if (await FindHashAsync(call, to) != top) return RpcError.Moved;
+        if (await FindHashAsync(call, to) != top) throw new RpcException(RpcError.Moved);
         call.Result.WriteEndArray();
-        return null;
     }
 
     private async Task<Hash32?> FindHashAsync(RpcCall call, ulong number) =>
         (await grains.GetReader(call.Chain.ChainId).GetIslands(new BlockRange(number, number))).Islands is [var only]
             ? only.LastHash : null;
 
-    private static RpcError TooMuch(string what, ulong from, ulong to) =>
-        new(-32005, $"{what}. Try with this block range [0x{from:x}, 0x{to:x}].");
+    private static RpcException TooMuch(string what, ulong from, ulong to) =>
+        new(new RpcError(-32005, $"{what}. Try with this block range [0x{from:x}, 0x{to:x}]."));
 }

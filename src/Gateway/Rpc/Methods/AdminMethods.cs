@@ -19,30 +19,33 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
 
     private readonly CallerBudget _places = new(settings.RpcLimits.PostsMax, settings.RpcLimits.PostsMax);
 
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryAnswerAsync(RpcCall call)
     {
-        if (call.Method != "admin_postUnsafePayload") return RpcError.UnknownMethod(call.Method);
-        if (!await call.Caller.MayChange(call.Method)) return RpcError.Unauthorized(call.Method);
+        if (call.Method != "admin_postUnsafePayload") return false;
+        if (!await call.Caller.MayChange(call.Method)) throw RpcException.Unauthorized(call.Method);
         using IDisposable? place = await _places.TakeAsync(
             call.Caller.Id, 1, settings.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
         if (place is null)
         {
             metrics.Refused(nameof(RpcLimits.PostsMax));
-            return RpcError.Busy("payloads are read in");
+            throw new RpcException(RpcError.Busy("payloads are read in"));
         }
 
         ChainSpec chain = call.Chain.Spec;
         string? problem = PayloadJson.ReadEnvelope(call[0], chain, out ExecutionPayload payload, out PayloadVersion version);
-        if (problem == PayloadJson.BadHash) return RpcError.Server(problem);
-        if (problem is not null) return RpcError.InvalidParameters(problem);
+        if (problem == PayloadJson.BadHash) throw RpcException.Server(problem);
+        if (problem is not null) throw RpcException.InvalidParameters(problem);
         BlockId id = new(payload.BlockNumber, payload.BlockHash);
-        if (id.Number < chain.Genesis.Number) return RpcError.Server($"block {id.Number} is below the genesis block {chain.Genesis.Number}");
-        if (id.Number == chain.Genesis.Number && id != chain.Genesis) return RpcError.Server($"the genesis block of this chain is {chain.Genesis.Hash}");
+        if (id.Number < chain.Genesis.Number)
+            throw RpcException.Server($"block {id.Number} is below the genesis block {chain.Genesis.Number}");
+        if (id.Number == chain.Genesis.Number && id != chain.Genesis)
+            throw RpcException.Server($"the genesis block of this chain is {chain.Genesis.Hash}");
 
         PostedBlock block = new(id.Hash, payload.ParentHash, payload.Timestamp, PayloadResponse.Encode(payload.ToSsz(version), version), await RankAsync(call.Chain, id));
-        RpcError? error = await PostAsync(call, id, block);
-        if (error is null) call.Result.WriteNullValue();
-        return error;
+        await PostAsync(call, id, block);
+        call.Result.WriteNullValue();
+        return true;
     }
 
     private async Task<TrustRank> RankAsync(GatewayChain chain, BlockId block)
@@ -57,7 +60,7 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
         return rank;
     }
 
-    private async Task<RpcError?> PostAsync(RpcCall call, BlockId id, PostedBlock block)
+    private async Task PostAsync(RpcCall call, BlockId id, PostedBlock block)
     {
         long start = time.GetTimestamp();
         IBlockReaderGrain reader = grains.GetReader(call.Chain.ChainId);
@@ -73,16 +76,17 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
             {
                 case PostVerdict.Stored or PostVerdict.Quarantined:
                     RpcLog.Posted(log, id.Number, id.Hash.ToString(), call.Chain.ChainId, answer.Verdict.ToString());
-                    return null;
+                    return;
                 case PostVerdict.Contradicted:
-                    return RpcError.Server($"block {id.Number} {id.Hash} is refused: block {answer.Other!.Value.Number} of this chain is {answer.Other.Value.Hash}");
+                    throw RpcException.Server(
+                        $"block {id.Number} {id.Hash} is refused: block {answer.Other!.Value.Number} of this chain is {answer.Other.Value.Hash}");
                 case PostVerdict.NotServed:
-                    return RpcError.Server($"chain {call.Chain.ChainId} has no store here");
+                    throw RpcException.Server($"chain {call.Chain.ChainId} has no store here");
             }
 
             if (time.GetElapsedTime(start) >= settings.RpcLimits.PostTimeout)
             {
-                return RpcError.Server(last == PostVerdict.Queued
+                throw RpcException.Server(last == PostVerdict.Queued
                     ? "the block was taken but is not durable yet: the store is slow; post it again to learn more"
                     : "there is no room for the block: the quarantine of its height, the memory or the store's queue is full");
             }

@@ -2,7 +2,7 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Asking;
+using OpSync.Codec.Receipts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
@@ -21,103 +21,82 @@ internal sealed class EthMethods(
     /// <summary>What this software calls itself.</summary>
     public static string Version { get; } = $"opsync/v{typeof(EthMethods).Assembly.GetName().Version?.ToString(3)}";
 
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryAnswerAsync(RpcCall call)
     {
         switch (call.Method)
         {
             case "eth_blockNumber":
-                if (await latest.FindAsync(call.Chain.ChainId) is not { } head)
-                    return RpcError.Server("header not found: no block of this chain is stored yet");
+                BlockId head = await latest.FindAsync(call.Chain.ChainId)
+                    ?? throw RpcException.Server("header not found: no block of this chain is stored yet");
                 call.Result.WriteQuantityValue(head.Number);
-                return null;
+                return true;
             case "eth_getBlockByNumber" or "eth_getBlockByHash":
-                return TryGetForm(call, out bool isFull, out RpcError? error)
-                    ? await WriteAsync(call, await NameAsync(call), isFull) : error;
+                await WriteBlockAsync(call);
+                return true;
             case "eth_getBlockTransactionCountByNumber" or "eth_getBlockTransactionCountByHash":
-                return await WriteAsync(call, await NameAsync(call), WriteCount);
+                await blocks.WriteAsync(call, await NameAsync(call), WriteCount);
+                return true;
             case "eth_getUncleCountByBlockNumber" or "eth_getUncleCountByBlockHash":
-                return await WriteAsync(call, await NameAsync(call), WriteNone);
+                await blocks.WriteAsync(call, await NameAsync(call), WriteNone);
+                return true;
             case "eth_getTransactionByBlockNumberAndIndex" or "eth_getTransactionByBlockHashAndIndex":
-                return call.TryGetQuantity(1, out ulong index)
-                    ? await WriteOneAsync(call, await NameAsync(call), index) : NoIndex;
+                if (!call.TryGetQuantity(1, out ulong index))
+                    throw RpcException.InvalidParameters("parameter 1 is no place in a block in hex (0x...)");
+                await WriteOneAsync(call, await NameAsync(call), index);
+                return true;
             case "eth_getTransactionByHash":
-                return call.TryGetHash(0, out Hash32 hash) ? await WriteTransactionAsync(call, hash) : NoHash;
+                if (await transactions.FindAsync(call, call.GetHash(0)) is not { } found) call.Result.WriteNullValue();
+                else await WriteOneAsync(call, BlockName.Of(found.Block.Block.Hash), (ulong)found.Index);
+                return true;
             case "eth_syncing":
-                return await WriteSyncingAsync(call);
+                await WriteSyncingAsync(call);
+                return true;
             case "eth_getBlockReceipts" or "eth_getTransactionReceipt" or "eth_getLogs":
-                return await receipts.CallAsync(call);
+                await receipts.AnswerAsync(call);
+                return true;
             case "eth_newBlockFilter" or "eth_newFilter" or "eth_newPendingTransactionFilter" or "eth_getFilterChanges"
                 or "eth_getFilterLogs" or "eth_uninstallFilter":
-                return await filters.CallAsync(call);
+                await filters.AnswerAsync(call);
+                return true;
             case "eth_gasPrice" or "eth_maxPriorityFeePerGas" or "eth_feeHistory" or "eth_blobBaseFee":
-                return await fees.CallAsync(call);
+                await fees.AnswerAsync(call);
+                return true;
             default:
-                return await states.CallAsync(call);
+                return await states.TryAnswerAsync(call);
         }
     }
 
-    private static RpcError NoHash { get; } = RpcError.InvalidParameters("parameter 0 is no 32-byte hash in hex (0x...)");
-
-    private static RpcError NoIndex { get; } = RpcError.InvalidParameters("parameter 1 is no place in a block in hex (0x...)");
-
     /// <summary>The block that parameter 0 names: by its hash where the method says so, else by its height or a tag.</summary>
-    private async Task<(BlockName? Block, RpcError? Error)> NameAsync(RpcCall call) =>
-        !call.Method.Contains("Hash", StringComparison.Ordinal) ? await blocks.NameAsync(call, 0)
-            : call.TryGetHash(0, out Hash32 hash) ? (BlockName.Of(hash), null) : (null, NoHash);
+    private async Task<BlockName?> NameAsync(RpcCall call) =>
+        call.Method.Contains("Hash", StringComparison.Ordinal) ? BlockName.Of(call.GetHash(0)) : await blocks.NameAsync(call, 0);
 
-    private static RpcError? WriteCount(Utf8JsonWriter result, ExecutionPayloadView payload)
-    {
+    private static void WriteCount(Utf8JsonWriter result, ExecutionPayloadView payload) =>
         result.WriteQuantityValue((ulong)payload.Transactions.Count);
-        return null;
-    }
 
     /// <summary>No OP Stack block has uncles.</summary>
-    private static RpcError? WriteNone(Utf8JsonWriter result, ExecutionPayloadView payload)
-    {
-        result.WriteQuantityValue(0);
-        return null;
-    }
+    private static void WriteNone(Utf8JsonWriter result, ExecutionPayloadView payload) => result.WriteQuantityValue(0);
 
     /// <summary>Writes a transaction by its place, or null where the block has fewer.</summary>
-    private async Task<RpcError?> WriteOneAsync(RpcCall call, (BlockName? Block, RpcError? Error) found, ulong index) =>
-        found.Error ?? await deposits.WriteAsync(
-            call, found.Block, (int)Math.Min(index, int.MaxValue), (result, payload, known) =>
-            {
-                if (index < (ulong)payload.Transactions.Count) BlockJson.WriteTransaction(result, payload, (int)index, known);
-                else result.WriteNullValue();
-                return null;
-            });
+    private Task WriteOneAsync(RpcCall call, BlockName? block, ulong index) =>
+        deposits.WriteAsync(call, block, (int)Math.Min(index, int.MaxValue), (result, payload, known) =>
+        {
+            if (index < (ulong)payload.Transactions.Count) BlockJson.WriteTransaction(result, payload, (int)index, known);
+            else result.WriteNullValue();
+        });
 
-    private async Task<RpcError?> WriteAsync(RpcCall call, (BlockName? Block, RpcError? Error) found, bool isFull) =>
-        !isFull ? await WriteAsync(call, found, WriteHashes)
-            : found.Error ?? await deposits.WriteAsync(call, found.Block, null, (result, payload, known) =>
-                BlockJson.TryWriteFull(result, payload, call.BytesMax, known) ? null : RpcError.TooLarge);
-
-    private async Task<RpcError?> WriteAsync(
-        RpcCall call, (BlockName? Block, RpcError? Error) found, NamedBlocks.Writer write) =>
-        found.Error ?? await blocks.WriteAsync(call, found.Block, write);
-
-    private async Task<RpcError?> WriteTransactionAsync(RpcCall call, Hash32 hash)
+    private async Task WriteBlockAsync(RpcCall call)
     {
-        (ReceiptsPlace? place, int index, RpcError? error) = await transactions.FindAsync(call, hash);
-        if (error is not null) return error;
-        if (place is { } found) return await WriteOneAsync(call, (BlockName.Of(found.Block.Hash), null), (ulong)index);
-        call.Result.WriteNullValue();
-        return null;
-    }
+        if (call[1].ValueKind is not (JsonValueKind.True or JsonValueKind.False or JsonValueKind.Undefined))
+            throw RpcException.InvalidParameters("parameter 1 is neither true (full transactions) nor false (hashes)");
+        BlockName? block = await NameAsync(call);
+        if (call[1].ValueKind == JsonValueKind.True) await deposits.WriteAsync(call, block, null, WriteFull);
+        else await blocks.WriteAsync(call, block, static (result, payload) => BlockJson.WriteWithHashes(result, payload));
 
-    private static bool TryGetForm(RpcCall call, out bool isFull, out RpcError? error)
-    {
-        isFull = call[1].ValueKind == JsonValueKind.True;
-        error = isFull || call[1].ValueKind is JsonValueKind.False or JsonValueKind.Undefined
-            ? null : RpcError.InvalidParameters("parameter 1 is neither true (full transactions) nor false (hashes)");
-        return error is null;
-    }
-
-    private static RpcError? WriteHashes(Utf8JsonWriter result, ExecutionPayloadView payload)
-    {
-        BlockJson.WriteWithHashes(result, payload);
-        return null;
+        void WriteFull(Utf8JsonWriter result, ExecutionPayloadView payload, Receipt[]? known)
+        {
+            if (!BlockJson.TryWriteFull(result, payload, call.BytesMax, known)) throw new RpcException(RpcError.TooLarge);
+        }
     }
 
     private static async Task<RangeReport[]> ReadOpenAsync(IGrainFactory grains, ulong chainId, int countMax)
@@ -129,7 +108,7 @@ internal sealed class EthMethods(
 
     /// <summary>How far the chain has to go to the highest block that is known to exist; false while it has that one. Old blocks
     /// that are fetched do not count: proxies send nobody to a node that gives an object.</summary>
-    private async Task<RpcError?> WriteSyncingAsync(RpcCall call)
+    private async Task WriteSyncingAsync(RpcCall call)
     {
         HeadsReport? report = await heads.FindAsync(call.Chain.ChainId);
         if (report is { State: FollowState.Behind, Unsafe: { } tip })
@@ -137,7 +116,7 @@ internal sealed class EthMethods(
             ulong from = report.From ?? call.Chain.Spec.Genesis.Number, stored = report.Stored?.Number ?? from;
             if (stored < tip.Id.Number) WriteProgress(call.Result, from, stored, tip.Id.Number);
             else call.Result.WriteBooleanValue(false);
-            return null;
+            return;
         }
 
         RangeReport[] open = report is { State: FollowState.CaughtUp or FollowState.Live }
@@ -147,7 +126,6 @@ internal sealed class EthMethods(
         if (above.Length == 0) call.Result.WriteBooleanValue(false);
         else WriteProgress(
             call.Result, above.Min(static r => r.First), head ?? above.Min(static r => r.First), above.Max(static r => r.Last));
-        return null;
     }
 
     private static void WriteProgress(Utf8JsonWriter result, ulong starting, ulong current, ulong highest)

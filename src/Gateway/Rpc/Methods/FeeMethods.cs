@@ -26,56 +26,52 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     /// <summary>What op-geth suggests at least: 0.001 gwei. The sequencer takes it while blocks are not full.</summary>
     private const ulong TipMin = 1_000_000;
 
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    public Task AnswerAsync(RpcCall call) => call.Method == "eth_feeHistory" ? WriteHistoryAsync(call) : WritePriceAsync(call);
+
+    private async Task WritePriceAsync(RpcCall call)
     {
-        if (call.Method == "eth_feeHistory") return await WriteHistoryAsync(call);
-        if (await latest.FindAsync(call.Chain.ChainId) is not { } head)
-            return RpcError.Server("header not found: no block of this chain is stored yet");
-        (bool isFound, BlockFees? fees, RpcError? error) = await ReadAsync(call, head.Number);
-        if (!isFound) return error ?? RpcError.Moved;
+        BlockId head = await latest.FindAsync(call.Chain.ChainId)
+            ?? throw RpcException.Server("header not found: no block of this chain is stored yet");
+        BlockFees fees = await ReadAsync(call, head.Number) ?? throw new RpcException(RpcError.Moved);
         if (call.Method == "eth_blobBaseFee")
         {
-            call.Result.WriteQuantityValue(fees!.BlobBaseFee);
-            return null;
+            call.Result.WriteQuantityValue(fees.BlobBaseFee);
+            return;
         }
 
-        using IDisposable? reading = await logs.EnterAsync(call);
-        if (reading is null) return LogSearch.Busy;
-        UInt128 tip = await SuggestAsync(call, fees!);
-        Write(call.Result, call.Method == "eth_gasPrice" ? fees!.BaseFee + tip : tip);
-        return null;
+        using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
+        UInt128 tip = await SuggestAsync(call, fees);
+        Write(call.Result, call.Method == "eth_gasPrice" ? fees.BaseFee + tip : tip);
     }
 
-    private async Task<RpcError?> WriteHistoryAsync(RpcCall call)
+    private async Task WriteHistoryAsync(RpcCall call)
     {
         if (!(call.TryGetQuantity(0, out ulong count)
             || (call[0].ValueKind == JsonValueKind.Number && call[0].TryGetUInt64(out count))) || count == 0)
-            return RpcError.InvalidParameters("parameter 0 is no number of blocks in hex (0x...), 1 or more");
+            throw RpcException.InvalidParameters("parameter 0 is no number of blocks in hex (0x...), 1 or more");
         if (ReadPercentiles(call[2]) is not { } percentiles)
-            return RpcError.InvalidParameters(
+            throw RpcException.InvalidParameters(
                 $"parameter 2 is no list of up to {PercentilesMax} percentiles from 0 to 100, ascending");
-        (ulong? named, _, RpcError? error) = await blocks.ResolveAsync(call, 1);
-        if (error is not null) return error;
+        (ulong? named, _) = await blocks.ResolveAsync(call, 1);
         BlockId? head = await latest.FindAsync(call.Chain.ChainId);
         if (named is not { } last || last > head?.Number)
-            return RpcError.Server($"request beyond head block: requested {named}, head {head?.Number}");
+            throw RpcException.Server($"request beyond head block: requested {named}, head {head?.Number}");
         if (last < call.Chain.Spec.Genesis.Number)
-            return RpcError.InvalidParameters($"parameter 1 is below the first block, {call.Chain.Spec.Genesis.Number}");
+            throw RpcException.InvalidParameters($"parameter 1 is below the first block, {call.Chain.Spec.Genesis.Number}");
         count = Math.Min(Math.Min(count, BlocksMax), last - call.Chain.Spec.Genesis.Number + 1);
         List<BlockFees> found = [];
         for (ulong number = last - count + 1; number <= last; number++)
         {
-            (bool isFound, BlockFees? fees, error) = await ReadAsync(call, number);
-            if (!isFound) return error ?? RpcError.Server($"block {number} is not stored here: post a range that has it");
-            if (found is [.., var below] && fees!.ParentHash != below.Place.Block.Hash) return RpcError.Moved;
-            found.Add(fees!);
+            BlockFees fees = await ReadAsync(call, number)
+                ?? throw RpcException.Server($"block {number} is not stored here: post a range that has it");
+            if (found is [.., var below] && fees.ParentHash != below.Place.Block.Hash) throw new RpcException(RpcError.Moved);
+            found.Add(fees);
         }
 
         List<UInt128[]> rewards = [];
         while (percentiles.Length > 0 && rewards.Count < found.Count)
         {
-            using IDisposable? reading = await logs.EnterAsync(call);
-            if (reading is null) return LogSearch.Busy;
+            using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
             BlockFees[] some = [.. found.Skip(rewards.Count).Take(AtOnce)];
             (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [.. some.Select(static f => f.Place)]);
             int read = 0;
@@ -83,11 +79,10 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
 
             // Without a problem, one answer had no room for all.
             if (read < some.Length && (read == 0 || problem.Length > 0))
-                return LogSearch.NoReceipts(some[read].Place.Block.Number, problem);
+                throw LogSearch.NoReceipts(some[read].Place.Block.Number, problem);
         }
 
         Write(call.Result, found, rewards);
-        return null;
     }
 
     private static void Write(Utf8JsonWriter result, List<BlockFees> found, List<UInt128[]> rewards)
@@ -137,8 +132,8 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     private static void Write(Utf8JsonWriter result, UInt128 value) =>
         result.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"0x{value:x}"));
 
-    private async Task<(bool IsFound, BlockFees? Fees, RpcError? Error)> ReadAsync(RpcCall call, ulong number) =>
-        await blocks.LookAsync(call, new BlockName(number), payload => BlockFees.Of(payload, call.Chain.Spec));
+    private async Task<BlockFees?> ReadAsync(RpcCall call, ulong number) =>
+        (await blocks.LookAsync(call, new BlockName(number), payload => BlockFees.Of(payload, call.Chain.Spec))).Seen;
 
     private static double[]? ReadPercentiles(JsonElement json)
     {

@@ -7,42 +7,33 @@ namespace OpSync.Gateway.Rpc.Methods;
 /// <summary><c>eth_newFilter</c>, <c>eth_newBlockFilter</c> and their family, with the errors of execution clients.</summary>
 internal sealed class FilterMethods(FilterBook filters, BlockLogs logs, LogSearch search)
 {
-    private static RpcError NoId { get; } = RpcError.InvalidParameters("parameter 0 is no id of a filter");
-
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    public async Task AnswerAsync(RpcCall call)
     {
         switch (call.Method)
         {
             case "eth_newBlockFilter":
-                return await AddAsync(call, null);
+                call.Result.WriteStringValue(await filters.AddAsync(call));
+                break;
             case "eth_newFilter":
-                return LogFilter.Read(call[0], out LogFilter? filter)
-                    ?? await AddAsync(call, new LogTail(call.Chain, filter!, logs));
+                LogTail tail = new(call.Chain, LogFilter.Read(call[0]), logs);
+                call.Result.WriteStringValue(await filters.AddAsync(call, tail));
+                break;
             case "eth_newPendingTransactionFilter":
-                return RpcError.UnknownMethod(call.Method) with
-                {
-                    Message = "there are no pending transactions here: this service executes nothing",
-                };
+                throw RpcException.NotOffered("there are no pending transactions here: this service executes nothing");
+            case "eth_uninstallFilter":
+                call.Result.WriteBooleanValue(filters.Remove(call.Chain.ChainId, IdOf(call)));
+                break;
+            case "eth_getFilterLogs":
+                await search.WriteAsync(call, Find(call) is { IsOfLogs: true } open ? open.Query : throw FilterBook.NotFound());
+                break;
+            default:
+                await Find(call).WriteChangesAsync(call);
+                break;
         }
-
-        if (call[0] is not { ValueKind: JsonValueKind.String } named) return NoId;
-        string id = named.GetString()!;
-        if (call.Method == "eth_uninstallFilter")
-        {
-            call.Result.WriteBooleanValue(filters.Remove(call.Chain.ChainId, id));
-            return null;
-        }
-
-        if (filters.Find(call.Chain.ChainId, id) is not { } open) return FilterBook.NotFound;
-        if (call.Method == "eth_getFilterLogs")
-            return open.IsOfLogs ? await search.WriteAsync(call, open.Query) : FilterBook.NotFound;
-        return await open.WriteChangesAsync(call);
     }
 
-    private async Task<RpcError?> AddAsync(RpcCall call, LogTail? tail)
-    {
-        (string? id, RpcError? error) = await filters.AddAsync(call, tail);
-        if (id is not null) call.Result.WriteStringValue(id);
-        return error;
-    }
+    private static string IdOf(RpcCall call) => call[0].ValueKind == JsonValueKind.String
+        ? call[0].GetString()! : throw RpcException.InvalidParameters("parameter 0 is no id of a filter");
+
+    private Filter Find(RpcCall call) => filters.Find(call.Chain.ChainId, IdOf(call)) ?? throw FilterBook.NotFound();
 }

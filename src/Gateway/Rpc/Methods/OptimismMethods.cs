@@ -7,37 +7,38 @@ namespace OpSync.Gateway.Rpc.Methods;
 /// <summary>The namespace optimism, shaped as an op-node of today answers it (op-node/node/api.go).</summary>
 internal sealed class OptimismMethods(HeadViews heads, NamedBlocks blocks)
 {
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryAnswerAsync(RpcCall call)
     {
         switch (call.Method)
         {
             case "optimism_version":
                 call.Result.WriteStringValue(EthMethods.Version);
-                return null;
+                return true;
             case "optimism_rollupConfig":
                 ReadOnlyMemory<byte> config = call.Chain.RollupConfigJson ?? NetworkRollups.Write(call.Chain.Spec);
                 call.Result.WriteRawValue(config.Span);
-                return null;
+                return true;
             case "optimism_syncStatus":
-                return await WriteStatusAsync(call);
+                await WriteStatusAsync(call);
+                return true;
             default:
-                return RpcError.UnknownMethod(call.Method);
+                return false;
         }
     }
 
     /// <summary>The status of the trusted source. Only the unsafe head may be a later one from here: all else would be a guess.</summary>
-    private async Task<RpcError?> WriteStatusAsync(RpcCall call)
+    private async Task WriteStatusAsync(RpcCall call)
     {
         TrustedHeads told = await heads.FindSourceAsync(call.Chain.ChainId);
-        if (told.Problem is { } problem) return RpcError.Server($"the sync status is not known: {problem}");
+        if (told.Problem is { } problem) throw RpcException.Server($"the sync status is not known: {problem}");
         if (told.StatusJson is not { } json)
-            return RpcError.Server("the trusted source of this chain is an execution client, which knows no L1 references");
+            throw RpcException.Server("the trusted source of this chain is an execution client, which knows no L1 references");
         using JsonDocument document = JsonDocument.Parse(json);
         if (SyncStatus.Read(document.RootElement, out SyncStatus? status) is { } fault)
-            return RpcError.Server($"the sync status is not known: {fault}");
+            throw RpcException.Server($"the sync status is not known: {fault}");
         if (await blocks.ReadHeadAsync(call) is { L1Origin: not null } head && head.Id.Number > status!.UnsafeL2.Id.Number)
             status = status with { UnsafeL2 = head };
         status!.Write(call.Result);
-        return null;
     }
 }

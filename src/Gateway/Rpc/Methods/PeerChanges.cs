@@ -14,85 +14,90 @@ internal sealed class PeerChanges(IGrainFactory grains, GatewaySettings settings
     private static readonly TimeSpan PollFirst = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(500);
 
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryAnswerAsync(RpcCall call)
     {
-        Func<Task<RpcError?>>? change = call.Method switch
+        Func<Task>? change = call.Method switch
         {
             "opp2p_blockPeer" or "opp2p_unblockPeer" or "opp2p_protectPeer" or "opp2p_unprotectPeer" or "opp2p_disconnectPeer" => () => ChangeAsync(call, Text(call)),
             "opp2p_connectPeer" => () => ConnectAsync(call, Text(call)),
-            "opp2p_blockAddr" => () => NetworkJson.TryReadAddress(call[0], out IPNetwork address) ? BlockAsync(address) : NoAddressAsync(),
-            "opp2p_unblockAddr" => () => NetworkJson.TryReadAddress(call[0], out IPNetwork address) ? UnblockAsync(address) : NoAddressAsync(),
-            "opp2p_blockSubnet" => () => NetworkJson.TryReadSubnet(call[0], out IPNetwork subnet) ? BlockAsync(subnet) : NoSubnetAsync(),
-            "opp2p_unblockSubnet" => () => NetworkJson.TryReadSubnet(call[0], out IPNetwork subnet) ? UnblockAsync(subnet) : NoSubnetAsync(),
+            "opp2p_blockAddr" => () => BlockAsync(AddressOf(call)),
+            "opp2p_unblockAddr" => () => UnblockAsync(AddressOf(call)),
+            "opp2p_blockSubnet" => () => BlockAsync(SubnetOf(call)),
+            "opp2p_unblockSubnet" => () => UnblockAsync(SubnetOf(call)),
             _ => null,
         };
-        if (change is null) return RpcError.UnknownMethod(call.Method);
-        if (!await call.Caller.MayChange(call.Method)) return RpcError.Unauthorized(call.Method);
-        RpcError? error = await change();
-        if (error is null) call.Result.WriteNullValue();
-        return error;
+        if (change is null) return false;
+        if (!await call.Caller.MayChange(call.Method)) throw RpcException.Unauthorized(call.Method);
+        await change();
+        call.Result.WriteNullValue();
+        return true;
     }
 
     private static string Text(RpcCall call) => call[0] is { ValueKind: JsonValueKind.String } value ? value.GetString()! : "";
 
-    private static Task<RpcError?> NoAddressAsync() => Task.FromResult<RpcError?>(RpcError.InvalidParameters("parameter 0 is no IP address: \"192.0.2.7\" or \"2001:db8::7\""));
+    private static IPNetwork AddressOf(RpcCall call) => NetworkJson.TryReadAddress(call[0], out IPNetwork address)
+        ? address : throw RpcException.InvalidParameters("parameter 0 is no IP address: \"192.0.2.7\" or \"2001:db8::7\"");
 
-    private static Task<RpcError?> NoSubnetAsync() => Task.FromResult<RpcError?>(RpcError.InvalidParameters(
-        "parameter 0 is no subnet: {\"IP\": \"192.0.2.0\", \"Mask\": \"////AA==\"}, the mask in base64, 4 or 16 bytes, ones before zeros"));
+    private static IPNetwork SubnetOf(RpcCall call) => NetworkJson.TryReadSubnet(call[0], out IPNetwork subnet)
+        ? subnet : throw RpcException.InvalidParameters(
+            "parameter 0 is no subnet: {\"IP\": \"192.0.2.0\", \"Mask\": \"////AA==\"}, "
+            + "the mask in base64, 4 or 16 bytes, ones before zeros");
 
-    private async Task<RpcError?> BlockAsync(IPNetwork network) =>
-        await grains.GetCluster().BlockNetwork(NetworkText.Write(network), null) == BlockVerdict.Done
-            ? null
-            : RpcError.Server("as many addresses and subnets are blocked as there is room for; unblock some, or block a subnet in the place of its addresses");
-
-    private async Task<RpcError?> UnblockAsync(IPNetwork network)
+    private async Task BlockAsync(IPNetwork network)
     {
-        await grains.GetCluster().UnblockNetwork(NetworkText.Write(network));   // as with op-node, one that was not blocked is no error
-        return null;
+        if (await grains.GetCluster().BlockNetwork(NetworkText.Write(network), null) != BlockVerdict.Done)
+            throw RpcException.Server("as many addresses and subnets are blocked as there is room for; "
+                + "unblock some, or block a subnet in the place of its addresses");
     }
 
-    private async Task<RpcError?> ChangeAsync(RpcCall call, string id)
+    /// <summary>As with op-node, one that was not blocked is no error.</summary>
+    private async Task UnblockAsync(IPNetwork network) => await grains.GetCluster().UnblockNetwork(NetworkText.Write(network));
+
+    private async Task ChangeAsync(RpcCall call, string id)
     {
-        if (!PeerAddress.IsPeerId(id)) return RpcError.InvalidParameters("parameter 0 is no base58 peer id");
+        if (!PeerAddress.IsPeerId(id)) throw RpcException.InvalidParameters("parameter 0 is no base58 peer id");
         IPeerGrain peer = grains.GetPeer(id);
         if (call.Method == "opp2p_blockPeer")
         {
             await peer.Block(null);
-            return null;
+            return;
         }
 
         if (!await PeerEndpoints.IsKnownAsync(id, [call.Chain.ChainId], grains))
-            return RpcError.Server("this chain knows no such peer, and it is not kept out");
+            throw RpcException.Server("this chain knows no such peer, and it is not kept out");
         switch (call.Method)
         {
             case "opp2p_unblockPeer":
                 await peer.Unblock();
-                return null;
+                break;
             case "opp2p_protectPeer":
                 await peer.Protect(true);
-                return null;
+                break;
             case "opp2p_unprotectPeer":
                 await peer.Protect(false);
-                return null;
+                break;
             default:
-                if (!await peer.Forget()) return RpcError.Server("the configuration names this peer; take it out there");
+                if (!await peer.Forget()) throw RpcException.Server("the configuration names this peer; take it out there");
                 foreach (GatewayChain chain in settings.Chains) await grains.GetChain(chain.ChainId).ForgetPeer(id);
-                return null;
+                break;
         }
     }
 
-    private async Task<RpcError?> ConnectAsync(RpcCall call, string address)
+    private async Task ConnectAsync(RpcCall call, string address)
     {
-        if (PeerAddress.PeerIdOf(address) is not { } id) return RpcError.InvalidParameters("parameter 0 is no TCP multiaddr that ends in a peer id: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
+        if (PeerAddress.PeerIdOf(address) is not { } id)
+            throw RpcException.InvalidParameters(
+                "parameter 0 is no TCP multiaddr that ends in a peer id: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
         PeerReport report = await grains.GetChain(call.Chain.ChainId).AddPeer(id, [PeerAddress.Clean(address)], configured: false);
         long start = time.GetTimestamp();
         for (TimeSpan pause = PollFirst; !report.Connected; pause = pause * 2 < PollMax ? pause * 2 : PollMax)
         {
-            if (time.GetElapsedTime(start) >= settings.RpcLimits.ConnectTimeout) return RpcError.Server($"the peer is known from now on and dialled again and again, but is not connected yet: {report.Problem}");
+            if (time.GetElapsedTime(start) >= settings.RpcLimits.ConnectTimeout)
+                throw RpcException.Server(
+                    $"the peer is known from now on and dialled again and again, but is not connected yet: {report.Problem}");
             await Task.Delay(pause, time, call.Caller.Aborted);
             report = await grains.GetPeer(id).GetReport();
         }
-
-        return null;
     }
 }

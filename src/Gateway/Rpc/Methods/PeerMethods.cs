@@ -15,22 +15,25 @@ internal sealed class PeerMethods(IGrainFactory grains, Reports reports, Gateway
     private readonly Snapshot<KeptOut[]> _keptOut = new(async _ => (await grains.GetCluster().List()).Entries, time);
     private readonly Snapshot<SiloPresence[]> _silos = new(async _ => (await grains.GetCluster().GetSilos()).Silos, time);
 
-    public async Task<RpcError?> CallAsync(RpcCall call)
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryAnswerAsync(RpcCall call)
     {
         switch (call.Method)
         {
             case "opp2p_self":
                 // Of several silos always the same one, for as long as it is there.
-                if (await _silos.GetAsync(call.Chain.ChainId) is not [{ } first, ..]) return RpcError.Server("no silo of this service has told of itself yet; try again in a second");
+                if (await _silos.GetAsync(call.Chain.ChainId) is not [{ } first, ..])
+                    throw RpcException.Server("no silo of this service has told of itself yet; try again in a second");
                 PeerInfo.Of(first, call.Chain.ChainId).WriteTo(call.Result);
-                return null;
+                return true;
             case "net_peerCount":
                 call.Result.WriteQuantityValue((ulong)(await _peers.GetAsync(call.Chain.ChainId)).Count(p => p.Connected));
-                return null;
+                return true;
             case "opp2p_peers":
-                if (call[0].ValueKind is not (JsonValueKind.True or JsonValueKind.False)) return RpcError.InvalidParameters("parameter 0 is neither true (connected only) nor false");
+                if (call[0].ValueKind is not (JsonValueKind.True or JsonValueKind.False))
+                    throw RpcException.InvalidParameters("parameter 0 is neither true (connected only) nor false");
                 WritePeers(call, await _peers.GetAsync(call.Chain.ChainId), await _keptOut.GetAsync(call.Chain.ChainId), call[0].GetBoolean());
-                return null;
+                return true;
             case "opp2p_peerStats":
                 PeerReport[] peers = await _peers.GetAsync(call.Chain.ChainId);
                 call.Result.WriteStartObject();
@@ -39,26 +42,26 @@ internal sealed class PeerMethods(IGrainFactory grains, Reports reports, Gateway
                 call.Result.WriteNumber("banned"u8, peers.Count(p => p.BannedUntil is not null));
                 call.Result.WriteNumber("known"u8, peers.Length);
                 call.Result.WriteEndObject();
-                return null;
+                return true;
             case "opp2p_listBlockedPeers":
                 call.Result.WriteStartArray();
                 foreach (PeerReport peer in (await _peers.GetAsync(call.Chain.ChainId)).Where(p => p.Blocked)) call.Result.WriteStringValue(peer.PeerId);
                 call.Result.WriteEndArray();
-                return null;
+                return true;
             case "opp2p_listBlockedAddrs":
                 call.Result.WriteStartArray();
                 WriteAddresses(call.Result, await _keptOut.GetAsync(call.Chain.ChainId), ofPeers: false);
                 call.Result.WriteEndArray();
-                return null;
+                return true;
             case "opp2p_listBlockedSubnets":
                 call.Result.WriteStartArray();
                 WriteSubnets(call.Result, await _keptOut.GetAsync(call.Chain.ChainId));
                 call.Result.WriteEndArray();
-                return null;
+                return true;
             case "opp2p_discoveryTable":
-                return RpcError.Server("discovery disabled");   // op-node's words
+                throw RpcException.Server("discovery disabled");   // op-node's words
             default:
-                return await changes.CallAsync(call);
+                return await changes.TryAnswerAsync(call);
         }
     }
 

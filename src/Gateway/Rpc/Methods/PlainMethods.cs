@@ -14,9 +14,8 @@ internal static class PlainMethods
     private static readonly string[] s_modules = ["eth", "net", "opp2p", "optimism", "rpc", "web3"];
 
     /// <summary>Answers a call; false if it is of another method.</summary>
-    public static bool TryAnswer(RpcCall call, out RpcError? error)
+    public static bool TryAnswer(RpcCall call)
     {
-        error = null;
         switch (call.Method)
         {
             case "eth_chainId":
@@ -36,7 +35,7 @@ internal static class PlainMethods
                 call.Result.WriteStringValue(EthMethods.Version);
                 return true;
             case "web3_sha3":
-                error = WriteHash(call);
+                WriteHash(call);
                 return true;
             case "rpc_modules":
                 call.Result.WriteStartObject();
@@ -48,11 +47,10 @@ internal static class PlainMethods
         }
     }
 
-    private static RpcError? WriteHash(RpcCall call)
+    private static void WriteHash(RpcCall call)
     {
         if (call[0].ValueKind != JsonValueKind.String || !Hex.TryDecode(call[0].GetString(), out byte[]? data))
-            return RpcError.InvalidParameters("parameter 0 is no data in hex (0x...)");
+            throw RpcException.InvalidParameters("parameter 0 is no data in hex (0x...)");
         call.Result.WriteDataValue(Keccak256.Hash(data).Bytes);
-        return null;
     }
 }

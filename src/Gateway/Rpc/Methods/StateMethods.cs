@@ -11,90 +11,79 @@ namespace OpSync.Gateway.Rpc.Methods;
 /// RPC endpoint (execution-apis, EIP-1186).</summary>
 internal sealed class StateMethods(IGrainFactory grains, NamedBlocks blocks, StateBlocks states)
 {
-    public Task<RpcError?> CallAsync(RpcCall call) => call.Method switch
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryAnswerAsync(RpcCall call)
     {
-        "eth_getBalance" => AnswerAsync(call, [], 1, WriteBalance),
-        "eth_getTransactionCount" => AnswerAsync(call, [], 1, WriteNonce),
-        "eth_getStorageAt" => TryReadSlot(call[1], out byte[] slot)
-            ? AnswerAsync(call, [slot], 2, WriteValue)
-            : Task.FromResult<RpcError?>(NoSlot),
-        "eth_getProof" => TryReadSlots(call[1], out byte[][] slots, out RpcError? error)
-            ? AnswerAsync(call, slots, 2, static (result, proof) => proof.WriteTo(result))
-            : Task.FromResult(error),
-        "eth_getCode" => AnswerCodeAsync(call),
-        _ => Task.FromResult<RpcError?>(RpcError.UnknownMethod(call.Method)),
-    };
-
-    private static RpcError NoSlot { get; } =
-        RpcError.InvalidParameters("parameter 1 is no storage key of up to 32 bytes in hex (0x...)");
-
-    private static RpcError TooManySlots { get; } =
-        RpcError.InvalidParameters($"parameter 1 has more than {ProofQuery.SlotsMax} storage keys: ask for them in parts");
-
-    private static RpcError Missing { get; } = Unproven(
-        "its stored state is damaged ('opsync state verify' tells), and no RPC endpoint of the chain can be asked");
-
-    private static RpcError Unproven(string why) => RpcError.Server($"this account cannot be proven at this block: {why}");
-
-    private async Task<RpcError?> AnswerAsync(RpcCall call, byte[][] slots, int block, Action<Utf8JsonWriter, AccountProof> write)
-    {
-        (AccountProof? proof, _, RpcError? error) = await ProveAsync(call, slots, block);
-        if (proof is not null) write(call.Result, proof);
-        return error;
+        Task? answering = call.Method switch
+        {
+            "eth_getBalance" => AnswerAsync(call, [], 1, WriteBalance),
+            "eth_getTransactionCount" => AnswerAsync(call, [], 1, WriteNonce),
+            "eth_getStorageAt" => TryReadSlot(call[1], out byte[] slot)
+                ? AnswerAsync(call, [slot], 2, WriteValue)
+                : throw RpcException.InvalidParameters("parameter 1 is no storage key of up to 32 bytes in hex (0x...)"),
+            "eth_getProof" => AnswerAsync(call, ReadSlots(call[1]), 2, static (result, proof) => proof.WriteTo(result)),
+            "eth_getCode" => AnswerCodeAsync(call),
+            _ => null,
+        };
+        if (answering is null) return false;
+        await answering;
+        return true;
     }
 
-    private async Task<RpcError?> AnswerCodeAsync(RpcCall call)
+    private static RpcException Missing() => Unproven(
+        "its stored state is damaged ('opsync state verify' tells), and no RPC endpoint of the chain can be asked");
+
+    private static RpcException Unproven(string why) =>
+        RpcException.Server($"this account cannot be proven at this block: {why}");
+
+    private async Task AnswerAsync(RpcCall call, byte[][] slots, int block, Action<Utf8JsonWriter, AccountProof> write) =>
+        write(call.Result, (await ProveAsync(call, slots, block)).Proof);
+
+    private async Task AnswerCodeAsync(RpcCall call)
     {
-        (AccountProof? proof, Dictionary<Hash32, byte[]> known, RpcError? error) = await ProveAsync(call, [], 1, withCode: true);
-        if (error is not null) return error;
+        (AccountProof proof, Dictionary<Hash32, byte[]> known) = await ProveAsync(call, [], 1, withCode: true);
         byte[] code = [];
-        if (proof!.Account is { HasCode: true } account)
+        if (proof.Account is { HasCode: true } account)
         {
             code = known.GetValueOrDefault(account.CodeHash)
                 ?? await grains.GetStateReader(call.Chain.ChainId).GetCode(account.CodeHash) ?? [];
-            if (Keccak256.Hash(code) != account.CodeHash) return Missing;
+            if (Keccak256.Hash(code) != account.CodeHash) throw Missing();
         }
 
         call.Result.WriteDataValue(code);
-        return null;
     }
 
     /// <summary>Reads an account and some of its slots. What comes is proven by the state root, as it is for callers.</summary>
-    private async Task<(AccountProof? Proof, Dictionary<Hash32, byte[]> Known, RpcError? Error)> ProveAsync(
+    private async Task<(AccountProof Proof, Dictionary<Hash32, byte[]> Known)> ProveAsync(
         RpcCall call, byte[][] slots, int block, bool withCode = false)
     {
-        Dictionary<Hash32, byte[]> known = [];
         if (call[0].ValueKind != JsonValueKind.String || !Address.TryParse(call[0].GetString(), out Address address))
-            return (null, known, RpcError.InvalidParameters("parameter 0 is no address of 20 bytes in hex (0x...)"));
-        using IDisposable? place = await blocks.EnterAsync(call);
-        if (place is null) return (null, known, RpcError.Busy("blocks and states are read"));
-        (StoredState? state, RpcError? error) = await states.FindAsync(call, block);
-        if (state is null) return (null, known, error);
+            throw RpcException.InvalidParameters("parameter 0 is no address of 20 bytes in hex (0x...)");
+        using IDisposable place = await blocks.EnterAsync(call, "blocks and states are read");
+        StoredState state = await states.FindAsync(call, block);
         ProofQuery query = new(state.Root, address.Bytes.ToArray(), slots, state.Block.Hash, withCode);
-        if (await grains.GetStateReader(call.Chain.ChainId).Prove(query) is not { } found) return (null, known, Missing);
-        if (found.Problem.Length > 0) return (null, known, Unproven(found.Problem));
+        if (await grains.GetStateReader(call.Chain.ChainId).Prove(query) is not { } found) throw Missing();
+        if (found.Problem.Length > 0) throw Unproven(found.Problem);
+        Dictionary<Hash32, byte[]> known = [];
         foreach (byte[] node in found.Nodes) known[Keccak256.Hash(node)] = node;
         AccountProof proof = new(state.Root, address, [.. slots.Select(static s => (ReadOnlyMemory<byte>)s)]);
-        return proof.TryPassAll(known) ? (proof, known, null) : (null, known, Missing);
+        return proof.TryPassAll(known) ? (proof, known) : throw Missing();
     }
 
-    private static bool TryReadSlots(JsonElement keys, out byte[][] slots, out RpcError? error)
+    private static byte[][] ReadSlots(JsonElement keys)
     {
-        slots = [];
-        error = null;
-        if (keys.ValueKind != JsonValueKind.Array) error = RpcError.InvalidParameters("parameter 1 is no list of storage keys");
-        else if (keys.GetArrayLength() > ProofQuery.SlotsMax) error = TooManySlots;
-        else
+        if (keys.ValueKind != JsonValueKind.Array) throw RpcException.InvalidParameters("parameter 1 is no list of storage keys");
+        if (keys.GetArrayLength() > ProofQuery.SlotsMax)
+            throw RpcException.InvalidParameters(
+                $"parameter 1 has more than {ProofQuery.SlotsMax} storage keys: ask for them in parts");
+        byte[][] slots = new byte[keys.GetArrayLength()][];
+        for (int i = 0; i < slots.Length; i++)
         {
-            slots = new byte[keys.GetArrayLength()][];
-            for (int i = 0; i < slots.Length && error is null; i++)
-            {
-                if (!TryReadSlot(keys[i], out slots[i]))
-                    error = RpcError.InvalidParameters($"storage key {i} has not up to 32 bytes in hex (0x...)");
-            }
+            if (!TryReadSlot(keys[i], out slots[i]))
+                throw RpcException.InvalidParameters($"storage key {i} has not up to 32 bytes in hex (0x...)");
         }
 
-        return error is null;
+        return slots;
     }
 
     /// <summary>Reads a storage key as geth does: with 0x or without, any number of digits, of which a whole key keeps its
