@@ -22,6 +22,27 @@ internal static class SlowRlp
 
     public static byte[] Number(BigInteger value) => value.IsZero ? [] : value.ToByteArray(isUnsigned: true, isBigEndian: true);
 
+    /// <summary>Null where an item is no number of up to 64 bits in its shortest form.</summary>
+    public static ulong? ToUInt64(object? item) => item is byte[] { Length: <= 8 } bytes and not [0, ..]
+        ? bytes.Aggregate(0ul, static (sum, digit) => sum << 8 | digit) : null;
+
+    /// <summary>The items of a list, each with its header and not looked into; null unless all the bytes are one list.</summary>
+    public static List<byte[]>? Split(byte[] list)
+    {
+        List<byte[]> items = FirstItems(list);
+        return list.SequenceEqual([.. Head(items.Sum(static i => i.Length), 0xc0), .. items.SelectMany(static i => i)])
+            ? items : null;
+    }
+
+    /// <summary>The same for readers that stop early: the items up to a broken one. Anything may follow the list.</summary>
+    public static List<byte[]> FirstItems(byte[] bytes)
+    {
+        List<byte[]> items = [];
+        if (Bounds(bytes, 0, bytes.Length) is not (true, var at, var end)) return items;
+        for (; Bounds(bytes, at, end) is (_, _, var stop); at = stop) items.Add(bytes[at..stop]);
+        return items;
+    }
+
     private static byte[] Head(int length, int start)
     {
         if (length < 56) return [(byte)(start + length)];
@@ -29,11 +50,12 @@ internal static class SlowRlp
         return [(byte)(start + 55 + digits.Length), .. digits];
     }
 
-    private static object? Item(byte[] bytes, ref int at, int end)
+    /// <summary>Where the content of an item lies; null where its header is not canonical, or it does not fit.</summary>
+    private static (bool IsList, int Start, int Stop)? Bounds(byte[] bytes, int at, int end)
     {
         if (at >= end) return null;
         int first = bytes[at++];
-        if (first < 0x80) return new[] { (byte)first };
+        if (first < 0x80) return (false, at - 1, at);
         bool isList = first >= 0xc0;
         int code = first - (isList ? 0xc0 : 0x80);
         BigInteger length = code;
@@ -46,14 +68,15 @@ internal static class SlowRlp
             at += digits;
         }
 
-        if (length > end - at) return null;
-        int stop = at + (int)length;
-        if (!isList)
-        {
-            byte[] text = bytes[at..stop];
-            at = stop;
-            return text.Length == 1 && text[0] < 0x80 ? null : text;
-        }
+        if (length > end - at || (!isList && length == 1 && bytes[at] < 0x80)) return null;
+        return (isList, at, at + (int)length);
+    }
+
+    private static object? Item(byte[] bytes, ref int at, int end)
+    {
+        if (Bounds(bytes, at, end) is not var (isList, start, stop)) return null;
+        at = isList ? start : stop;
+        if (!isList) return bytes[start..stop];
 
         List<object> items = [];
         while (at < stop)

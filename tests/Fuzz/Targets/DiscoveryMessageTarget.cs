@@ -66,7 +66,5 @@ internal sealed class DiscoveryMessageTarget : FuzzTarget
         return Verdict.Of(true, 4 + (hasSeq ? 1 : 0) + (hasAddress ? 2 : 0) + (hasDistances ? 4 : 0) + (hasNodes ? 8 : 0), count);
     }
 
-    private static ulong? Number(List<object> items, int index) =>
-        items.ElementAtOrDefault(index) is byte[] { Length: <= 8 } bytes && bytes is not [0, ..]
-            ? bytes.Aggregate(0ul, static (sum, digit) => sum << 8 | digit) : null;
+    private static ulong? Number(List<object> items, int index) => SlowRlp.ToUInt64(items.ElementAtOrDefault(index));
 }

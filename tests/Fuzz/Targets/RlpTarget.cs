@@ -32,6 +32,29 @@ internal sealed class RlpTarget : FuzzTarget
         structure.Cut(input.Length);
     }
 
+    /// <summary>A number of any length up to 64 bits.</summary>
+    public static byte[] AnyNumber(Random random) => random.NextBytes(random.Next(9)).AsSpan().TrimStart((byte)0).ToArray();
+
+    /// <summary>Drops, doubles, replaces or resizes one item, and keeps the lengths of the lists around it right.</summary>
+    public static byte[]? ChangeItem(Random random, byte[] input)
+    {
+        if (SlowRlp.Decode(input) is not List<object> { Count: > 0 } all) return null;
+        List<object> list = all;
+        int at = random.Next(list.Count);
+        while (list[at] is List<object> { Count: > 0 } inner && random.Next(4) > 0)
+            (list, at) = (inner, random.Next(inner.Count));
+        switch (random.Next(5), list[at])
+        {
+            case (0, _): list.RemoveAt(at); break;
+            case (1, var item): list.Insert(at, item); break;
+            case (2, byte[] text): list[at] = (byte[])[(byte)random.Next(2), .. text]; break;
+            case (3, byte[] and [_, .. var rest]): list[at] = rest; break;
+            default: list[at] = Item(random, 1); break;
+        }
+
+        return SlowRlp.Encode(all);
+    }
+
     public override Verdict Run(byte[] input)
     {
         object? expected = SlowRlp.Decode(input);
