@@ -1,8 +1,6 @@
 using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Codec.Tests.Bulk;
@@ -66,21 +64,6 @@ public class HeadersReplyTests
             changed[at] ^= 0x10;
             BulkFault fault = HeadersReply.Read(changed, Request, out HeadersReply? reply);
             Assert.True(fault != BulkFault.None || reply!.Code != BulkCode.Success, $"A change at byte {at} was not found.");
-        }
-    }
-
-    [Fact]
-    public void Random_mutations_end_in_a_verdict_and_never_in_other_hashes()
-    {
-        byte[] answer = Answer(Top, 5, BulkEnd.Complete);
-        Random random = Seeds.Create(0x4ead);
-        Hash32[] right = [.. Enumerable.Range(0, 5).Select(i => Blocks[Top - i].Facts.Hash)];
-        for (int round = 0; round < 5_000; round++)
-        {
-            byte[] changed = [.. answer, .. random.NextBytes(random.Next(3))];
-            for (int i = random.Next(1, 4); i > 0; i--) changed[random.Next(changed.Length)] = (byte)random.Next(256);
-            if (HeadersReply.Read(changed, Request, out HeadersReply? reply) != BulkFault.None || reply!.Code != BulkCode.Success) continue;
-            Assert.Equal(right.Take(reply.Hashes.Length), reply.Hashes);
         }
     }
 

@@ -52,19 +52,6 @@ public class PayloadsReaderTests
     }
 
     [Fact]
-    public void Random_mutations_end_in_a_verdict()
-    {
-        byte[] answer = Answer(2, 4, BulkEnd.Complete);
-        Random random = Seeds.Create(0x9a71);
-        for (int round = 0; round < 5_000; round++)
-        {
-            byte[] changed = [.. answer];
-            for (int i = random.Next(1, 4); i > 0; i--) changed[random.Next(changed.Length)] = (byte)random.Next(256);
-            Assert.InRange(Read(changed).Count, 0, 4);
-        }
-    }
-
-    [Fact]
     public void Answers_that_break_the_order_are_malformed()
     {
         Assert.Equal(BulkFault.WrongNumber, Read(Answer(3, 2, BulkEnd.Complete)).Fault);

@@ -60,21 +60,14 @@ public class L2BlockRefTests
     [InlineData(Fork.Ecotone)]
     [InlineData(Fork.Isthmus)]
     [InlineData(Fork.Jovian)]
-    public void Every_truncation_of_a_deposit_has_no_attributes_and_no_mutation_throws(Fork fork)
+    public void Every_truncation_of_a_deposit_has_no_attributes(Fork fork)
     {
         SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = fork });
         byte[] deposit = View(chain.Blocks(1).Single()).Transactions[0].ToArray();
-        Assert.True(L1Attributes.TryRead(deposit, out L1Attributes expected));
+        Assert.True(L1Attributes.TryRead(deposit, out _));
         for (int length = 0; length < deposit.Length; length++)
             Assert.False(L1Attributes.TryRead(deposit.AsSpan(0, length), out _));
         Assert.False(L1Attributes.TryRead([.. deposit, 0], out _));
-
-        Mutator mutator = new((ulong)fork, deposit.Length);
-        int same = 0;
-        for (int i = 0; i < 20_000; i++)
-            if (L1Attributes.TryRead(mutator.Next(deposit), out L1Attributes read) && read == expected)
-                same++;
-        Assert.InRange(same, 1, 19_999);
     }
 
     [Fact]

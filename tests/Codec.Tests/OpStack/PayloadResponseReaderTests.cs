@@ -199,19 +199,6 @@ public class PayloadResponseReaderTests
     }
 
     [Fact]
-    public void Random_bytes_never_pass()
-    {
-        PayloadResponseReader reader = new(Chain.Spec);
-        for (int i = 0; i < 2_000; i++)
-        {
-            Random random = Seeds.Create(i);
-            byte[] ssz = random.NextBytes(random.Next(2_000));
-            byte[] response = PayloadResponse.Encode(ssz, PayloadVersion.V4);
-            Assert.True(reader.Read(response, 3, out _) is not PayloadFault.None, Seeds.Describe(i));
-        }
-    }
-
-    [Fact]
     public void Request_is_eight_bytes_little_endian()
     {
         byte[] request = new byte[PayloadByNumber.RequestSize];

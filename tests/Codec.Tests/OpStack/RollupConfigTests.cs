@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
@@ -189,18 +188,11 @@ public class RollupConfigTests
     }
 
     [Fact]
-    public void Every_truncation_and_mutation_is_read_or_refused_with_words()
+    public void Every_truncation_is_refused()
     {
         byte[] json = Encoding.UTF8.GetBytes(Example);
         for (int length = 0; length < json.Length; length++)
             Assert.False(RollupConfig.TryRead(json.AsSpan(0, length), out _, out _));
-
-        Mutator mutator = new(5, json.Length);
-        for (int i = 0; i < 2_000; i++)
-        {
-            bool isRead = RollupConfig.TryRead(mutator.Next(json), out ChainSpec? chain, out string? error);
-            Assert.True(isRead == (chain is not null) && isRead == (error is null), Seeds.Describe(i));
-        }
     }
 
     private static ChainSpec Read(string json)

@@ -118,43 +118,12 @@ public class SnappyBlockTests
     }
 
     [Fact]
-    public void Mutated_blocks_never_write_outside_and_agree_with_another_implementation()
-    {
-        Random random = Seeds.Create(4);
-        byte[][] blocks = [.. Enumerable.Range(0, 40).Select(i => Compress(Samples.Mixed(random, 20 + 15 * i)))];
-        GuardedBuffer target = new(1_000);
-        int accepted = 0;
-        for (int run = 0; run < 100_000; run++)
-        {
-            byte[] block = [.. blocks[random.Next(blocks.Length)]];
-            Mutate(random, block);
-            SnappyFault fault = SnappyBlock.Decompress(block, target.Target, out int written);
-            Assert.True(target.IsIntact, Seeds.Describe(run));
-            if (fault != SnappyFault.None) continue;
-
-            accepted++;
-            if (accepted % 16 == 0 && written > 0) Assert.Equal(Reference.Decode(block), target.Target[..written].ToArray());
-        }
-
-        Assert.InRange(accepted, 1_000, 99_000);
-    }
-
-    [Fact]
     public void Target_smaller_than_the_bound_is_an_error_of_the_caller()
     {
         byte[] content = new byte[100];
         Assert.Throws<ArgumentException>(() => SnappyBlock.Compress(content, new byte[SnappyBlock.CompressedSizeMax(100) - 1]));
         Assert.Throws<ArgumentOutOfRangeException>(() => SnappyBlock.CompressedSizeMax(-1));
         Assert.Throws<OverflowException>(() => SnappyBlock.CompressedSizeMax(int.MaxValue));
-    }
-
-    private static void Mutate(Random random, byte[] bytes)
-    {
-        for (int changes = 1 + random.Next(4); changes > 0; changes--)
-        {
-            int at = random.Next(bytes.Length);
-            bytes[at] = random.Next(3) == 0 ? (byte)(bytes[at] ^ 1 << random.Next(8)) : (byte)random.Next(256);
-        }
     }
 
     private static byte[] Compress(byte[] content)

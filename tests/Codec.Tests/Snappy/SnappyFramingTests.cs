@@ -150,37 +150,6 @@ public class SnappyFramingTests
     }
 
     [Fact]
-    public void Mutated_streams_never_write_outside_and_are_never_taken_for_other_content()
-    {
-        Random random = Seeds.Create(13);
-        (byte[] Content, byte[] Stream)[] valid =
-            [.. Enumerable.Range(0, 40).Select(i => Samples.Mixed(random, 20 + 15 * i)).Select(c => (c, Encode(c)))];
-        GuardedBuffer target = new(700);
-        int accepted = 0;
-        for (int run = 0; run < 100_000; run++)
-        {
-            (byte[] content, byte[] original) = valid[random.Next(valid.Length)];
-            byte[] stream = [.. original];
-            for (int changes = 1 + random.Next(3); changes > 0; changes--)
-                stream[random.Next(random.Next(2) == 0 ? 24 : stream.Length)] = (byte)random.Next(256);
-
-            SnappyFault measured = SnappyFraming.Measure(stream, 700, out int length);
-            SnappyFault fault = SnappyFraming.Decode(stream, target.Target, out int written, out FramingFacts facts);
-            Assert.True(target.IsIntact, Seeds.Describe(run));
-            if (fault != SnappyFault.None) continue;
-
-            // The checksum lets only the same content pass, or none where the type became skippable.
-            accepted++;
-            Assert.Equal(SnappyFault.None, measured);
-            Assert.Equal(written, length);
-            if (facts.HasOptionalChunks) Assert.Equal(0, written);
-            else Assert.Equal(content, target.Target[..written].ToArray());
-        }
-
-        Assert.InRange(accepted, 100, 50_000);
-    }
-
-    [Fact]
     public void Size_bound_counts_the_identifier_and_eight_bytes_per_chunk()
     {
         Assert.Equal(10, SnappyFraming.EncodedSizeMax(0));

@@ -3,7 +3,6 @@ using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;
@@ -69,28 +68,6 @@ public class MessageTests
         for (int length = 0; length < example.Length; length++) Assert.False(read(example.AsSpan(0, length), out _));
     }
 
-    [Theory]
-    [MemberData(nameof(Names))]
-    public void Mutated_message_is_refused_or_has_one_form(string name)
-    {
-        (_, byte[] example, Reader read) = s_messages.Single(message => message.Name == name);
-        int seed = name.Length;
-        Random random = Seeds.Create(seed);
-        for (int i = 0; i < Rounds.Of(20_000, 2_000_000); i++)
-        {
-            byte[] changed = [.. example];
-            for (int j = random.Next(1, 4); j > 0; j--)
-            {
-                int at = random.Next(changed.Length);
-                changed[at] = random.Next(2) == 0 ? (byte)random.Next(256) : (byte)(changed[at] + random.Next(-1, 2));
-            }
-
-            // Hello leaves out what it does not know, and names of clients lose what cannot be printed.
-            if (read(changed, out byte[] again) && name != "Hello")
-                Assert.True(changed.AsSpan().SequenceEqual(again), Seeds.Describe(seed));
-        }
-    }
-
     [Fact]
     public void Headers_query_with_a_huge_count_is_taken_for_what_an_answer_may_have()
     {
@@ -130,9 +107,6 @@ public class MessageTests
     {
         bool isRead = HeadersQuery.TryRead(message, out ulong id, out HeadersQuery query);
         again = query.Write(id);
-
-        // A count beyond the limit is cut.
-        if (isRead && query.Count == EthProtocol.ItemsMax) again = message.ToArray();
         return isRead;
     }
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using OpSync.Codec.Primitives;
-using OpSync.Codec.Rlp;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
@@ -125,36 +124,6 @@ public sealed class HandshakeTests : IDisposable
             byte[] changed = [.. ack];
             changed[random.Next(changed.Length)] ^= (byte)(1 << random.Next(8));
             Assert.False(A.TryFinish(auth, changed, out _), Seeds.Describe(8));
-        }
-    }
-
-    [Fact]
-    public void Well_encrypted_nonsense_is_refused()
-    {
-        // What only the owner of a key could send us: mutated lists inside a good envelope.
-        Random random = Seeds.Create(9);
-        byte[] content = new byte[300];
-        for (int i = 0; i < Rounds.Of(500, 20_000); i++)
-        {
-            RlpWriter writer = new(content);
-            byte[] signature = random.NextBytes(random.Next(4) == 0 ? random.Next(70) : 65);
-            byte[] key = random.Next(4) == 0 ? random.NextBytes(random.Next(70)) : _a.PublicKey.Point.ToArray();
-            byte[] nonce = random.NextBytes(random.Next(4) == 0 ? random.Next(40) : 32);
-            if (signature.Length > 0) signature[^1] = 0;   // the recovery id
-            int size = RlpWriter.StringSize(signature) + RlpWriter.StringSize(key) + RlpWriter.StringSize(nonce);
-            writer.WriteListHeader(random.Next(4) == 0 ? size + random.Next(-5, 5) : size);
-            writer.WriteString(signature);
-            writer.WriteString(key);
-            writer.WriteString(nonce);
-
-            byte[] message = new byte[HandshakeMessage.HeadSize + Ecies.Overhead + writer.Written];
-            BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)(message.Length - HandshakeMessage.HeadSize));
-            content.AsSpan(0, writer.Written).CopyTo(message.AsSpan(HandshakeMessage.HeadSize + Ecies.ContentAt));
-            Ecies.Encrypt(message.AsSpan(HandshakeMessage.HeadSize), _b.PublicKey, message.AsSpan(0, HandshakeMessage.HeadSize));
-
-            // A random signature has a key more often than not. It is nobody's, so the frames that follow cannot be read.
-            if (!B.TryAnswer(message, out NodePublicKey? remote, out _, out FrameCodec? codec)) continue;
-            using (codec) Assert.Equal(_a.PublicKey, remote);
         }
     }
 

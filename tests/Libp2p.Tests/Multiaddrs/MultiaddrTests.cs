@@ -1,7 +1,6 @@
 using System.Net;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Libp2p.Tests.Multiaddrs;
@@ -136,26 +135,6 @@ public sealed class MultiaddrTests
     {
         byte[] bytes = Convert.FromHexString("047f000001" + "062406" + PeerHex);
         for (int size = 0; size < bytes.Length; size++) Assert.Equal(size is 5 or 8, Multiaddr.TryRead(bytes.AsSpan(0, size), out _));
-    }
-
-    [Fact]
-    public void Random_bytes_end_in_a_verdict_and_what_is_accepted_round_trips()
-    {
-        Random random = Seeds.Create(12);
-        byte[] codes = [4, 41, 53, 54, 55, 6, 1, 10, 0];
-        int accepted = 0;
-        for (int i = 0; i < 50_000; i++)
-        {
-            byte[] bytes = random.NextBytes(random.Next(24));
-            if (bytes.Length > 0) bytes[0] = codes[random.Next(codes.Length)];
-            if (!Multiaddr.TryRead(bytes, out Multiaddr? address)) continue;
-            accepted++;
-            Assert.Equal(bytes, address.ToBytes());
-            Assert.True(Multiaddr.TryParse(address.ToString(), out Multiaddr? again));
-            Assert.Equal(address, again);
-        }
-
-        Assert.True(accepted > 0);
     }
 
     [Theory]

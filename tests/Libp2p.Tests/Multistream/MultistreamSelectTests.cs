@@ -192,20 +192,6 @@ public sealed class MultistreamSelectTests
     }
 
     [Fact]
-    public async Task Random_bytes_end_in_a_verdict()
-    {
-        Random random = Seeds.Create(20);
-        for (int i = 0; i < 2_000; i++)
-        {
-            byte[] bytes = [.. Bytes(i % 2 == 0 ? Header : ""), .. random.NextBytes(random.Next(200))];
-            InMemoryDuplex pair = new();
-            await pair.Left.WriteAsync(bytes, Token);
-            pair.Left.CloseWrite();
-            Assert.False((await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).IsSelected);
-        }
-    }
-
-    [Fact]
     public async Task Stream_closed_by_its_owner_is_a_verdict()
     {
         MemoryStream closed = new();

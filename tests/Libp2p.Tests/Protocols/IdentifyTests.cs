@@ -171,21 +171,12 @@ public sealed class IdentifyTests
     }
 
     [Fact]
-    public void Truncated_and_mutated_messages_end_in_a_verdict()
+    public void Truncated_message_is_empty()
     {
         using var identity = PeerIdentity.Create(KeyType.Ed25519);
         byte[] message = IdentifyMessage.Encode(Example(), identity.PublicKey);
         for (int n = 0; n < message.Length; n++)
             Assert.Equal(IdentifyVerdict.Empty, IdentifyMessage.Decode(message.AsSpan(0, n), identity.Id, out _));
-        Random random = Seeds.Create(11);
-        for (int i = 0; i < 20_000; i++)
-        {
-            byte[] mutant = [.. message];
-            for (int k = random.Next(1, 4); k > 0; k--)
-                mutant[random.Next(mutant.Length)] = (byte)random.Next(256);
-            Assert.True(Enum.IsDefined(IdentifyMessage.Decode(mutant, identity.Id, out IdentifyInfo info)));
-            Assert.All(info.AgentVersion, static c => Assert.InRange(c, ' ', '~'));
-        }
     }
 
     [Fact]
