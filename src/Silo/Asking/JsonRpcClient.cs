@@ -27,17 +27,19 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
     private readonly RpcSockets _sockets = new(time);
     private readonly HttpMessageInvoker _http = new(handler ?? new HttpOutlet(time));
 
+    /// <summary>Writes a call.</summary>
+    /// <param name="parameters">Parameters as a JSON array.</param>
+    public static string Write(string method, string parameters, int id = 1) =>
+        $"{{\"jsonrpc\":\"2.0\",\"id\":{id},\"method\":\"{method}\",\"params\":{parameters}}}";
+
     /// <summary>Calls a method.</summary>
     /// <param name="method">Name of the method.</param>
     /// <param name="parameters">Parameters as a JSON array.</param>
     /// <param name="kind">What the result must be.</param>
     /// <returns>The result, or what is wrong.</returns>
-    public async Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
-        SourceEndpoint endpoint, string method, string parameters, JsonValueKind kind, CancellationToken cancellationToken)
-    {
-        string body = $"{{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"{method}\",\"params\":{parameters}}}";
-        return await CallAsync(endpoint, Encoding.UTF8.GetBytes(body), kind, Timeout, cancellationToken).ConfigureAwait(false);
-    }
+    public Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
+        SourceEndpoint endpoint, string method, string parameters, JsonValueKind kind, CancellationToken cancellationToken) =>
+        CallAsync(endpoint, Encoding.UTF8.GetBytes(Write(method, parameters)), kind, Timeout, cancellationToken);
 
     /// <summary>Sends one call that is written already, and gives its result.</summary>
     /// <param name="body">The JSON to send.</param>

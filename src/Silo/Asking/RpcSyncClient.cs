@@ -328,8 +328,7 @@ internal sealed class RpcSyncClient(
     }
 
     /// <summary>Writes a call.</summary>
-    public static string Call(int id, string method, string parameters) =>
-        $"{{\"jsonrpc\":\"2.0\",\"id\":{id},\"method\":\"{method}\",\"params\":[{parameters}]}}";
+    public static string Call(int id, string method, string parameters) => JsonRpcClient.Write(method, $"[{parameters}]", id);
 
     private void Learn(RpcBlocks blocks, int count, TimeSpan sentAt)
     {

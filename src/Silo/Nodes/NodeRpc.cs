@@ -68,7 +68,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
     }
 
     private static byte[] Body(string method, string parameters) =>
-        Encoding.UTF8.GetBytes($"{{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"{method}\",\"params\":{parameters}}}");
+        Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
 
     private async Task<(JsonElement Result, NodeAnswer? Trouble)> SendAsync(
         ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
