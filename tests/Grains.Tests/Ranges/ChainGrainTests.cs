@@ -257,17 +257,12 @@ public sealed class ChainGrainTests
         Assert.Equal(RangeState.Cancelled, (await world.Range(range).GetReport()).State);
     }
 
+    /// <summary>One for each place where the grain refuses. The rules are in <see cref="RangePostRulesTests"/>.</summary>
     public static TheoryData<RangePost, string> Refused => new()
     {
         { new(9, 8, Id(9), Configured, null, 0), "The first height 9 is above the last 8." },
-        { new(1, 9, Id(8), Configured, null, 0), "The anchor's height 8 is below the last height 9." },
-        { new(1, 9, new BlockId(9 + 8_193, Id(9).Hash), Configured, null, 0), "The anchor's height 8202 is more than 8192 above the last height 9." },
         { new(1, 9, null, Configured, null, 0), "No anchor of the chain lies at or above the last height" },
-        { new(5, 9, Id(9), Configured, Id(3), 0), "The lower link's height 3 is not directly below the first height 5." },
-        { new(0, 9, Id(9), Configured, Id(0), 0), "The lower link's height 0 is not directly below the first height 0." },
-        { new(1, 9, Id(9), 0, null, 0), "There is no rank 0 that an anchor could have." },
         { new(1, 9, Id(9), (TrustRank)31, null, 0), "There is no rank 31 that an anchor could have." },
-        { new(0, 1UL << 62, new BlockId(1UL << 62, Id(9).Hash), Configured, null, 0), "The range is too long." },
     };
 
     [Theory]

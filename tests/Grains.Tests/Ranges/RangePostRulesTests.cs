@@ -1,0 +1,59 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Grains.Ranges;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Ranges;
+
+/// <summary>Which ranges a chain refuses, and with which words.</summary>
+public sealed class RangePostRulesTests
+{
+    [Theory]
+    [InlineData(9, 9, 9, null)]
+    [InlineData(9, 8, 9, "The first height 9 is above the last 8.")]
+    [InlineData(1, 9, 8, "The anchor's height 8 is below the last height 9.")]
+    [InlineData(1, 9, 9 + 8_192, null)]
+    [InlineData(1, 9, 9 + 8_193, "The anchor's height 8202 is more than 8192 above the last height 9.")]
+    public void Anchor_lies_at_the_last_height_or_a_little_above(ulong first, ulong last, ulong anchor, string? refusal) =>
+        Assert.Equal(refusal, RangePostRules.Check(Post(first, last, anchor)));
+
+    [Theory]
+    [InlineData(5, 4, null)]
+    [InlineData(5, 3, "The lower link's height 3 is not directly below the first height 5.")]
+    [InlineData(0, 0, "The lower link's height 0 is not directly below the first height 0.")]
+    [InlineData(0, ulong.MaxValue, "The lower link's height 18446744073709551615 is not directly below the first height 0.")]
+    public void Lower_link_lies_directly_below_the_range(ulong first, ulong link, string? refusal) =>
+        Assert.Equal(refusal, CheckTarget(Post(first, 9, 9) with { LowerLink = new BlockId(link, default) }));
+
+    [Theory]
+    [InlineData(TrustRank.Caller, null)]
+    [InlineData(TrustRank.Finalized, null)]
+    [InlineData(TrustRank.None, "There is no rank 0 that an anchor could have.")]
+    [InlineData((TrustRank)31, "There is no rank 31 that an anchor could have.")]
+    public void Anchor_has_a_rank(TrustRank rank, string? refusal) =>
+        Assert.Equal(refusal, CheckTarget(Post(1, 9, 9) with { AnchorRank = rank }));
+
+    [Theory]
+    [InlineData((1UL << 62) - 1, null)]
+    [InlineData(1UL << 62, "The range is too long.")]
+    public void Range_is_not_endless(ulong last, string? refusal) => Assert.Equal(refusal, CheckTarget(Post(0, last, last)));
+
+    [Theory]
+    [InlineData(255, 512, null, null)]
+    [InlineData(256, 0, null, "256 ranges of this chain are open already; cancel one or wait.")]
+    [InlineData(256, 511, "head", null)]
+    [InlineData(0, 512, "head", "512 ranges of this chain are open already; cancel one or wait.")]
+    public void People_and_the_service_have_each_their_own_room(int ordered, int own, string? wish, string? refusal)
+    {
+        IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)
+            .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Wish = "node" }, own));
+
+        Assert.Equal(refusal, RangePostRules.CheckRoom(Post(1, 9, 9) with { Wish = wish }, open));
+    }
+
+    private static RangePost Post(ulong first, ulong last, ulong anchor) =>
+        new(first, last, new BlockId(anchor, default), TrustRank.Configured, null, 0);
+
+    private static string? CheckTarget(RangePost post) =>
+        RangePostRules.CheckTarget(post, new Anchor(post.Anchor!.Value, post.AnchorRank));
+}
