@@ -15,11 +15,11 @@ public sealed class FollowersTests
         Assert.True(faults.Length == 0, faults);
     }
 
-    /// <summary>No client knew the upgrade, and the first one that got it was never offered the block that the others
-    /// refuse.</summary>
+    /// <summary>Forgotten clients kept the block of an upgrade from one that knows it: it had come later, or stood on another
+    /// branch.</summary>
     [Theory]
     [InlineData(87)]
-    [InlineData(116)]
+    [InlineData(681)]
     public void Followers_that_did_not_hold_once_do(int seed) => Assert.Null(FollowRun.Fault(seed));
 
     [Fact]

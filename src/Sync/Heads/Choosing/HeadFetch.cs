@@ -27,8 +27,10 @@ internal sealed class HeadFetch(IHeadRanges ranges)
         HeadRecord record, Ancestry tree, Choice choice, HeadBranch branch, BlockId? whole, IReadOnlyList<Island> runs,
         ulong lowest)
     {
+        // By id: the order of a dictionary is another one in each process.
+        KeyValuePair<string, Gap>[] filling = [.. record.Filling.OrderBy(static f => f.Key, StringComparer.Ordinal)];
         Dictionary<string, RangeStanding> standings = [];
-        foreach ((string id, Gap gap) in record.Filling)
+        foreach ((string id, Gap gap) in filling)
         {
             RangeStanding standing = standings[id] = await ranges.FindAsync(id);
             if (gap.IsClaim && IsVain(standing)) _vain.Add(gap.Top);
@@ -36,7 +38,7 @@ internal sealed class HeadFetch(IHeadRanges ranges)
 
         Gap? claim = FindClaim(tree, choice, lowest);
         List<Gap> open = [];
-        foreach ((string id, Gap gap) in record.Filling)
+        foreach ((string id, Gap gap) in filling)
         {
             RangeStanding standing = standings[id];
             bool isWanted = gap.IsClaim

@@ -6,8 +6,8 @@ namespace OpSync.Sync.Heads.Choosing;
 /// were set up in the same way: two have to agree for some seconds.</summary>
 /// <remarks>Two kinds of client are right. Nearly all are of one kind, so two machines count as well, unless the sources have
 /// gone past the block: their own client took it. Where any client has executed the block, those who refuse it are outdated,
-/// and they alone stop. So a client that waits right below the block has its say first: nobody gets a wrong block, and it could
-/// never show that the block is right.</remarks>
+/// they alone stop, and their word against other blocks counts for nothing. A client that waits right below the block has its
+/// say first: nobody gets a wrong block, so it could never show that the block is right.</remarks>
 internal static class InvalidBlocks
 {
     /// <summary>Time in which others execute a block and say so.</summary>
@@ -19,9 +19,13 @@ internal static class InvalidBlocks
     /// <param name="safe">What it descends from is right.</param>
     public static List<BlockId> Find(Evidence evidence, Ancestry tree, BlockId? safe, DateTimeOffset now)
     {
-        BlockId[] executed = [.. evidence.Clients.Values.Select(static c => c.Said.Executed).OfType<BlockId>().Distinct()];
         List<BlockId> wrong = [];
-        foreach (var against in evidence.Clients.Values.Where(static c => c.Said.Client.Length > 0)
+        if (evidence.Clients.Values.All(static c => c.Invalid.IsEmpty)) return wrong;
+
+        // By name: the order of a dictionary is another one in each process.
+        ClientEvidence[] clients = [.. evidence.Clients.Values.OrderBy(static c => c.Said.Node, StringComparer.Ordinal)];
+        BlockId[] executed = [.. clients.Select(static c => c.Said.Executed).OfType<BlockId>().Distinct()];
+        foreach (var against in clients.Where(c => c.Said.Client.Length > 0 && !IsOutdated(c))
             .SelectMany(static c => c.Invalid, static (client, invalid) => (client.Said, invalid.Block, invalid.Since))
             .GroupBy(static c => c.Block, static c => (c.Said, c.Since)))
         {
@@ -30,11 +34,17 @@ internal static class InvalidBlocks
                 && tree.AreKin(source, block) != false;
             bool isAgreed = AreTwo(against, static c => c.Client, now)
                 || (!isPassed && AreTwo(against, static c => c.Machine, now));
-            bool isRight = executed.Any(e => tree.Descends(e, block)) || (safe is { } s && tree.Descends(s, block));
-            if (isAgreed && !isRight && !evidence.Clients.Values.Any(c => IsToSay(c, block, tree, now))) wrong.Add(block);
+            if (isAgreed && !IsRight(block) && !clients.Any(c => IsToSay(c, block, tree, now))) wrong.Add(block);
         }
 
         return wrong;
+
+        bool IsRight(BlockId block) =>
+            executed.Any(e => tree.Descends(e, block)) || (safe is { } s && tree.Descends(s, block));
+
+        // It refuses the first block of an upgrade on every branch, also on one that nobody else has seen yet.
+        bool IsOutdated(ClientEvidence client) => client.Invalid.Exists(
+            i => IsRight(i.Block) && !(client.Said.Executed is { } own && tree.Descends(own, i.Block)));
     }
 
     private static bool IsToSay(ClientEvidence client, BlockId block, Ancestry tree, DateTimeOffset now) =>

@@ -156,6 +156,25 @@ public sealed class ChoiceCases
         Assert.Equal(isRight ? world.Tip.Id : below, world.Look.Heads.Whole);
     }
 
+    /// <summary>The sequencer fails over at an upgrade. The forgotten clients see the first block of the new branch sooner than
+    /// the other one, which has far to go back.</summary>
+    [Fact]
+    public async Task Clients_that_refuse_an_executed_block_stop_no_other_branch()
+    {
+        ChoiceWorld world = new(hasSource: false);
+        await world.RunAsync(Start);
+        BlockId left = world.Tip.Id;
+        world.CallValid(left, "reth", "c");
+        foreach (string machine in (string[])["a", "b"]) world.CallInvalid(left, "reth", machine);
+        world.FailOver(3);
+        await world.RunAsync(20);
+        BlockId taken = world.Tree.Ancestor(world.Tip, left.Number).Id;
+        Assert.NotEqual(left, taken);
+        foreach (string machine in (string[])["a", "b"]) world.CallInvalid(taken, "reth", machine);
+        await world.RunAsync(20);
+        Assert.Equal(world.Tip.Id, world.Look.Heads.Whole);
+    }
+
     [Fact]
     public Task Source_knows_nothing_of_the_replacement() => PlayAsync(async w =>
     {
