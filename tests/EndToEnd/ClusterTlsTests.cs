@@ -62,21 +62,23 @@ public sealed class ClusterTlsTests : IDisposable
         _certificates.Renew(_temp["own"], validFor: TimeSpan.FromMinutes(minutes));
         TlsFiles files = new(_temp["own/tls.crt"], _temp["own/tls.key"], _temp["own/ca.crt"]);
         Assert.True(ClusterTls.TryOpen(files, out ClusterTls? tls, out _));
-        EndingCertificate[] told = [];
+        TaskCompletionSource<EndingCertificate[]> told = new(TaskCreationOptions.RunContinuationsAsynchronously);
         IWatchGrain grain = StandIn.Of<IWatchGrain>((_, args) =>
         {
-            told = (EndingCertificate[])args[0]!;
+            told.TrySetResult((EndingCertificate[])args[0]!);
             return Task.CompletedTask;
         });
+
+        // That of a server runs out in any case, so each look tells something.
         FakeTime time = new(TimeProvider.System.GetUtcNow());
+        CertificateBook book = new(time);
+        book.Note("server", _certificates.Renew(_temp["server"], validFor: TimeSpan.FromMinutes(1)));
         using CertificateWatch watch = new(
-            tls, new CertificateBook(time), StandIn.Of<IGrainFactory>((_, _) => grain), time,
-            NullLogger<CertificateWatch>.Instance);
+            tls, book, StandIn.Of<IGrainFactory>((_, _) => grain), time, NullLogger<CertificateWatch>.Instance);
         await watch.StartAsync(TestContext.Current.CancellationToken);
-        await time.WhenArmedAsync(1, TestContext.Current.CancellationToken);   // it has looked, and pauses
+        EndingCertificate[] ending = await told.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
         await watch.StopAsync(TestContext.Current.CancellationToken);
-        if (isTold) Assert.Contains("cluster.tls.certificate", Assert.Single(told).Whose, StringComparison.Ordinal);
-        else Assert.Empty(told);
+        Assert.Equal(isTold, ending.Any(static e => e.Whose.Contains("cluster.tls.certificate", StringComparison.Ordinal)));
     }
 
     [Theory]
