@@ -67,7 +67,7 @@ internal static class NodeEndpoints
             return Problem.Bad("bad-driver", $"driver, only with engine, is {NodeSetup.Supernode} or left out.");
         JwtSecret? secret = null;
         if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out secret))
-            return Problem.Bad("bad-secret", "jwtSecret is 64 hex digits.");
+            return Problem.Bad("bad-secret", "jwtSecret needs what the secret file of the client holds: 64 hex digits.");
         if (SyncModeText.Find(body.SyncMode ?? "consensus-layer") is not { } mode)
             return Problem.Bad("bad-mode", "syncMode is consensus-layer or execution-layer.");
         if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();

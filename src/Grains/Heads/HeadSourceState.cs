@@ -177,7 +177,8 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
         SourceStanding.Stopped => (
             "sourceStopped",
             "it answers, but its safe blocks stand still while the chain goes on: look whether it has its L1 endpoint"),
-        SourceStanding.Late => ("sourceLate", "it is minutes behind the other sources, and is not waited for"),
+        SourceStanding.Late => (
+            "sourceLate", "it is minutes behind the other sources, and is not waited for: look at its L1 endpoint and its load"),
         SourceStanding.Elsewhere => (
             "sourceElsewhere", "it has other blocks than most sources, and counts for nothing: probably it missed an upgrade"),
         _ => (null, null),
