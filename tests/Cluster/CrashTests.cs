@@ -11,7 +11,7 @@ public sealed class CrashTests(ClusterFixture fixture)
     [Fact]
     public async Task Process_killed_again_and_again_loses_nothing_it_acknowledged_and_fetches_nothing_durable_again()
     {
-        const int blocks = 3_300, kills = 10, step = 270;   // far more than the kills need, however late they come
+        const int blocks = 6_000, kills = 10, step = 270;   // far more than the kills need, however late they come
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3);
         Member process = deployment.Silos[0];
         Assert.Equal([deployment.HttpPort], process.Ports);   // Orleans needs none in a process that is alone

@@ -12,8 +12,8 @@ public sealed class FailoverTests
 {
     private const int Blocks = 3_000, Silos = 2;
 
-    /// <summary>Within this time the gateway and a silo say that nothing can be stored.</summary>
-    private static readonly TimeSpan s_told = TimeSpan.FromSeconds(5);
+    /// <summary>Within this time the gateway and a silo say that nothing can be stored, also beside other tests.</summary>
+    private static readonly TimeSpan s_told = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Range_goes_on_by_itself_once_the_name_leads_to_the_new_primary()

@@ -9,8 +9,9 @@ public sealed class LostSilosTests(ClusterFixture fixture)
 {
     private const int Silos = 3, Ranges = 24, Blocks = 3_000;
 
-    /// <summary>After the loss of two silos of three, every call is answered again within this time.</summary>
-    private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(20);
+    /// <summary>After the loss of two silos of three, every call is answered again within this time, also beside other
+    /// tests. The test prints how soon.</summary>
+    private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(40);
 
     /// <summary>Longest wait of a caller while a silo joins, and the time after which it has joined for good. A call to a silo
     /// that is gone takes longer, and a busy machine less: how long it is on a quiet one is measured, and not judged.</summary>

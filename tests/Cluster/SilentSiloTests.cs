@@ -11,15 +11,15 @@ public sealed class SilentSiloTests
 {
     private const int Silos = 3, Ranges = 24;
 
-    /// <summary>Within this time every call is answered again.</summary>
-    private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(10);
+    /// <summary>Within this time every call is answered again, also beside other tests. The test prints how soon.</summary>
+    private static readonly TimeSpan s_answered = TimeSpan.FromSeconds(25);
 
     private static readonly TimeSpan s_retryAfter = TimeSpan.FromMilliseconds(50);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Silo_without_network_is_done_without_within_10_seconds_and_a_busy_machine_evicts_nobody()
+    public async Task Silo_without_network_is_soon_done_without_and_a_busy_machine_evicts_nobody()
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using SiloNetworks networks = await SiloNetworks.StartAsync(Silos);

@@ -14,7 +14,7 @@ public sealed class StopTests(ClusterFixture fixture)
     [Fact]
     public async Task Process_told_to_stop_stores_what_was_in_flight_and_the_next_one_fetches_none_of_it_again()
     {
-        const int blocks = 1_600, stops = 4, step = 300;   // far more than the stops need, however late they come
+        const int blocks = 5_000, stops = 4, step = 300;   // far more than the stops need, however late they come
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3, gapEvery: 8);
         string range = await deployment.PostAsync();
         List<int[]> askedBefore = [];
