@@ -39,8 +39,8 @@ public sealed class FollowTests : IDisposable
         await using Service again = await sequencer.FollowAsync(data);
         JsonNode after = await UntilAsync(again, c => (string?)c["state"] == "live" && (long)c["missing"]! == 0
             && (ulong)c["stored"]!["number"]! > last + 4
-            // A block may come between the parts of one answer.
-            && (ulong)c["stored"]!["number"]! - (ulong)c["from"]! + 1 == (ulong)c["blocks"]!);
+            // A block below the first one that was heard may be stored, too.
+            && (ulong)c["stored"]!["number"]! - (ulong)c["from"]! + 1 <= (ulong)c["blocks"]!);
         Assert.Equal((ulong)before["from"]!, (ulong)after["from"]!);
     }
 

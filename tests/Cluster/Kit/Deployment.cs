@@ -114,12 +114,18 @@ internal sealed class Deployment : IAsyncDisposable
     /// <returns>Its name.</returns>
     public async Task<string> PostAsync(int first = 1)
     {
-        using HttpResponseMessage posted = await _http.PostAsJsonAsync(
-            "/v1/ranges",
-            new { chain = $"{_blocks.Spec.ChainId}", first, last = _blocks.Count, anchor = new { number = _blocks.Tip.Number, hash = _blocks.Tip.Hash.ToString() } },
-            Token);
-        JsonNode body = (await posted.Content.ReadFromJsonAsync<JsonNode>(Token))!;
-        Assert.True(posted.IsSuccessStatusCode, body.ToJsonString());
+        // Silos that have just started may answer late. The same range posted twice is one.
+        JsonNode body = await TestTime.UntilAsync(
+            async () =>
+            {
+                using HttpResponseMessage posted = await _http.PostAsJsonAsync(
+                    "/v1/ranges",
+                    new { chain = $"{_blocks.Spec.ChainId}", first, last = _blocks.Count, anchor = new { number = _blocks.Tip.Number, hash = _blocks.Tip.Hash.ToString() } },
+                    Token);
+                return (await posted.Content.ReadFromJsonAsync<JsonNode>(Token))!;
+            },
+            static b => (string?)b["code"] != "unavailable", static b => b.ToJsonString());
+        Assert.True(body["id"] is not null, body.ToJsonString());
         return (string)body["id"]!;
     }
 
