@@ -7,10 +7,12 @@ namespace OpSync.EndToEnd;
 /// <summary>Runs the <c>opsync</c> command: in a process of its own, as users do, or in this one, which saves a start.</summary>
 internal static class Opsync
 {
+    private static readonly string[] s_built = ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
+
     /// <summary>What starts the program. <c>TESTED_OPSYNC</c> names a published one: that is what users run, and it starts in
     /// half the time.</summary>
     public static string[] Command { get; } = Environment.GetEnvironmentVariable("TESTED_OPSYNC") is { Length: > 0 } published
-        ? [published] : ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll")];
+        ? [published] : s_built;
 
     /// <summary>Runs a command to its end. Only the long form of the tests starts a process for it.</summary>
     public static Task<Result> RunAsync(params string[] arguments) =>
@@ -74,9 +76,13 @@ internal static class Opsync
         StartBehind(OperatingSystem.IsLinux() ? ["env", "--default-signal=HUP"] : [], arguments);
 
     /// <summary>Starts it by another program, which runs the command that follows its own arguments and becomes it.</summary>
-    public static Process StartBehind(string[] launcher, string[] arguments)
+    public static Process StartBehind(string[] launcher, string[] arguments) => Launch([.. launcher, .. Command, .. arguments]);
+
+    /// <summary>Starts it as it was built, also where a published one is tested: that one has no files for its parts.</summary>
+    public static Process StartBuilt(params string[] arguments) => Launch([.. s_built, .. arguments]);
+
+    private static Process Launch(string[] command)
     {
-        string[] command = [.. launcher, .. Command, .. arguments];
         return Process.Start(new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,

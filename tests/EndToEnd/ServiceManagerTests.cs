@@ -74,7 +74,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
         Skip.UnlessLinux();
         using TempDirectory temp = new();
         ServedChain chain = await chains.SmallAsync();
-        using Process up = Opsync.Start(
+        using Process up = Opsync.StartBuilt(
             "up", "--rollup", chain.Names[1], "--data-dir", temp["data"], "--p2p-listen", "none", "--http-listen",
             $"127.0.0.1:{FreePort.Find()}");
         await TestTime.UntilAsync(
