@@ -69,7 +69,7 @@ public sealed class FaultTests(ClusterFixture fixture)
     {
         await end();
         _ended();
-        await silo.StartAsync();
+        await silo.StartAsync(tries: 3);   // with fast failover, the others may give up a silo that starts slowly
     }
 
     private static async Task FreezeAsync(Member silo)

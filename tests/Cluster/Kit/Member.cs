@@ -45,13 +45,17 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
     }
 
     /// <summary>Starts it and waits until it says where it can be reached.</summary>
-    public async Task StartAsync()
+    /// <param name="tries">How often it is started if it ends by itself meanwhile.</param>
+    public async Task StartAsync(int tries = 1)
     {
         _process = Opsync.StartBehind(launcher, arguments);
         _process.ErrorDataReceived += (_, line) => Note(line.Data);
         _process.BeginErrorReadLine();
         string? address = await _process.StandardOutput.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
-        if (address is null) Assert.Fail($"opsync {string.Join(' ', arguments)} ended: {Said}");
+        if (address is not null) return;
+        if (tries == 1) Assert.Fail($"opsync {string.Join(' ', arguments)} ended: {Said}");
+        await EndAsync();
+        await StartAsync(tries - 1);
     }
 
     /// <summary>SIGKILL.</summary>
