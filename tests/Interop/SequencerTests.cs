@@ -54,7 +54,7 @@ public sealed class SequencerTests : IDisposable
         SampleBlock[] left = [.. Chain(forkAt, splitSeed: 2).Blocks(last)], taken = [.. Chain(forkAt).Blocks(last + 30)];
 
         // A message that was refused stays refused for a minute. So those that come too early have blocks of their own.
-        SampleBlock[] early = [.. Chain(forkAt, splitSeed: 3).Blocks(last + 30)];
+        SampleBlock[] early = [.. Chain(forkAt, splitSeed: 3).Blocks(last + 301)];
         for (ulong number = first; number <= last; number++)
         {
             SampleBlock block = taken[number - 1];
@@ -63,7 +63,7 @@ public sealed class SequencerTests : IDisposable
             bool isForked = number == forkAt || number == forkAt + 1;
             if (isForked) await SendAsync(js, sequencer.ToMessage(left[number - 1]));
             await SendAsync(forger, stranger.ToMessage(taken[number]));
-            await SendAsync(js, sequencer.ToMessage(early[number + 10]));    // eleven seconds early
+            await SendAsync(js, sequencer.ToMessage(early[number + 300]));   // too early, however late this loop is
             await SendAsync(js, sequencer.ToMessage(taken[number - 80]));    // more than a minute old
             if (!keptBack.Contains(number - 1)) await SendAsync(js, sequencer.ToMessage(taken[number - 2]));   // again, or late
             if (keptBack.Contains(number) || late.Contains(number)) continue;
