@@ -108,10 +108,12 @@ public sealed record InvalidBlock(
 /// <param name="Refused">The block that it called invalid last; null if there is none, or the chain has left it.</param>
 /// <param name="Run">Another one if the client has another version, came back, or was resumed: it takes back what it called
 /// invalid.</param>
+/// <param name="IsWitness">True if it is not offered the newest blocks, or cannot refuse them.</param>
 [GenerateSerializer, Immutable, Alias("opsync.client-standing")]
 public sealed record ClientStanding(
     [property: Id(0)] string Node, [property: Id(1)] string Client, [property: Id(2)] string? Machine,
-    [property: Id(3)] BlockId? Executed, [property: Id(4)] BlockId? Refused, [property: Id(5)] string Run);
+    [property: Id(3)] BlockId? Executed, [property: Id(4)] BlockId? Refused, [property: Id(5)] string Run,
+    [property: Id(6)] bool IsWitness = false);
 
 /// <summary>Whose signatures count.</summary>
 /// <param name="Current">Address in hex, or null if nobody's signatures count.</param>

@@ -167,7 +167,8 @@ internal sealed class HeadGrain(
         if (_isServed)
         {
             _news.Take(new ClientWord(
-                standing.Node, standing.Client, standing.Machine ?? "", standing.Executed, standing.Refused, standing.Run));
+                standing.Node, standing.Client, standing.Machine ?? "", standing.Executed, standing.Refused, standing.Run,
+                IsWitness: standing.IsWitness));
         }
 
         return Task.CompletedTask;

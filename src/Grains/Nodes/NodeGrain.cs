@@ -387,11 +387,13 @@ internal sealed class NodeGrain(
             await WriteAsync();
         }
 
-        // The chain hears of it too: if others agree, a block is wrong for everybody.
-        if (feed.Client is not { } client || Document.Kind != NodeKind.Engine || Document.IsHalted) return;
+        // The chain hears of it too: if others agree, a block is wrong for everybody. What any node has executed is right.
+        if (feed.Client is not { } client) return;
+        bool isJudge = feed is EngineQueue;
         ClientStanding standing = new(
-            Name, client, feed.Server?.Address, feed.Word.Executed, feed.Word.Refused,
-            Run: $"{feed.Program?.Version} {Document.PausedAt:O} {Document.Returns}");
+            Name, client, feed.Server?.Address, feed.Word.Executed, isJudge ? feed.Word.Refused : null,
+            Run: $"{feed.Program?.Version} {Document.PausedAt:O} {Document.Returns}",
+            IsWitness: !isJudge || Trail?.Rank > TrustRank.Signed);
         TimeSpan pause = standing == _said ? SayAgainPeriod : SayPeriod;
         if (_said?.Refused == standing.Refused && _said is not null && time.GetElapsedTime(_saidAt) < pause) return;
         (_said, _saidAt) = (standing, time.GetTimestamp());

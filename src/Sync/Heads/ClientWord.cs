@@ -11,5 +11,8 @@ namespace OpSync.Sync.Heads;
 /// them.</param>
 /// <param name="Run">Another one if the client has another version, or was resumed: it takes back what it called invalid.</param>
 /// <param name="IsKept">True if it says so once, and its word counts for ever. Others repeat theirs.</param>
+/// <param name="IsWitness">True if it is not offered the newest blocks, or cannot refuse them. What it has executed counts, and
+/// nobody waits for its say.</param>
 public sealed record ClientWord(
-    string Node, string Client, string Machine, BlockId? Executed, BlockId? Refused, string Run = "", bool IsKept = false);
+    string Node, string Client, string Machine, BlockId? Executed, BlockId? Refused, string Run = "", bool IsKept = false,
+    bool IsWitness = false);

@@ -55,6 +55,7 @@ public sealed class EngineQueue : NodeFeed
     {
         (_options, _self, _blocks, _driver) = (options, new SelfSync(options), new Handover(options), new DriverWatch(options));
         Refused = options.Refused;
+        if (Refused is not null) Returns++;   // it may have been mended while nobody looked
     }
 
     public override bool IsAlone => _driver.IsAlone;

@@ -53,7 +53,7 @@ public abstract class NodeFeed(DateTimeOffset now)
 
     /// <summary>How often it came back after it could not be reached. It may have another configuration then, and know a fork
     /// that it did not know.</summary>
-    public int Returns { get; private set; }
+    public int Returns { get; protected set; }
 
     /// <summary>Why it did, in its own words.</summary>
     protected string RefusedWhy { get; set; } = "";

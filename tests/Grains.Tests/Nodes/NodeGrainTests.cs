@@ -310,7 +310,13 @@ public sealed class NodeGrainTests
             ("Geth", "127.0.0.1", TestChain.Right.IdAt(250)),
             all.Where(static c => c is { Node: "bad", Refused: not null }).Select(
                 static c => (c.Client, c.Machine, c.Refused!.Value)).Distinct().Single());
-        Assert.Contains(all, static c => c is { Node: "good", Refused: null, Executed: not null });
+        Assert.Contains(all, static c => c is { Node: "good", Refused: null, Executed: not null, IsWitness: false });
+
+        // It still shows that the block is right.
+        await node.Pause(true);
+        await World.UntilAsync(
+            () => Task.FromResult(claims.All.Any(static c => c is { Node: "good", Executed: not null, IsWitness: true })),
+            "The chain hears nothing of a paused client.");
     }
 
     /// <summary>The silo that starts first takes all nodes at first.</summary>

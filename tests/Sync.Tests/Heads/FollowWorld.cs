@@ -102,9 +102,11 @@ internal sealed class FollowWorld
     }
 
     /// <summary>An execution client says how it stands.</summary>
-    public void Say(string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "")
+    public void Say(
+        string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
+        bool isWitness = false)
     {
-        _look.Take(new ClientWord(node, client, machine, executed, refused, run, IsKept: true), Now);
+        _look.Take(new ClientWord(node, client, machine, executed, refused, run, IsKept: true, isWitness), Now);
         Tick();
     }
 

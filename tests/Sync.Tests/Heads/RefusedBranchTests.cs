@@ -158,6 +158,45 @@ public sealed class RefusedBranchTests
         world.AssertWhole(100, world.Block(119).Id);
     }
 
+    /// <summary>The chain stood still for two hours. A supernode's client rightly stays below an invalid block for ever.</summary>
+    [Theory]
+    [InlineData(false, 110UL)]
+    [InlineData(true, 107UL)]
+    public void Client_below_a_block_has_its_say_unless_it_is_never_offered_the_block(bool isWitness, ulong expected)
+    {
+        FollowWorld world = Signed(100, 107);
+        world.Say("c", "Geth", null, executed: world.Block(107).Id, isWitness: isWitness);
+        world.Now += TimeSpan.FromHours(2);
+        for (ulong n = 108; n <= 110; n++) world.Hear(world.Block(n));
+        foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, world.Block(108).Id);
+        world.Now += TimeSpan.FromSeconds(10);
+        world.Tick();
+        Assert.Equal(world.Block(expected).Id, world.Record.Solid);
+    }
+
+    [Fact]
+    public void Client_that_refuses_what_it_once_executed_does_not_vouch_for_it_any_more()
+    {
+        FollowWorld world = Signed(100, 110);
+        BlockId bad = world.Block(108).Id;
+        world.Say("faulty", "reth", null, executed: world.Block(110).Id);
+        world.Say("sound", "Geth", bad);
+        world.Say("faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
+        world.At(120, () => world.Tick());
+        Assert.Equal(world.Block(107).Id, world.Record.Solid);
+    }
+
+    [Fact]
+    public void Client_vouches_for_a_block_below_the_highest_one_that_it_ever_had()
+    {
+        FollowWorld world = Signed(100, 110);
+        world.Say("c", "Geth", null, executed: world.Block(150, fork: 1, splitAt: 105).Id);
+        world.Say("c", "Geth", null, executed: world.Block(109).Id);
+        foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, world.Block(108).Id);
+        world.At(120, () => world.Tick());
+        Assert.Equal(world.Block(110).Id, world.Record.Solid);
+    }
+
     /// <summary>The clients are upgraded, removed, or resumed.</summary>
     [Theory]
     [InlineData(false)]

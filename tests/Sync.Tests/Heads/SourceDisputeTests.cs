@@ -85,6 +85,29 @@ public sealed class SourceDisputeTests
         Assert.InRange(Record.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
     }
 
+    /// <summary>The peers are gone, or the sequencer has another key.</summary>
+    [Fact]
+    public void Silence_ends_no_dispute()
+    {
+        Begin();
+        for (ulong n = 201; n <= 230; n++)
+        {
+            Tell(n, isLost: true);
+            Hear(n);
+        }
+
+        Settle();
+        for (ulong n = 6_000; n < 6_003; n++)   // three hours later
+        {
+            Tell(n, isLost: true);
+            Settle();
+        }
+
+        Assert.NotNull(Record.Dispute);
+        Assert.True(Record.Finalized?.Id.Number < SplitAt);
+        Assert.Equal(Good(230).Id, Record.Solid);
+    }
+
     [Fact]
     public void Sequencer_that_goes_over_to_the_branch_of_the_source_ends_the_dispute()
     {

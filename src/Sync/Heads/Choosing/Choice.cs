@@ -23,8 +23,8 @@ public sealed record Choice
 
     public BlockId? Final { get; private init; }
 
-    /// <summary>The highest block that the sequencer signed or built on, wrong ones aside. Null after hours of
-    /// silence.</summary>
+    /// <summary>The highest block that the sequencer signed or built on, wrong ones aside. Null after hours of silence,
+    /// unless there is a dispute.</summary>
     public BlockId? Signed { get; private init; }
 
     /// <summary>Whether the sources and the sequencer are on different branches.</summary>
@@ -66,12 +66,16 @@ public sealed record Choice
         List<BlockId> wrong = InvalidBlocks.Find(evidence, tree, safe, now);
 
         // The sequencer's word is its highest block. What lies below a wrong one still counts.
-        BlockId[] signed = now - evidence.SpokeAt >= Finality.Ceased ? [] : [.. evidence.Signed.OrderBy(static s => s.HeardAt)
+        BlockId[] signed = [.. evidence.Signed.OrderBy(static s => s.HeardAt)
             .Select(s => RightPart(s.Tip.Id, wrong, tree)).OfType<BlockId>().Distinct()
             .OrderByDescending(static b => b.Number)];
+        bool hasCeased = now - evidence.SpokeAt >= Finality.Ceased;
+        Parting parting = hasCeased && evidence.Apart is null ? default : Parting.Find(evidence, tree, chain, source, signed);
+
+        // After hours of silence it counts for nothing. But silence ends no dispute: the sources' fork would become final.
+        if (hasCeased && !parting.IsDispute) (signed, parting) = ([], default);
         BlockId? lead = signed is [var highest, ..] ? highest : null;
 
-        Parting parting = Parting.Find(evidence, tree, chain, source, signed);
         if (parting.IsDispute) safe = parting.Shared is { } shared && !(shared.Number <= final?.Number) ? shared : final;
 
         List<BlockId> replaced = parting.IsDispute ? [] : FindReplaced(evidence, tree, source, from);

@@ -19,7 +19,7 @@ public sealed record Evidence
 {
     private const int SignedMax = 32, ReplacedMax = 64, NamedMax = 32, ClientsMax = 1_024, InvalidMax = 8;
 
-    /// <summary>A client that has said nothing for so long is gone, was paused, or is another one now.</summary>
+    /// <summary>A client that has said nothing for so long is gone, or is another one now.</summary>
     private static readonly TimeSpan ClientKeptFor = TimeSpan.FromMinutes(2);
 
     /// <summary>Whoever repeats an older block says nothing about where the sequencer stands.</summary>
@@ -126,9 +126,12 @@ public sealed record Evidence
     {
         ClientEvidence? before = Clients.GetValueOrDefault(said.Node);
         if (before is null && Clients.Count >= ClientsMax) return this;
-        ClientWait? waits = said.Executed is not { } head ? null
+        ClientWait? waits = said.IsWitness || said.Executed is not { } head ? null
             : before?.Said.Run == said.Run && before.Waits?.On == head ? before.Waits : new ClientWait(head, now);
-        if (before?.Said.Executed?.Number > (said.Executed?.Number ?? 0)) said = said with { Executed = before.Said.Executed };
+
+        // A client that goes back has executed its blocks all the same, unless it refuses one of them now.
+        if (before?.Said.Executed is { } had && had.Number > (said.Executed?.Number ?? 0) && !(said.Refused?.Number <= had.Number))
+            said = said with { Executed = had };
         ImmutableList<InvalidWord> invalid = before?.Said.Run == said.Run ? before.Invalid : [];
         if (said.Refused is { } block && !invalid.Exists(i => i.Block == block))
             invalid = invalid.RemoveRange(0, Math.Max(0, invalid.Count - InvalidMax + 1)).Add(new InvalidWord(block, now));
@@ -191,7 +194,7 @@ public sealed record SignedBranch(L2BlockRef Tip, DateTimeOffset HeardAt);
 
 /// <summary>What an execution client said last.</summary>
 /// <param name="Invalid">Blocks that it calls invalid.</param>
-/// <param name="Waits">Null while it is away.</param>
+/// <param name="Waits">Null while it is away, and of a witness.</param>
 public sealed record ClientEvidence(
     ClientWord Said, ImmutableList<InvalidWord> Invalid, DateTimeOffset At, ClientWait? Waits = null);
 

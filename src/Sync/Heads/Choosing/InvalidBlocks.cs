@@ -24,7 +24,7 @@ internal static class InvalidBlocks
 
         // By name: the order of a dictionary is another one in each process.
         ClientEvidence[] clients = [.. evidence.Clients.Values.OrderBy(static c => c.Said.Node, StringComparer.Ordinal)];
-        BlockId[] executed = [.. clients.Select(static c => c.Said.Executed).OfType<BlockId>().Distinct()];
+        BlockId[] executed = [.. clients.SelectMany(Executed).Distinct()];
         foreach (var against in clients.Where(c => c.Said.Client.Length > 0 && !IsOutdated(c))
             .SelectMany(static c => c.Invalid, static (client, invalid) => (client.Said, invalid.Block, invalid.Since))
             .GroupBy(static c => c.Block, static c => (c.Said, c.Since)))
@@ -34,7 +34,8 @@ internal static class InvalidBlocks
                 && tree.AreKin(source, block) != false;
             bool isAgreed = AreTwo(against, static c => c.Client, now)
                 || (!isPassed && AreTwo(against, static c => c.Machine, now));
-            if (isAgreed && !IsRight(block) && !clients.Any(c => IsToSay(c, block, tree, now))) wrong.Add(block);
+            bool isNew = now - against.Min(static c => c.Since) < SayTime;
+            if (isAgreed && !IsRight(block) && !clients.Any(c => IsToSay(c, block, isNew, tree, now))) wrong.Add(block);
         }
 
         return wrong;
@@ -44,11 +45,16 @@ internal static class InvalidBlocks
 
         // It refuses the first block of an upgrade on every branch, also on one that nobody else has seen yet.
         bool IsOutdated(ClientEvidence client) => client.Invalid.Exists(
-            i => IsRight(i.Block) && !(client.Said.Executed is { } own && tree.Descends(own, i.Block)));
+            i => IsRight(i.Block) && !Executed(client).Any(own => tree.Descends(own, i.Block)));
     }
 
-    private static bool IsToSay(ClientEvidence client, BlockId block, Ancestry tree, DateTimeOffset now) =>
-        client.Waits is { } waits && waits.On.Number + 1 == block.Number && now - waits.Since < SayTime
+    /// <summary>Its highest block ever, and the one that it has now: after a reorganisation that may be a lower one.</summary>
+    private static IEnumerable<BlockId> Executed(ClientEvidence client) =>
+        new[] { client.Said.Executed, client.Waits?.On }.OfType<BlockId>();
+
+    /// <param name="isNew">True if the block came lately: after a halt of the chain, all have waited for long.</param>
+    private static bool IsToSay(ClientEvidence client, BlockId block, bool isNew, Ancestry tree, DateTimeOffset now) =>
+        client.Waits is { } waits && waits.On.Number + 1 == block.Number && (isNew || now - waits.Since < SayTime)
         && !client.Invalid.Exists(i => i.Block == block) && tree.Descends(block, waits.On);
 
     private static bool AreTwo(
