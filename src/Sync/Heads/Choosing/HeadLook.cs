@@ -172,7 +172,13 @@ public sealed class HeadLook(
         _stored.Rest();
         await WeighAsync(now);
         Choice choice = await ChooseAsync(now);
-        if (_stored.IsTired) return;   // it has not all that it asks for yet
+        if (_stored.IsTired)
+        {
+            // It has not all that it asks for yet. Until then nobody is sent for blocks that others have taken from readers.
+            if (Heads.Whole is { } was && !await _stored.IsReadAsync(was)) Heads = Heads with { Whole = null, IsUnsure = true };
+            return;
+        }
+
         Record = Record with { Evidence = Record.Evidence.Settle(choice, Tree, now) };
         BlockId? final = _written.Evidence.Final?.Id;   // nobody hears of one that may be forgotten
 

@@ -87,8 +87,7 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
                 continue;
             }
 
-            // Below that, only another branch is in the way.
-            if (at.Number < from && !await IsAnyAsync(at.Number, TrustRank.Doubted)) break;
+            if (at.Number < from && !await IsInWayAsync(at)) break;
             if (_walked is { } before && before.Hidden[0] == at)
             {
                 hidden.AddRange(before.Hidden);
@@ -184,6 +183,11 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
     /// <summary>True if readers have a block.</summary>
     public async ValueTask<bool> IsReadAsync(BlockId block) =>
         await store.FindBelowAsync(block, block.Number, TrustRank.Signed) is not null;
+
+    /// <summary>True if no range could give a block to readers: another branch stands there, or it was refused once.</summary>
+    private async ValueTask<bool> IsInWayAsync(BlockId block) => await IsAnyAsync(block.Number, TrustRank.None)
+        && (await IsAnyAsync(block.Number, TrustRank.Doubted)
+            || await store.FindBelowAsync(block, block.Number, TrustRank.None) is not null);
 
     private async ValueTask<bool> IsAnyAsync(ulong number, TrustRank rankMin) =>
         await store.ReadRunsAsync(number, rankMin) is [var run, ..] && run.Range.First == number;

@@ -115,6 +115,34 @@ public sealed class HeadLookTests
         Assert.Contains(safe, look.Record.Evidence.Named);
     }
 
+    /// <summary>A node needs blocks from below those that are followed. No range gives readers a block that was refused.</summary>
+    [Fact]
+    public async Task Block_that_was_refused_once_comes_back_also_below_the_followed_ones()
+    {
+        L2BlockRef tip = Grow(_chain.Genesis, 100);
+        HeadLook look = Make(TimeOf(tip));
+        await look.HearAsync(tip, TimeOf(tip));
+        _rows.Lower(new BlockRange(40, 40), TrustRank.None);
+        await look.TickAsync(TimeOf(tip));
+        Assert.Equal((100UL, null), (look.Record.From, _rows.FindBreak(1, tip.Id)));
+    }
+
+    /// <summary>The way down a long branch takes several looks.</summary>
+    [Fact]
+    public async Task Look_that_cannot_choose_yet_names_no_block_that_readers_have_lost()
+    {
+        L2BlockRef tip = Grow(_chain.Genesis, 600);
+        HeadLook look = Make(TimeOf(tip));
+        await look.HearAsync(tip, TimeOf(tip));
+        await look.TickAsync(TimeOf(tip));
+        L2BlockRef other = Grow(_tree.Ancestor(tip, 10).Id, 591), safe = _tree.Ancestor(tip, 5);
+        await look.HearAsync(other, TimeOf(other));
+        look.Tell(new SourceAgreement(safe, safe, null));
+        _rows.Lower(new BlockRange(590, ulong.MaxValue), TrustRank.None);
+        await look.TickAsync(TimeOf(other));
+        Assert.Null(look.Heads.Whole);
+    }
+
     /// <summary>Nearly always a block costs one read, and a moment in which nothing happens costs one.</summary>
     [Fact]
     public async Task Next_block_costs_one_read()
