@@ -97,7 +97,7 @@ public sealed class HeadLook(
         if (Heads.Unsafe?.Id != parent || !await _stored.IsReadAsync(block.Id)) return;
         Heads = Heads with
         {
-            Unsafe = new Head(block, HeadSource.Signature, now),
+            Unsafe = new Head(block, HeadSource.Signature, now + ClockSet),
             Whole = Heads.Whole == parent ? block.Id : Heads.Whole,
         };
         (_lackedAt, _isNew) = (null, wasNew);
@@ -161,7 +161,7 @@ public sealed class HeadLook(
     {
         if (BranchChange.Merge(await store.ReadChangesAsync(Record.ChangesSeen)) is not { } change) return false;
         if (byOthers) await YieldAsync(change);
-        Record = Record.Note(change, now);
+        Record = Record.Note(change, now + ClockSet);
         _stored.ForgetRanks();
         return true;
     }
@@ -317,7 +317,7 @@ public sealed class HeadLook(
         HeadSource by = id == evidence.Ordered?.Id ? HeadSource.Administrator
             : id == evidence.Unsafe?.Id || id.Number <= evidence.Safe?.Id.Number ? HeadSource.TrustedSource
             : HeadSource.Signature;
-        return new Head(named, by, now);
+        return new Head(named, by, now + ClockSet);
     }
 
     private async ValueTask WriteAsync(DateTimeOffset now)

@@ -236,6 +236,7 @@ public sealed class HeadLookTests
 
         Assert.Equal((TimeOf(tip) + ahead, 80UL), (look.Record.Evidence.SpokeAt, look.Heads.Finalized?.Id.Number));
         Assert.Equal(TrustRank.Finalized, _rows.Find(80)?.Rank);
+        Assert.Equal(_chain.TimeOf(tip.Id.Number), look.Heads.Unsafe?.Since);   // else it is said to have come minutes late
     }
 
     /// <summary>Another process follows the chain by now, and has hidden blocks for a reason that this one does not
