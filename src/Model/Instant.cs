@@ -1,24 +1,37 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
 namespace OpSync.Model;
 
 /// <summary>A time on a clock that only goes forward: <see cref="SteadyTime.Now"/>. The time of day is another clock, which is
-/// set now and then, so the compiler refuses to compare the two. <see cref="SteadyTime"/> translates.</summary>
-/// <remarks>Pure decisions take their time as a <see cref="DateTimeOffset"/>, whichever clock it is from: they know only
-/// one.</remarks>
-public readonly record struct Instant
+/// set now and then. Neither type becomes the other unasked, so the compiler refuses to compare the two, or to pass one for the
+/// other. <see cref="SteadyTime"/> translates.</summary>
+[JsonConverter(typeof(InstantJsonConverter))]
+public readonly record struct Instant : IComparable<Instant>
 {
-    private const string OtherClock = "The time of day may be set: translate it first, with SteadyTime.";
-
     private readonly DateTimeOffset _value;
 
     private Instant(DateTimeOffset value) => _value = value;
 
-#pragma warning disable CS1591   // each does what its sign says, or is refused
+    /// <summary>The time of day of this instant.</summary>
+    /// <param name="set">How far the time of day was set since this clock began: <see cref="SteadyTime.Set"/>.</param>
+    public DateTimeOffset TimeOfDay(TimeSpan set) => _value + set;
 
-    public static implicit operator DateTimeOffset(Instant instant) => instant._value;
+    /// <inheritdoc/>
+    public int CompareTo(Instant other) => _value.CompareTo(other._value);
 
+    /// <inheritdoc/>
+    public override string ToString() => _value.ToString("O", CultureInfo.InvariantCulture);
+
+    /// <summary>What a clock shows that was never set. For those who are a clock, such as tests.</summary>
     public static explicit operator Instant(DateTimeOffset steady) => new(steady);
 
+#pragma warning disable CS1591   // each does what its sign says
+
     public static Instant operator +(Instant from, TimeSpan time) => new(from._value + time);
+
+    public static Instant operator -(Instant from, TimeSpan time) => new(from._value - time);
 
     public static TimeSpan operator -(Instant to, Instant from) => to._value - from._value;
 
@@ -30,33 +43,18 @@ public readonly record struct Instant
 
     public static bool operator >=(Instant left, Instant right) => left._value >= right._value;
 
-    [Obsolete(OtherClock, error: true)]
-    public static TimeSpan operator -(Instant to, DateTimeOffset from) => throw new NotSupportedException(OtherClock);
+#pragma warning restore CS1591
+}
 
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator <(Instant left, DateTimeOffset right) => throw new NotSupportedException(OtherClock);
+/// <summary>Writes an instant as a date. The next process has another clock: it must expect a time that has yet
+/// to come.</summary>
+public sealed class InstantJsonConverter : JsonConverter<Instant>
+{
+    /// <inheritdoc/>
+    public override Instant Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        (Instant)reader.GetDateTimeOffset();
 
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator >(Instant left, DateTimeOffset right) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator <=(Instant left, DateTimeOffset right) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator >=(Instant left, DateTimeOffset right) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static TimeSpan operator -(DateTimeOffset to, Instant from) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator <(DateTimeOffset left, Instant right) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator >(DateTimeOffset left, Instant right) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator <=(DateTimeOffset left, Instant right) => throw new NotSupportedException(OtherClock);
-
-    [Obsolete(OtherClock, error: true)]
-    public static bool operator >=(DateTimeOffset left, Instant right) => throw new NotSupportedException(OtherClock);
+    /// <inheritdoc/>
+    public override void Write(Utf8JsonWriter writer, Instant value, JsonSerializerOptions options) =>
+        writer.WriteStringValue(value.TimeOfDay(TimeSpan.Zero));
 }

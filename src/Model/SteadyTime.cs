@@ -4,43 +4,29 @@ namespace OpSync.Model;
 /// <remarks>The time of day is for people, for rules of a chain, and for what outlives the process. It may be set back by an
 /// hour, or forward by months. So pauses and ages are measured by this clock, or by timestamps. What was written down is
 /// translated: how far the time of day was set since the start is the difference of the two clocks.</remarks>
-public sealed class SteadyTime(TimeProvider time) : TimeProvider
+public sealed class SteadyTime(TimeProvider time)
 {
     /// <summary>Longer than anything lasts, and far from the end of all dates.</summary>
     private static readonly TimeSpan LengthMax = TimeSpan.FromDays(36_500);
 
-    private readonly DateTimeOffset _start = time.GetUtcNow();
-    private readonly long _startedAt = time.GetTimestamp();
+    private readonly SteadyTimeProvider _steady = new(time);
 
     /// <summary>The time of this clock.</summary>
-    public Instant Now => (Instant)GetUtcNow();
-
-    /// <inheritdoc/>
-    public override long TimestampFrequency => time.TimestampFrequency;
+    public Instant Now => (Instant)_steady.GetUtcNow();
 
     /// <summary>How far the time of day was set since the start. In whole seconds: people see the sum, which must not
     /// waver.</summary>
-    public TimeSpan Set => TimeSpan.FromSeconds(Math.Round((time.GetUtcNow() - GetUtcNow()).TotalSeconds));
-
-    /// <inheritdoc/>
-    public override DateTimeOffset GetUtcNow() => _start + time.GetElapsedTime(_startedAt);
-
-    /// <inheritdoc/>
-    public override long GetTimestamp() => time.GetTimestamp();
-
-    /// <inheritdoc/>
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        time.CreateTimer(callback, state, dueTime, period);
+    public TimeSpan Set => TimeSpan.FromSeconds(Math.Round((time.GetUtcNow() - _steady.GetUtcNow()).TotalSeconds));
 
     /// <summary>The time of day of an instant, as the machine's clock is set now.</summary>
-    public DateTimeOffset TimeOfDay(Instant at) => (DateTimeOffset)at + Set;
+    public DateTimeOffset TimeOfDay(Instant at) => at.TimeOfDay(Set);
 
     /// <summary>When something began that was written down. A time that has yet to come was written by a clock that was ahead,
     /// and counts as now.</summary>
     public Instant Begun(DateTimeOffset timeOfDay)
     {
         TimeSpan age = time.GetUtcNow() - timeOfDay;
-        return age > TimeSpan.Zero ? (Instant)(GetUtcNow() - age) : Now;
+        return age > TimeSpan.Zero ? Now - age : Now;
     }
 
     /// <summary>When something ends that was written down with its begin. It never lasts longer than it was meant to, however the

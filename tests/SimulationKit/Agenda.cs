@@ -15,6 +15,9 @@ public sealed class Agenda
     /// <summary>Wall time: as far from its start as <see cref="Now"/>.</summary>
     public DateTimeOffset Wall => DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000) + Now;
 
+    /// <summary>The same for those who measure pauses.</summary>
+    public Instant Steady => (Instant)Wall;
+
     /// <summary>Things that happened.</summary>
     public long Steps { get; private set; }
 

@@ -13,7 +13,7 @@ internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32
     private readonly ChainSpec _chain = new(
         901, new BlockId(0, hashOf(0)), 0, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 1_000));
 
-    private readonly DateTimeOffset _now = DateTimeOffset.FromUnixTimeSeconds((long)tip);
+    private readonly Instant _now = (Instant)DateTimeOffset.FromUnixTimeSeconds((long)tip);
     private HeadLook _look = null!;
 
     /// <summary>The first look of a process, which knows no block yet.</summary>

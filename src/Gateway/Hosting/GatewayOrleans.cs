@@ -38,7 +38,7 @@ internal static class GatewayOrleans
         // It passes over silos that failed a moment ago, by the time of day: for as long as the clock was ahead, if that was set
         // back.
         client.Services.AddKeyedSingleton<TimeProvider>(
-            TimeProviderNames.Messaging, static (s, _) => new SteadyTime(s.GetRequiredService<TimeProvider>()));
+            TimeProviderNames.Messaging, static (s, _) => new SteadyTimeProvider(s.GetRequiredService<TimeProvider>()));
         client.UseAdoNetClustering(o => (o.Invariant, o.ConnectionString) = ("Npgsql", cluster.ConnectionString));
     });
 }

@@ -12,7 +12,7 @@ internal sealed class EvidenceEntry
 {
     public List<SignedBranch> Signed { get; set; } = [];
 
-    public DateTimeOffset SpokeAt { get; set; }
+    public Instant SpokeAt { get; set; }
 
     public bool HasCeased { get; set; }
 

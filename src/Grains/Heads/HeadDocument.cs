@@ -143,7 +143,7 @@ internal sealed class HeadDocument : IDocument
         };
         return Unsafe?.ToHead() is not { } head ? found : head.By switch
         {
-            HeadSource.Signature => found with { Signed = [new SignedBranch(head.Block, head.Since)] },
+            HeadSource.Signature => found with { Signed = [new SignedBranch(head.Block, (Instant)head.Since)] },
             HeadSource.Administrator => found with { Ordered = head.Block },
             _ => found with { Unsafe = head.Block },
         };

@@ -81,7 +81,7 @@ internal sealed class HeadGrain(
     private void Follow(ChainSpec chain, ChainFollowing following)
     {
         _written = Document.ToRecord();
-        _look = new HeadLook(chain, following, _store, _ranges, WriteAsync, _written, _steady.GetUtcNow());
+        _look = new HeadLook(chain, following, _store, _ranges, WriteAsync, _written, _steady.Now);
         _signers = new HeadSigners(following, Document, time);
         _source = new HeadSourceState(following, time, ChainId)
         {
@@ -249,7 +249,7 @@ internal sealed class HeadGrain(
             if ((await _ranges.FindAsync(range)).IsOver) _look.Wake();
         }
 
-        await _look.TickAsync(_steady.GetUtcNow());
+        await _look.TickAsync(_steady.Now);
         if (_hasNewSigner) await WriteAsync(_look.Record);
         _failedAt = null;
     }

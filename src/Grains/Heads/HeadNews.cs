@@ -39,7 +39,7 @@ internal sealed class HeadNews(ulong chainId, ILogger log)
     }
 
     /// <summary>Hands everything on.</summary>
-    public async Task GiveAsync(HeadLook look, TimeProvider steady)
+    public async Task GiveAsync(HeadLook look, SteadyTime steady)
     {
         if (_told is { } told) look.Tell(told);
         if (_reached is { } reached) look.Reach(reached);
@@ -47,11 +47,11 @@ internal sealed class HeadNews(ulong chainId, ILogger log)
         {
             if (word.Refused is { } refused && look.Record.Evidence.Clients.GetValueOrDefault(word.Node)?.Said.Refused != refused)
                 Log.CalledInvalid(log, chainId, word.Node, word.Client, refused);
-            look.Take(word, steady.GetUtcNow());
+            look.Take(word, steady.Now);
         }
 
         (_told, _reached) = (null, null);
         _clients.Clear();
-        while (_signed.TryDequeue(out L2BlockRef block)) await look.HearAsync(block, steady.GetUtcNow());
+        while (_signed.TryDequeue(out L2BlockRef block)) await look.HearAsync(block, steady.Now);
     }
 }

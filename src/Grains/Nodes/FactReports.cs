@@ -9,7 +9,6 @@ internal static class FactReports
     /// <param name="set">How far the time of day is ahead of the clock of the facts.</param>
     public static NodeFactsReport Of(NodeFacts facts, TimeSpan set)
     {
-        TimeSpan shift = TimeSpan.FromSeconds(Math.Round(set.TotalSeconds));
         return new NodeFactsReport
         {
             Named = Of(facts.Named),
@@ -21,7 +20,7 @@ internal static class FactReports
         NodeFactReport? Of(NodeFact? fact) => fact is not { } known ? null : new NodeFactReport
         {
             Block = known.Block,
-            Since = known.Since + shift,
+            Since = known.Since.TimeOfDay(set),
             Note = known.Text.Length > 0 ? known.Text : null,
         };
     }

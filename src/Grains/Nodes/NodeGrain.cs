@@ -411,17 +411,17 @@ internal sealed class NodeGrain(
     };
 
     /// <summary>How the node stands, with the time of day since when.</summary>
-    private NodeStatus StatusOf(NodeFeed feed)
+    private ShownStatus StatusOf(NodeFeed feed)
     {
         NodeStatus status = _doing is { } doing ? NodeWork.During(feed.Status, doing.Step, doing.Since, Now) : feed.Status;
-        return status with { Since = _steady.TimeOfDay((Instant)status.Since) };
+        return new ShownStatus(status.State, status.Text, _steady.TimeOfDay(status.Since));
     }
 
     /// <summary>What it is worth meanwhile is looked at. One that does not answer says so, too.</summary>
-    private NodeStatus PausedStatus(NodeStatus? seen)
+    private ShownStatus PausedStatus(ShownStatus? seen)
     {
         string silence = seen?.State == NodeState.Unreachable ? " " + seen.Value.Text : "";
-        return new NodeStatus(
+        return new ShownStatus(
             NodeState.Paused, (Document.PauseText + silence).Trim(),
             Document.IsPaused ? Document.PausedAt : Document.PausedWithAll!.Begun);
     }
@@ -430,11 +430,11 @@ internal sealed class NodeGrain(
     {
         DateTimeOffset now = time.GetUtcNow();
         ChainSpec? spec = watch.Find(Document.ChainId)?.Spec;
-        NodeStatus? seen = _feed is { } feed ? StatusOf(feed) : null;
-        NodeStatus status = Document.IsHalted ? PausedStatus(seen)
-            : spec is null ? new NodeStatus(NodeState.Stopped, $"Chain {Document.ChainId} is not served here.", now)
-            : _fault is { } fault ? new NodeStatus(NodeState.Waiting, fault, now)
-            : seen ?? new NodeStatus(NodeState.Starting, "", now);
+        ShownStatus? seen = _feed is { } feed ? StatusOf(feed) : null;
+        ShownStatus status = Document.IsHalted ? PausedStatus(seen)
+            : spec is null ? new ShownStatus(NodeState.Stopped, $"Chain {Document.ChainId} is not served here.", now)
+            : _fault is { } fault ? new ShownStatus(NodeState.Waiting, fault, now)
+            : seen ?? new ShownStatus(NodeState.Starting, "", now);
         if (Document.Lacks is { } lacks && status.State == NodeState.Refusing) status = status with { Text = lacks };
         BlockId? head = _feed?.Head ?? Document.Head, top = _heads?.Stored ?? _tip?.Top;
         (FollowState chain, ulong? newest) = (_heads?.State ?? FollowState.Off, _heads?.Unsafe?.Id.Number);

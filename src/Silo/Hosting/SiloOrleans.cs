@@ -62,7 +62,7 @@ internal static class SiloOrleans
         // Orleans plans by the time of day when to end idle grains. After that was set back, it would refuse to activate any.
         foreach (string area in (string[])[TimeProviderNames.ActivationManagement, TimeProviderNames.Messaging])
             builder.Services.AddKeyedSingleton<TimeProvider>(
-                area, static (s, _) => new SteadyTime(s.GetRequiredService<TimeProvider>()));
+                area, static (s, _) => new SteadyTimeProvider(s.GetRequiredService<TimeProvider>()));
     }
 
     private static PostgresDatabase DatabaseOf(SiloSettings settings) =>

@@ -27,7 +27,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
     public ExecutionNetwork(ChainRegistry chains, PeerIdentity identity, TimeProvider time, ILogger log)
     {
         Key = KeyOf(identity);
-        Time = new SteadyTime(time);
+        Time = new SteadyTimeProvider(time);
         Members = Key is null ? [] : [.. chains.Chains.Select(Join).OfType<Member>()];
         foreach (Member member in Members) member.Node.Others = [.. Members.Where(m => m != member).Select(static m => m.Node)];
 

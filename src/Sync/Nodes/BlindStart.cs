@@ -18,7 +18,7 @@ internal sealed class BlindStart(ulong? seen, ulong genesis)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private int _tries;
-    private (ulong Block, DateTimeOffset At)? _last;
+    private (ulong Block, Instant At)? _last;
 
     /// <summary>Height of the block that it got last.</summary>
     public ulong Block => _last?.Block ?? genesis + 1;
@@ -27,7 +27,7 @@ internal sealed class BlindStart(ulong? seen, ulong genesis)
     public bool IsInVain { get; private set; }
 
     /// <summary>The block to hand over; null to wait for what becomes of the last one.</summary>
-    public NodeStep? Next(BlockId top, DateTimeOffset now)
+    public NodeStep? Next(BlockId top, Instant now)
     {
         if (_last is { } last)
         {

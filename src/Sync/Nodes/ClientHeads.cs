@@ -40,7 +40,7 @@ internal sealed class ClientHeads
     /// <summary>The heads to tell, or what has to be known before; null if there is no news for the client.</summary>
     /// <param name="blocks">What it has taken.</param>
     /// <param name="tip">What the stored chain vouches for.</param>
-    public NodeStep? Next(Handover blocks, in NodeTip tip, DateTimeOffset now)
+    public NodeStep? Next(Handover blocks, in NodeTip tip, Instant now)
     {
         (BlockId taken, NodeHeads heads) = (blocks.Taken!.Value, Known!);
         bool isHead = blocks.Untold == 0 && !blocks.MustTell && heads.Unsafe == taken;
@@ -55,7 +55,7 @@ internal sealed class ClientHeads
     public NodeStep.Choose Tell(NodeStep.Choose heads) => _telling = heads;
 
     /// <summary>Takes its block of the height that had to be known.</summary>
-    public void Take(BlockId? theirs, DateTimeOffset now) => _vouched.Take(theirs, now);
+    public void Take(BlockId? theirs, Instant now) => _vouched.Take(theirs, now);
 
     /// <summary>Takes what it says.</summary>
     /// <param name="place">What its newest block is to the stored chain.</param>
@@ -102,7 +102,7 @@ internal sealed class ClientHeads
     public void Assume() => _vouched.Assume();
 
     /// <summary>It did not accept the safe and finalized blocks.</summary>
-    public void Refuse(DateTimeOffset now) => _vouched.Refuse(now);
+    public void Refuse(Instant now) => _vouched.Refuse(now);
 
     /// <summary>Nobody knows what it has.</summary>
     public void Forget()

@@ -39,11 +39,11 @@ internal sealed class DriverWatch(EngineQueueOptions options)
     private (BlockId, string?)? _seen;                                 // head and progress at the last look
     private bool _isComparable;                                        // what rises beyond that, somebody else has moved
     private (ulong Head, ulong Safe, ulong Finalized) _known;          // the highest that it had, or was told since
-    private DateTimeOffset _movedAt;                                   // of the head
-    private DateTimeOffset? _newerAt;                                  // since when there are blocks that it lacks
-    private DateTimeOffset? _trialAt;                                  // when to look for somebody else again
-    private DateTimeOffset? _otherAt;                                  // when somebody else moved it last
-    private (int Times, DateTimeOffset At) _returns;                   // how often in a row it was given back, and when last
+    private Instant _movedAt;                                   // of the head
+    private Instant? _newerAt;                                  // since when there are blocks that it lacks
+    private Instant? _trialAt;                                  // when to look for somebody else again
+    private Instant? _otherAt;                                  // when somebody else moved it last
+    private (int Times, Instant At) _returns;                   // how often in a row it was given back, and when last
 
     private enum Stage
     {
@@ -74,7 +74,7 @@ internal sealed class DriverWatch(EngineQueueOptions options)
 
     /// <summary>Takes the heads that the client has.</summary>
     /// <param name="isBusy">True if it fetches blocks by itself: what it has then says nothing of who drives it.</param>
-    public void Look(NodeHeads heads, bool isBusy, DateTimeOffset now)
+    public void Look(NodeHeads heads, bool isBusy, Instant now)
     {
         bool isCompared = _isComparable && !isBusy, hasRisen = isCompared && heads.Unsafe.Number > _known.Head;
         bool isStrange = hasRisen
@@ -87,7 +87,7 @@ internal sealed class DriverWatch(EngineQueueOptions options)
     }
 
     /// <summary>The client has heads of which OpSync told it nothing.</summary>
-    private void Suspect(bool hasRisen, DateTimeOffset now)
+    private void Suspect(bool hasRisen, Instant now)
     {
         // Once may be chance: an answer that came too late, or a person. A trial shows it.
         bool isSure = hasRisen && (_stage == Stage.Trial || _trialAt <= now);
@@ -103,7 +103,7 @@ internal sealed class DriverWatch(EngineQueueOptions options)
     /// <param name="top">The highest stored block.</param>
     /// <param name="isOff">True if the chain has left the client's newest block. Then it lacks others, however high that
     /// is.</param>
-    public bool MayDrive(BlockId top, bool isOff, DateTimeOffset now)
+    public bool MayDrive(BlockId top, bool isOff, Instant now)
     {
         ulong behind = top.Number - Math.Min(top.Number, _known.Head);
         bool hasAll = behind == 0 && !isOff;
@@ -139,10 +139,10 @@ internal sealed class DriverWatch(EngineQueueOptions options)
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
     /// <summary>Not the same for two OpSyncs either: then one of them drives while the other tries.</summary>
-    private TimeSpan NextTrial(DateTimeOffset now) =>
+    private TimeSpan NextTrial(Instant now) =>
         _otherAt is null || now - _otherAt < Memory ? TrialEvery * (1 - (_spread / 2)) : TrialLater;
 
-    private void StepAside(DateTimeOffset now)
+    private void StepAside(Instant now)
     {
         _trials = 0;
         if (_stage != Stage.Start && _otherAt is not null) _returns = (now - _returns.At < Memory ? _returns.Times + 1 : 0, now);
@@ -150,7 +150,7 @@ internal sealed class DriverWatch(EngineQueueOptions options)
     }
 
     /// <summary>Longer each time that somebody else comes back again, and not the same for two OpSyncs.</summary>
-    private TimeSpan Patience(DateTimeOffset now)
+    private TimeSpan Patience(Instant now)
     {
         TimeSpan patience = _still * (now - _returns.At < Memory ? 1 << Math.Clamp(_returns.Times - 2, 0, 6) : 1);
         return (patience < StillMax ? patience : Max(StillMax, _still)) + (_spread * TimeSpan.FromSeconds(1));

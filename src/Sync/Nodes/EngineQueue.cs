@@ -37,7 +37,7 @@ public sealed class EngineQueue : NodeFeed
     private readonly ClientHeads _heads = new();
     private readonly DriverWatch _driver;
 
-    private DateTimeOffset _lookedAt;
+    private Instant _lookedAt;
     private bool _mustLook, _isChecked;
     private bool _isVouched;               // a trusted source tells what is safe
     private CommonBlock? _common;
@@ -47,11 +47,11 @@ public sealed class EngineQueue : NodeFeed
 
     private ulong _deeper;                 // blocks below the one that both may share, where it lacked that
     private int _syncings, _resends;       // answers SYNCING to what it should know; times that it got blocks again for it
-    private (BlockId Top, DateTimeOffset Until) _barred;
-    private DateTimeOffset _offerAt;       // when it gets the block again that it called invalid
-    private (ulong To, DateTimeOffset Since)? _stays;   // it should go back to a block, and does not
+    private (BlockId Top, Instant Until) _barred;
+    private Instant _offerAt;       // when it gets the block again that it called invalid
+    private (ulong To, Instant Since)? _stays;   // it should go back to a block, and does not
 
-    public EngineQueue(EngineQueueOptions options, DateTimeOffset now) : base(now)
+    public EngineQueue(EngineQueueOptions options, Instant now) : base(now)
     {
         (_options, _self, _blocks, _driver) = (options, new SelfSync(options), new Handover(options), new DriverWatch(options));
         Refused = options.Refused;
@@ -63,7 +63,7 @@ public sealed class EngineQueue : NodeFeed
     public override (BlockId? Safe, BlockId? Finalized) Settled =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.Settled;
 
-    protected override void Take(NodeReply reply, DateTimeOffset now)
+    protected override void Take(NodeReply reply, Instant now)
     {
         switch (reply)
         {
@@ -105,7 +105,7 @@ public sealed class EngineQueue : NodeFeed
         }
     }
 
-    protected override NodeStep Decide(NodeTip? tip, DateTimeOffset now)
+    protected override NodeStep Decide(NodeTip? tip, Instant now)
     {
         if (_heads.Known is not { } heads || _mustLook) return new NodeStep.Look();
         if (tip is not { } known)
@@ -143,7 +143,7 @@ public sealed class EngineQueue : NodeFeed
     }
 
     /// <summary>Somebody else may drive the client, or does so: it is told nothing.</summary>
-    private NodeStep LookOn(NodeHeads heads, BlockId top, DateTimeOffset now)
+    private NodeStep LookOn(NodeHeads heads, BlockId top, Instant now)
     {
         if (_driver.IsAside)
             Say(NodeState.Standby, "Somebody else drives it. OpSync looks on, and takes over when its head stands still.", now);
@@ -153,7 +153,7 @@ public sealed class EngineQueue : NodeFeed
         return pause > TimeSpan.Zero ? new NodeStep.Wait(pause, IsForNews: false) : new NodeStep.Look();
     }
 
-    private NodeStep Wait(BlockId taken, BlockId top, DateTimeOffset now)
+    private NodeStep Wait(BlockId taken, BlockId top, Instant now)
     {
         if (taken.Number < top.Number)
         {
@@ -199,7 +199,7 @@ public sealed class EngineQueue : NodeFeed
         return heads.Unsafe.Number - Math.Min(back, heads.Unsafe.Number - Math.Min(_options.Genesis, heads.Unsafe.Number));
     }
 
-    private void OnLooked(NodeHeads heads, StoredPlace place, DateTimeOffset now)
+    private void OnLooked(NodeHeads heads, StoredPlace place, Instant now)
     {
         (_lookedAt, _mustLook) = (now, false);
         _self.Look(heads, now);
@@ -223,7 +223,7 @@ public sealed class EngineQueue : NodeFeed
         }
     }
 
-    private void OnCompared(CommonBlock common, DateTimeOffset now)
+    private void OnCompared(CommonBlock common, Instant now)
     {
         if (!common.IsOver) return;
         NodeHeads heads = _heads.Known!;
@@ -271,7 +271,7 @@ public sealed class EngineQueue : NodeFeed
         }
     }
 
-    private void OnPushed(NodeReply.Pushed pushed, DateTimeOffset now)
+    private void OnPushed(NodeReply.Pushed pushed, Instant now)
     {
         if (pushed.Last?.Number >= Refused?.Number) Refused = null;
         if (_self.IsOn)
@@ -309,7 +309,7 @@ public sealed class EngineQueue : NodeFeed
     }
 
     /// <summary>The client did not take a block.</summary>
-    private void OnRefused(NodeAnswer answer, BlockId? at, DateTimeOffset now)
+    private void OnRefused(NodeAnswer answer, BlockId? at, Instant now)
     {
         string word = answer.Status.ToString().ToUpperInvariant();
         if (!SelfSync.Accepts(answer)) Fail(answer, at, now);
@@ -329,7 +329,7 @@ public sealed class EngineQueue : NodeFeed
 
     /// <summary>True if a client that answers SYNCING is at work by itself. Then it is asked again in a moment: it may also only
     /// say so.</summary>
-    private bool LeaveAlone(DateTimeOffset now)
+    private bool LeaveAlone(Instant now)
     {
         if (_self.TryBegin(now)) return true;
         if (_heads.Known?.Progress is null) return false;
@@ -338,7 +338,7 @@ public sealed class EngineQueue : NodeFeed
         return true;
     }
 
-    private void OnChosen(NodeAnswer answer, DateTimeOffset now)
+    private void OnChosen(NodeAnswer answer, Instant now)
     {
         BlockId head = _heads.Telling;
         if (answer.Status == NodeStatusCode.Valid)
@@ -368,7 +368,7 @@ public sealed class EngineQueue : NodeFeed
     }
 
     /// <summary>Begins anew, at once the first time.</summary>
-    private void Repeat(string text, DateTimeOffset now)
+    private void Repeat(string text, Instant now)
     {
         bool isFork = _blocks.IsFork, isEmpty = _blocks.Taken?.Number == _options.Genesis;
         if (!isFork) _resends++;
@@ -381,14 +381,14 @@ public sealed class EngineQueue : NodeFeed
 
     /// <summary>The client should go back to a block, and does not. Once nothing else has helped for a while, a person hears how
     /// to take it there: that throws blocks away, and no client does it for the Engine API.</summary>
-    private void GoBack(ulong to, string why, DateTimeOffset now)
+    private void GoBack(ulong to, string why, Instant now)
     {
         if (_stays?.To != to) _stays = (to, now);
         if (now - _stays.Value.Since < LastResort) Rest(NodeState.Waiting, $"{why} It is tried again.", now, LookSoon);
         else Rest(NodeState.Stopped, $"{why} {Remedy.TakeBack(Client, to)}", now, LookEvery);
     }
 
-    private void Fail(NodeAnswer answer, BlockId? at, DateTimeOffset now)
+    private void Fail(NodeAnswer answer, BlockId? at, Instant now)
     {
         if (answer.Status == NodeStatusCode.Invalid && at is { } refused)
         {

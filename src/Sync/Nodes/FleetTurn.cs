@@ -12,13 +12,13 @@ namespace OpSync.Sync.Nodes;
 /// After one that is Absent or Failed nobody goes. The next call of the command goes on there.
 /// </remarks>
 /// <param name="order">What was written down last, or null.</param>
-public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
+public sealed class FleetTurn(TurnOrder? order, Instant now)
 {
     /// <summary>If the command is silent for so long, its nodes are no longer out: it may have been killed.</summary>
     public static readonly TimeSpan SilenceMax = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, Stay> _stays = [];
-    private DateTimeOffset _heardAt = now;
+    private Instant _heardAt = now;
 
     /// <summary>The nodes and how far each is; null if nobody has asked yet. It must be stored before it is told.</summary>
     public TurnOrder? Order { get; private set; } = order;
@@ -32,7 +32,7 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
 
     /// <summary>Begins, or goes on where the same nodes were left.</summary>
     /// <returns>Why not; null if it has begun.</returns>
-    public string? Begin(TurnWish wish, IReadOnlyList<FleetNode> fleet, DateTimeOffset now)
+    public string? Begin(TurnWish wish, IReadOnlyList<FleetNode> fleet, Instant now)
     {
         if (Order is { IsHeld: true, IsOver: false } held && held.Holder != wish.Holder && now - _heardAt < SilenceMax)
             return "Another command restarts nodes in turn. If that one was killed, try again in a minute.";
@@ -60,7 +60,7 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
     /// <summary>The command says which scripts run, and which have ended.</summary>
     /// <param name="scripts">Exit codes by node; null for a script that runs.</param>
     /// <returns>False if the turn is another command's by now.</returns>
-    public bool Hear(string holder, IReadOnlyDictionary<string, int?> scripts, DateTimeOffset now)
+    public bool Hear(string holder, IReadOnlyDictionary<string, int?> scripts, Instant now)
     {
         if (Order is not { } order || order.Holder != holder) return false;
         _heardAt = now;
@@ -88,7 +88,7 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
     /// <summary>Takes how all nodes stand, and decides who goes and who is back.</summary>
     /// <param name="isBusy">True while a client is restarted for another reason: nobody goes then.</param>
     /// <param name="givesWay">True if the second service of the fleet has begun at the same time, and goes first.</param>
-    public void Look(IReadOnlyList<FleetNode> fleet, bool isBusy, DateTimeOffset now, bool givesWay = false)
+    public void Look(IReadOnlyList<FleetNode> fleet, bool isBusy, Instant now, bool givesWay = false)
     {
         Wait = null;
         if (Order is { IsHeld: true } held && now - _heardAt >= SilenceMax) Leave(held.Holder);
@@ -106,7 +106,7 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
     }
 
     /// <summary>Has the next nodes leave, as many as may be away.</summary>
-    private void Send(IReadOnlyList<FleetNode> fleet, DateTimeOffset now)
+    private void Send(IReadOnlyList<FleetNode> fleet, Instant now)
     {
         foreach (TurnNode next in Order!.Nodes.Where(static n => n.Stage == TurnStage.Waiting))
         {
@@ -118,14 +118,14 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
     }
 
     /// <summary>Balancers had time to leave it. If others have gone meanwhile, it stays.</summary>
-    private void Release(FleetNode node, IReadOnlyList<FleetNode> fleet, DateTimeOffset now)
+    private void Release(FleetNode node, IReadOnlyList<FleetNode> fleet, Instant now)
     {
         if (LacksOf(node, fleet) is not null) Set(node.Name, TurnStage.Waiting, now);
         else if (now - StayOf(node.Name, now).Since >= Order!.Rules.Drain) Set(node.Name, TurnStage.Away, now);
     }
 
     /// <summary>It is back once it has been at the tip for a while.</summary>
-    private void Receive(string name, FleetNode? stands, DateTimeOffset now)
+    private void Receive(string name, FleetNode? stands, Instant now)
     {
         Stay stay = StayOf(name, now);
         stay.Take(stands, now);
@@ -144,14 +144,14 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
             : new TurnWait(node.Name, least, there, [.. others.Where(static f => !f.IsAtTip).Select(static f => f.Name)]);
     }
 
-    private void Set(string name, TurnStage stage, DateTimeOffset now, int? exitCode = null)
+    private void Set(string name, TurnStage stage, Instant now, int? exitCode = null)
     {
         Order = Order! with { Nodes = [.. Order.Nodes.Select(n => n.Name == name ? new TurnNode(name, stage, exitCode) : n)] };
         _stays[name] = new Stay(now);
     }
 
     /// <summary>After a restart of this process, times run anew.</summary>
-    private Stay StayOf(string name, DateTimeOffset now) =>
+    private Stay StayOf(string name, Instant now) =>
         _stays.TryGetValue(name, out Stay? stay) ? stay : _stays[name] = new Stay(now);
 
     private static bool IsSame(TurnOrder former, TurnWish wish) => wish.Names is null
@@ -173,20 +173,20 @@ public sealed class FleetTurn(TurnOrder? order, DateTimeOffset now)
         fleet.Count(f => f.ChainId == node.ChainId && !f.IsPaused && (!f.IsKeptBehind || f.Name == node.Name));
 
     /// <summary>How long a node has been in its stage.</summary>
-    private sealed class Stay(DateTimeOffset now)
+    private sealed class Stay(Instant now)
     {
         private ulong _least = ulong.MaxValue;
         private bool _wasAway;
 
-        public DateTimeOffset Since { get; } = now;
+        public Instant Since { get; } = now;
 
         /// <summary>Since when it is at the tip; null if it is not.</summary>
-        public DateTimeOffset? TipSince { get; private set; }
+        public Instant? TipSince { get; private set; }
 
         /// <summary>When it was nearer to the tip than ever before.</summary>
-        public DateTimeOffset NearerAt { get; private set; } = now;
+        public Instant NearerAt { get; private set; } = now;
 
-        public void Take(FleetNode? node, DateTimeOffset now)
+        public void Take(FleetNode? node, Instant now)
         {
             // One that was removed is not waited for: who took its place has another name, and counts among the others.
             TipSince = node is null or { IsInPlace: true } ? TipSince ?? now : null;

@@ -15,7 +15,7 @@ public sealed record NodeFacts(NodeFact? Named, NodeFact? Executed, NodeFact? Re
 
     /// <summary>What is known after an answer. What was known before keeps its time.</summary>
     internal NodeFacts Become(
-        BlockId? named, BlockId? executed, (BlockId Block, string Why)? refused, string? untold, DateTimeOffset now)
+        BlockId? named, BlockId? executed, (BlockId Block, string Why)? refused, string? untold, Instant now)
     {
         NodeFacts next = new(
             named is null ? null : new NodeFact(named, now), executed is null ? null : new NodeFact(executed, now),
@@ -31,4 +31,4 @@ public sealed record NodeFacts(NodeFact? Named, NodeFact? Executed, NodeFact? Re
 
 /// <summary>Something that is known of a node, and since when.</summary>
 /// <param name="Text">Its own words, or what it is about; may be empty.</param>
-public readonly record struct NodeFact(BlockId? Block, DateTimeOffset Since, string Text = "");
+public readonly record struct NodeFact(BlockId? Block, Instant Since, string Text = "");

@@ -4,21 +4,21 @@ using OpSync.Sync.Asking;
 namespace OpSync.Sync.Nodes;
 
 /// <summary>Decides how one node is brought to the tip and kept there. Asked for a step, told what became of it.</summary>
-public abstract class NodeFeed(DateTimeOffset now)
+public abstract class NodeFeed(Instant now)
 {
     /// <summary>Longest pause after a failure.</summary>
     public static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PauseFirst = TimeSpan.FromSeconds(1);
 
-    private readonly DateTimeOffset _start = now;
+    private readonly Instant _start = now;
     private RateMeter _rate;
     private BlockId? _named;
     private BlockId? _calledInvalid;   // in an answer to this feed, by the version that runs now
     private (BlockId?, BlockId?) _settled;
     private bool _tellsExecuted, _isAway;
     private TimeSpan _pause;
-    private DateTimeOffset _restsUntil;
+    private Instant _restsUntil;
 
     /// <summary>How the node stands.</summary>
     public NodeStatus Status { get; private set; } = new(NodeState.Starting, "", now);
@@ -66,14 +66,14 @@ public abstract class NodeFeed(DateTimeOffset now)
 
     /// <summary>What is to be done next.</summary>
     /// <param name="tip">How far the node can be brought; null if nothing is stored.</param>
-    public NodeStep Next(NodeTip? tip, DateTimeOffset now)
+    public NodeStep Next(NodeTip? tip, Instant now)
     {
         if (now < _restsUntil) return new NodeStep.Wait(_restsUntil - now, IsForNews: false);
         return Decide(tip, now);
     }
 
     /// <summary>What became of the last step.</summary>
-    public void On(NodeReply reply, DateTimeOffset now)
+    public void On(NodeReply reply, Instant now)
     {
         ulong? before = Head?.Number;
         if (reply is NodeReply.Failed { Answer.Status: NodeStatusCode.Unreachable }) _isAway = true;
@@ -95,25 +95,25 @@ public abstract class NodeFeed(DateTimeOffset now)
     }
 
     /// <summary>Blocks per second by which the head moves.</summary>
-    public double SpeedAt(DateTimeOffset now)
+    public double SpeedAt(Instant now)
     {
         _rate.Advance(now - _start);
         return _rate.Blocks;
     }
 
     /// <summary>As <see cref="On"/>.</summary>
-    protected abstract void Take(NodeReply reply, DateTimeOffset now);
+    protected abstract void Take(NodeReply reply, Instant now);
 
     /// <summary>As <see cref="Next"/>, after a pause is over.</summary>
-    protected abstract NodeStep Decide(NodeTip? tip, DateTimeOffset now);
+    protected abstract NodeStep Decide(NodeTip? tip, Instant now);
 
     /// <summary>Sets the status.</summary>
-    protected void Say(NodeState state, string text, DateTimeOffset now) =>
+    protected void Say(NodeState state, string text, Instant now) =>
         Status = new NodeStatus(state, text, state == Status.State ? Status.Since : now);
 
     /// <summary>Sets the status, and leaves the node alone for a while.</summary>
     /// <param name="pause">How long; if it is not given, longer each time until <see cref="Moved"/>.</param>
-    protected void Rest(NodeState state, string text, DateTimeOffset now, TimeSpan? pause = null)
+    protected void Rest(NodeState state, string text, Instant now, TimeSpan? pause = null)
     {
         Say(state, text, now);
         if (pause is null) _pause = _pause == default ? PauseFirst : _pause * 2 > PauseMax ? PauseMax : _pause * 2;

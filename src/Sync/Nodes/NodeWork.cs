@@ -16,7 +16,7 @@ public static class NodeWork
     /// <summary>The status to show.</summary>
     /// <param name="before">That of the last answer.</param>
     /// <param name="step">What the node is asked to do.</param>
-    public static NodeStatus During(NodeStatus before, NodeStep step, DateTimeOffset since, DateTimeOffset now)
+    public static NodeStatus During(NodeStatus before, NodeStep step, Instant since, Instant now)
     {
         TimeSpan silence = now - since;
         if (silence < SilenceMax) return before;
@@ -39,9 +39,9 @@ public static class NodeWork
     /// says, and not each of its nodes.</summary>
     /// <param name="state">How the chain stands.</param>
     /// <param name="due">When the first block was due that the chain lacks here.</param>
-    public static NodeStatus Beside(NodeStatus status, FollowState state, DateTimeOffset due) =>
+    public static ShownStatus Beside(ShownStatus status, FollowState state, DateTimeOffset due) =>
         status.State == NodeState.AtTip && state is FollowState.Behind or FollowState.CaughtUp
-            ? new NodeStatus(NodeState.Waiting, "It has every block that is stored here; the chain itself is late.", due)
+            ? new ShownStatus(NodeState.Waiting, "It has every block that is stored here; the chain itself is late.", due)
             : status;
 
     /// <summary>How old a node's newest block is: that is how fresh the node is, whoever drives it and wherever it is

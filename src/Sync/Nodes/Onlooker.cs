@@ -12,15 +12,15 @@ public sealed class Onlooker : NodeFeed
     private static readonly TimeSpan StillMax = TimeSpan.FromSeconds(30);
 
     private readonly NodeKind _kind;
-    private DateTimeOffset _movedAt;
+    private Instant _movedAt;
     private bool _isLooked, _isHeard;
 
     /// <param name="kind">How it would take blocks.</param>
     /// <param name="refused">The block that it called invalid before, or null.</param>
-    public Onlooker(NodeKind kind, BlockId? refused, DateTimeOffset now) : base(now) =>
+    public Onlooker(NodeKind kind, BlockId? refused, Instant now) : base(now) =>
         (_kind, Refused, _movedAt) = (kind, refused, now);
 
-    protected override void Take(NodeReply reply, DateTimeOffset now)
+    protected override void Take(NodeReply reply, Instant now)
     {
         (_isLooked, _isHeard) = (true, reply is NodeReply.Looked);
         switch (reply)
@@ -39,7 +39,7 @@ public sealed class Onlooker : NodeFeed
         }
     }
 
-    protected override NodeStep Decide(NodeTip? tip, DateTimeOffset now)
+    protected override NodeStep Decide(NodeTip? tip, Instant now)
     {
         if (!_isLooked) return new NodeStep.Look();
         _isLooked = false;

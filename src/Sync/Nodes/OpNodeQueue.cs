@@ -13,7 +13,7 @@ namespace OpSync.Sync.Nodes;
 /// </remarks>
 /// <param name="seen">Height of its newest block when it was seen last, or null.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
-public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong genesis = 0) : NodeFeed(now)
+public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis = 0) : NodeFeed(now)
 {
     /// <summary>Most blocks that are not confirmed.</summary>
     public const int WindowMax = 128;
@@ -31,13 +31,13 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
 
     private BlockId? _head, _posted, _named;
     private bool _isLooked, _isMissing;
-    private DateTimeOffset _movedAt = now;
-    private DateTimeOffset? _awaitsSince;   // its execution client has stood still below the block that it names
+    private Instant _movedAt = now;
+    private Instant? _awaitsSince;   // its execution client has stood still below the block that it names
     private int _lost;
     private BlindStart? _start;   // while it does not say what it has
     private WayBack? _back;       // while its head is of a branch that the chain has left
 
-    protected override void Take(NodeReply reply, DateTimeOffset now)
+    protected override void Take(NodeReply reply, Instant now)
     {
         switch (reply)
         {
@@ -57,7 +57,7 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
         }
     }
 
-    protected override NodeStep Decide(NodeTip? tip, DateTimeOffset now)
+    protected override NodeStep Decide(NodeTip? tip, Instant now)
     {
         if (!_isLooked) return new NodeStep.Look();
         if (tip is not { } known)
@@ -97,7 +97,7 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
 
     /// <summary>op-node names a block that its execution client lacks, and takes none below that. The client may be fetching them
     /// from its peers. If nothing moves, op-node finds its heads anew, and takes the block after that client's head.</summary>
-    private NodeStep AwaitPeers(BlockId head, BlockId named, DateTimeOffset now)
+    private NodeStep AwaitPeers(BlockId head, BlockId named, Instant now)
     {
         _isLooked = false;
         Say(NodeState.Waiting, $"It names block {named.Number}, and its execution client has executed {head.Number}. That one "
@@ -108,7 +108,7 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
         return new NodeStep.Reset();
     }
 
-    private NodeStep Begin(BlindStart start, BlockId top, DateTimeOffset now)
+    private NodeStep Begin(BlindStart start, BlockId top, Instant now)
     {
         if (_isMissing) return new NodeStep.Fetch(start.Block, top.Number);
         if (start.Next(top, now) is { } step) return step;
@@ -119,7 +119,7 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
         return new NodeStep.Wait(LookSoon, IsForNews: false);
     }
 
-    private void OnLooked(NodeHeads heads, StoredPlace place, DateTimeOffset now)
+    private void OnLooked(NodeHeads heads, StoredPlace place, Instant now)
     {
         BlockId head = heads.Unsafe;
         (_isLooked, _start, _named) = (true, null, heads.Named);
@@ -152,7 +152,7 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
         }
     }
 
-    private void OnPushed(NodeReply.Pushed pushed, DateTimeOffset now)
+    private void OnPushed(NodeReply.Pushed pushed, Instant now)
     {
         if (pushed.End == PushEnd.Refused) Fail(pushed.Answer!, pushed.At, now);
         if (_start is not null || _back is not null)
@@ -176,7 +176,7 @@ public sealed class OpNodeQueue(DateTimeOffset now, ulong? seen = null, ulong ge
     private static string OtherFork(BlockId head) =>
         $"Its block {head.Number} is not on this chain. It finds the way back by itself, from L1.";
 
-    private void Fail(NodeAnswer answer, BlockId? at, DateTimeOffset now)
+    private void Fail(NodeAnswer answer, BlockId? at, Instant now)
     {
         (_isLooked, _posted) = (false, null);
         if (answer.Status == NodeStatusCode.Unreachable) _back = null;   // after a restart, a reset may help that did not before

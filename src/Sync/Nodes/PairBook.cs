@@ -96,7 +96,7 @@ public sealed class PairBook(IEnumerable<PairDecision> known)
     {
         if (_all.Count >= DecisionsMax && !_all.ContainsKey(decision.Key))
         {
-            _all.Remove(_all.Values.MinBy(static d => (d.Value.Length > 0, (DateTimeOffset)d.At))!.Key);
+            _all.Remove(_all.Values.MinBy(static d => (d.Value.Length > 0, d.At))!.Key);
         }
 
         _all[decision.Key] = decision;

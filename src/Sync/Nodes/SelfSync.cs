@@ -28,7 +28,7 @@ internal sealed class SelfSync(EngineQueueOptions options)
     private bool _hasBegun, _isTold, _isDue, _isStaged, _isMissing, _isReth;
     private BlockId? _pushing, _target;
     private (BlockId Head, string?) _seen;
-    private DateTimeOffset _movedAt, _lookAt, _offerAt, _notBefore;
+    private Instant _movedAt, _lookAt, _offerAt, _notBefore;
 
     /// <summary>True while the client fetches blocks by itself.</summary>
     public bool IsOn { get; private set; }
@@ -40,7 +40,7 @@ internal sealed class SelfSync(EngineQueueOptions options)
     public static bool Accepts(NodeAnswer answer) => answer.Status is NodeStatusCode.Syncing or NodeStatusCode.Accepted;
 
     /// <summary>Takes the client's heads.</summary>
-    public void Look(NodeHeads heads, DateTimeOffset now)
+    public void Look(NodeHeads heads, Instant now)
     {
         // The time runs from when it was told a head, and anew after each failure.
         if (IsOn && _target is null || _movedAt == default || _seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
@@ -55,7 +55,7 @@ internal sealed class SelfSync(EngineQueueOptions options)
 
     /// <summary>Begins if the client is better off alone: if it is new, or far behind. As with op-node, op-geth does so only
     /// until it has finalized anything.</summary>
-    public bool TryBegin(NodeHeads heads, BlockId top, DateTimeOffset now)
+    public bool TryBegin(NodeHeads heads, BlockId top, Instant now)
     {
         if (options.Mode != NodeSyncMode.ExecutionLayer || IsOn || heads.Unsafe.Number >= top.Number) return false;
         bool isNew = !(heads.Finalized?.Number > options.Genesis);
@@ -64,7 +64,7 @@ internal sealed class SelfSync(EngineQueueOptions options)
     }
 
     /// <summary>The client lacks blocks that it cannot be handed one by one. It may fetch them.</summary>
-    public bool TryBegin(DateTimeOffset now)
+    public bool TryBegin(Instant now)
     {
         if (IsOn || options.Mode != NodeSyncMode.ExecutionLayer || now < _notBefore) return false;
         (IsOn, _hasBegun, _target, _movedAt, _isMissing) = (true, true, null, now, false);
@@ -72,7 +72,7 @@ internal sealed class SelfSync(EngineQueueOptions options)
     }
 
     /// <summary>How it stands, for a person.</summary>
-    public string Describe(DateTimeOffset now)
+    public string Describe(Instant now)
     {
         TimeSpan still = now - _movedAt;
         string what = IsOn ? "It fetches blocks by itself, from peers of its own."
@@ -83,7 +83,7 @@ internal sealed class SelfSync(EngineQueueOptions options)
     }
 
     /// <summary>What to do next.</summary>
-    public NodeStep Next(BlockId top, DateTimeOffset now)
+    public NodeStep Next(BlockId top, Instant now)
     {
         if (now >= _lookAt) return new NodeStep.Look();
         (ulong next, bool isNear) = (_seen.Head.Number + 1, top.Number <= _seen.Head.Number + options.SelfSyncMin);

@@ -17,11 +17,11 @@ internal sealed class VouchedHeads
     private static readonly TimeSpan NameAgain = TimeSpan.FromMinutes(1);
 
     private BlockId? _asked, _shared, _lacked, _refused;
-    private DateTimeOffset _lackedAt, _refusedAt;
+    private Instant _lackedAt, _refusedAt;
 
     /// <summary>The height of which the client's block has to be known next, or null.</summary>
     /// <param name="tip">What the stored chain vouches for.</param>
-    public ulong? Ask(BlockId head, in NodeTip tip, DateTimeOffset now)
+    public ulong? Ask(BlockId head, in NodeTip tip, Instant now)
     {
         if (Highest(head, tip) is not { } block || block == _shared) return null;
         if (block == _lacked && now - _lackedAt < AskAgain || block == _refused && now - _refusedAt < NameAgain) return null;
@@ -30,7 +30,7 @@ internal sealed class VouchedHeads
     }
 
     /// <summary>Takes the client's block of that height.</summary>
-    public void Take(BlockId? theirs, DateTimeOffset now)
+    public void Take(BlockId? theirs, Instant now)
     {
         if (theirs == _asked) _shared = _asked;
         else (_lacked, _lackedAt) = (_asked, now);
@@ -51,7 +51,7 @@ internal sealed class VouchedHeads
     }
 
     /// <summary>The client did not accept what it was told.</summary>
-    public void Refuse(DateTimeOffset now) => (_shared, _refused, _refusedAt) = (null, _shared, now);
+    public void Refuse(Instant now) => (_shared, _refused, _refusedAt) = (null, _shared, now);
 
     /// <summary>Nobody knows which branch the client is on.</summary>
     public void Forget() => (_shared, _lacked) = (null, null);

@@ -20,7 +20,7 @@ internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3), Again = TimeSpan.FromSeconds(10);
 
     private CommonBlock _common = new(dead.Number, genesis);
-    private DateTimeOffset? _handedAt;
+    private Instant? _handedAt;
 
     /// <summary>The block that it is to leave.</summary>
     public BlockId Dead => dead;
@@ -29,7 +29,7 @@ internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
     public bool IsReset { get; private set; }
 
     /// <summary>What to do next; null to wait.</summary>
-    public NodeStep? Next(BlockId top, DateTimeOffset now)
+    public NodeStep? Next(BlockId top, Instant now)
     {
         if (_handedAt is { } at)
         {
@@ -60,7 +60,7 @@ internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
     /// <summary>It does not say which block it has there.</summary>
     public void Take(NodeReply.Untold untold) => _common.TakeNothing(untold.Ours);
 
-    private NodeStep? Wait(DateTimeOffset now)
+    private NodeStep? Wait(Instant now)
     {
         _handedAt = now;
         return null;

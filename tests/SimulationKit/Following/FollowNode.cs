@@ -74,7 +74,7 @@ public sealed class FollowNode
         Now).State;
 
     /// <summary>A clock that only goes forward, as the head grain has it.</summary>
-    private DateTimeOffset Steady => _begun.Wall + (_world.Agenda.Now - _begun.At);
+    private Instant Steady => (Instant)_begun.Wall + (_world.Agenda.Now - _begun.At);
 
     /// <summary>Begins a life with what was written.</summary>
     public void Start()

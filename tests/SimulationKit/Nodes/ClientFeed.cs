@@ -24,7 +24,7 @@ public sealed class ClientFeed(IFedChain chain, ClientModel model, ClientPlan pl
     /// <summary>What the client says of its program; null for nothing.</summary>
     public NodeProgram? Program { get; set; }
 
-    protected override NodeFeed MakeQueue(DateTimeOffset now) =>
+    protected override NodeFeed MakeQueue(Instant now) =>
         new EngineQueue(Options with { Refused = Refused, Mode = plan.Mode, IsAlone = Queue?.IsAlone ?? false }, now);
 
     protected override (NodeReply Reply, TimeSpan Time) Carry(NodeStep step, BlockId? said)

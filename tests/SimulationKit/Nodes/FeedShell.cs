@@ -35,7 +35,7 @@ public abstract class FeedShell(IFedChain chain, IFeedWorld world, string name, 
     public void Start()
     {
         _life++;
-        Queue = MakeQueue(world.Agenda.Wall);
+        Queue = MakeQueue(world.Agenda.Steady);
         After(TimeSpan.Zero, Go);
     }
 
@@ -53,7 +53,7 @@ public abstract class FeedShell(IFedChain chain, IFeedWorld world, string name, 
 
     protected IFeedWorld World => world;
 
-    protected abstract NodeFeed MakeQueue(DateTimeOffset now);
+    protected abstract NodeFeed MakeQueue(Instant now);
 
     /// <summary>Does what was decided.</summary>
     /// <param name="said">The safe head that the trusted source had named when it was.</param>
@@ -100,7 +100,7 @@ public abstract class FeedShell(IFedChain chain, IFeedWorld world, string name, 
         BlockId? said = chain.Safe;
         NodeTip? tip = chain.Stored is { } top
             ? new NodeTip(top, Vouched(said, TrustRank.Safe), Vouched(chain.Finalized, TrustRank.Finalized)) : null;
-        NodeStep step = Queue.Next(tip, world.Agenda.Wall);
+        NodeStep step = Queue.Next(tip, world.Agenda.Steady);
         if (step is NodeStep.Wait wait)
         {
             _isListening = wait.IsForNews;
@@ -122,7 +122,7 @@ public abstract class FeedShell(IFedChain chain, IFeedWorld world, string name, 
             world.Trace.Add(world.Agenda.Now, name, detail: (step, reply));
             After(delay + time, () =>
             {
-                Queue.On(deaths == Deaths ? reply : Unreachable(), world.Agenda.Wall);
+                Queue.On(deaths == Deaths ? reply : Unreachable(), world.Agenda.Steady);
                 Refused = Queue.Refused;
                 Stepped();
                 Go();

@@ -15,7 +15,7 @@ public sealed class OpNodeFeed(IFedChain chain, OpNodeModel model, IFeedWorld wo
     /// <summary>After a reset it reads L1.</summary>
     private static readonly TimeSpan s_reset = TimeSpan.FromSeconds(5);
 
-    protected override NodeFeed MakeQueue(DateTimeOffset now) => new OpNodeQueue(now, Queue?.Head?.Number);
+    protected override NodeFeed MakeQueue(Instant now) => new OpNodeQueue(now, Queue?.Head?.Number);
 
     protected override (NodeReply Reply, TimeSpan Time) Carry(NodeStep step, BlockId? said)
     {

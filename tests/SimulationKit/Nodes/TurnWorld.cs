@@ -94,7 +94,7 @@ public sealed class TurnWorld
 
     private void StartService()
     {
-        _turn = new FleetTurn(_stored, Now);
+        _turn = new FleetTurn(_stored, Agenda.Steady);
         _stuck = new StuckClients(_storedRestarts);
     }
 
@@ -115,7 +115,7 @@ public sealed class TurnWorld
     /// <summary>What the command asks all the time: who is to be restarted now.</summary>
     private void Ask(string holder)
     {
-        if (!_turn!.Hear(holder, _scripts, Now))
+        if (!_turn!.Hear(holder, _scripts, Agenda.Steady))
         {
             _holder = null;
             return;
@@ -123,7 +123,7 @@ public sealed class TurnWorld
 
         string[] before = [.. _turn.Out];
         FleetNode[] fleet = IsCareless ? [.. Fleet.Select(static f => f with { IsAtTip = true })] : Fleet;
-        _turn.Look(fleet, _stuck!.Current(fleet, (Instant)Now) is not null, Now);
+        _turn.Look(fleet, _stuck!.Current(fleet, Agenda.Steady) is not null, Agenda.Steady);
         Store();
         foreach (string name in _turn.Out.Except(before)) Check(name, "is taken out");
         if (_random.Next(50) == 0) return;   // the answer is lost
@@ -158,7 +158,7 @@ public sealed class TurnWorld
         {
             if (!client.Told.IsStuck && client.Failures == 0 && client.Name != _restarted) continue;   // saves time
             bool isFree = !_turn!.Out.Any();
-            if (!_stuck!.Ask(client.Name, Fleet, isFree, (Instant)Now))
+            if (!_stuck!.Ask(client.Name, Fleet, isFree, Agenda.Steady))
             {
                 client.Failures = 0;
                 continue;
@@ -186,7 +186,7 @@ public sealed class TurnWorld
         {
             foreach (SimClient client in _clients.Where(static c => c.IsBroken)) client.Mend(Now, _random);
             TurnWish wish = new($"command {++_calls}", null, _rules);
-            string? refusal = _turn.Begin(wish, Fleet, Now);
+            string? refusal = _turn.Begin(wish, Fleet, Agenda.Steady);
             Store();
             Trace.Add(Agenda.Now, "calls", wish.Holder, 0, refusal);
             if (refusal is null) _holder = wish.Holder;

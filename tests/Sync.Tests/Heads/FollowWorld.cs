@@ -90,7 +90,7 @@ internal sealed class FollowWorld
     public void Hear(L2BlockRef block, bool isStored = true)
     {
         if (isStored) Append(block, TrustRank.Signed);
-        Wait(_look.HearAsync(block, Now));
+        Wait(_look.HearAsync(block, (Instant)Now));
         Tick();
     }
 
@@ -106,13 +106,13 @@ internal sealed class FollowWorld
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
     {
-        _look.Take(new ClientWord(node, client, machine, executed, refused, run, IsKept: true, isWitness), Now);
+        _look.Take(new ClientWord(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
         Tick();
     }
 
     public void Tick()
     {
-        for (int i = 0; i < 2; i++) Wait(_look.TickAsync(Now));   // what is final is written first
+        for (int i = 0; i < 2; i++) Wait(_look.TickAsync((Instant)Now));   // what is final is written first
         Asked.AddRange(Open.Except(Asked));
         if (Heads.Whole is { } whole) Tracker.Came(Spec.TimeOf(whole.Number), 1, Now);
     }
@@ -149,7 +149,7 @@ internal sealed class FollowWorld
             _written = record;
             return default;
         },
-        _written, Now);
+        _written, (Instant)Now);
 
     /// <summary>The store in memory answers at once.</summary>
     private static void Wait(ValueTask task) => task.AsTask().GetAwaiter().GetResult();

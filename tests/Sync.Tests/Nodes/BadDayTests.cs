@@ -7,6 +7,8 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>What real clients did on a bad day: each comes on by itself.</summary>
 public sealed class BadDayTests
 {
+    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+
     /// <summary>op-reth rebuilds indices at its start. Then it calls itself syncing until it has a new head, and gets none if
     /// everybody waits for the end of that.</summary>
     [Theory]
@@ -58,11 +60,11 @@ public sealed class BadDayTests
     public void Client_that_comes_back_takes_back_what_it_called_invalid()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
-        EngineQueue queue = new(new EngineQueueOptions { Refused = chain[300] }, DateTimeOffset.UnixEpoch);
-        queue.On(new NodeReply.Looked(new NodeHeads(chain[299]), StoredPlace.Canonical), DateTimeOffset.UnixEpoch);
+        EngineQueue queue = new(new EngineQueueOptions { Refused = chain[300] }, s_start);
+        queue.On(new NodeReply.Looked(new NodeHeads(chain[299]), StoredPlace.Canonical), s_start);
         Assert.Equal((chain[300], 1), (queue.Refused, queue.Returns));   // it may have come back before this feed began
-        queue.On(new NodeReply.Failed(new NodeAnswer(NodeStatusCode.Unreachable)), DateTimeOffset.UnixEpoch);
-        queue.On(new NodeReply.Looked(new NodeHeads(chain[299]), StoredPlace.Canonical), DateTimeOffset.UnixEpoch);
+        queue.On(new NodeReply.Failed(new NodeAnswer(NodeStatusCode.Unreachable)), s_start);
+        queue.On(new NodeReply.Looked(new NodeHeads(chain[299]), StoredPlace.Canonical), s_start);
         Assert.Equal((null, 2), (queue.Refused, queue.Returns));
     }
 
@@ -71,7 +73,7 @@ public sealed class BadDayTests
     public void Chain_hears_only_what_the_client_that_runs_now_has_said()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
-        DateTimeOffset now = DateTimeOffset.UnixEpoch;
+        Instant now = s_start;
         EngineQueue queue = new(new EngineQueueOptions { Refused = chain[300] }, now);
         Look("1");
         Assert.Equal((chain[299], null), queue.Word);

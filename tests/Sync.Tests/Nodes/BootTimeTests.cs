@@ -21,7 +21,7 @@ public sealed class BootTimeTests
     [Fact]
     public void Other_clocks_stay_as_they_are()
     {
-        SteadyTime other = new(TimeProvider.System);
+        SteadyTimeProvider other = new(TimeProvider.System);
         Assert.Same(other, BootTime.Of(other));
     }
 }

@@ -83,7 +83,7 @@ public sealed class DriverTests
     /// <summary>Seconds until something holds.</summary>
     private static double Until(EngineWorld world, bool isDriven, Func<bool> holds)
     {
-        DateTimeOffset began = world.Now;
+        Instant began = world.Now;
         do Produce(world, isDriven);
         while (!holds() && world.Now - began < TimeSpan.FromMinutes(1));
         return (world.Now - began).TotalSeconds;
@@ -93,7 +93,7 @@ public sealed class DriverTests
     [Fact]
     public void Client_of_a_supernode_is_never_told_anything()
     {
-        DateTimeOffset now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+        Instant now = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
         Onlooker looker = new(NodeKind.Engine, null, now);
         List<BlockId> chain = DevnetBlocks.Ids;
         HashSet<Type> steps = [];

@@ -9,7 +9,7 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>An <see cref="EngineQueue"/>, a client and the stored chain, in virtual time.</summary>
 internal sealed class EngineWorld
 {
-    private static readonly DateTimeOffset Start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly Instant Start = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly HashSet<Hash32> _stored = [];
     private int _forks;
@@ -17,12 +17,12 @@ internal sealed class EngineWorld
     public EngineWorld(EngineQueueOptions? options = null, ClientKind kind = ClientKind.Geth, bool isAlone = true)
     {
         Chain = DevnetBlocks.Ids;
-        Engine = new ClientModel(Chain[0], kind) { Clock = () => Now };
+        Engine = new ClientModel(Chain[0], kind) { Clock = () => Now.TimeOfDay(TimeSpan.Zero) };
         options ??= new EngineQueueOptions();
         Queue = new EngineQueue(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
     }
 
-    public DateTimeOffset Now { get; private set; } = Start;
+    public Instant Now { get; private set; } = Start;
 
     public List<BlockId> Chain { get; }
 
@@ -78,7 +78,7 @@ internal sealed class EngineWorld
     /// <returns>The time that it took.</returns>
     public TimeSpan RunUntil(Func<bool> holds)
     {
-        DateTimeOffset began = Now;
+        Instant began = Now;
         RunUntil(Now + TimeSpan.FromHours(1), holds);
         Assert.True(holds(), $"{Queue.Status}, head {Engine.Head}");
         return Now - began;
@@ -107,7 +107,7 @@ internal sealed class EngineWorld
         for (int n = 0; n < right.Length; n++) Chain[n] = right[n];
     }
 
-    private int RunUntil(DateTimeOffset end, Func<bool> holds)
+    private int RunUntil(Instant end, Func<bool> holds)
     {
         int steps = 0;
         while (Now < end && !holds())

@@ -6,13 +6,13 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>Restarts in turn, and which stuck client may be restarted.</summary>
 public sealed class FleetTurnTests
 {
-    private static readonly DateTimeOffset s_start = new(2027, 1, 11, 0, 0, 0, TimeSpan.Zero);
+    private static readonly Instant s_start = (Instant)new DateTimeOffset(2027, 1, 11, 0, 0, 0, TimeSpan.Zero);
     private static readonly TurnRules s_rules = new() { Drain = TimeSpan.Zero };
 
     private readonly Dictionary<string, FleetNode> _fleet = [];
     private readonly Dictionary<string, int?> _scripts = [];
     private FleetTurn _turn = new(null, s_start);
-    private DateTimeOffset _now = s_start;
+    private Instant _now = s_start;
 
     [Theory]
     [InlineData(1, 1, 0)]
@@ -161,7 +161,7 @@ public sealed class FleetTurnTests
     {
         Fill("a", "b", "c");
         StuckClients stuck = new(new Dictionary<string, Instant>());
-        Instant now = (Instant)_now;
+        Instant now = _now;
         FleetNode[] all = [Stuck("a"), Stuck("b"), Stuck("c")];
         Assert.DoesNotContain(all, n => stuck.Ask(n.Name, all, true, now));   // nobody has passed that block
 

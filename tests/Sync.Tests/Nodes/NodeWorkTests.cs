@@ -8,6 +8,7 @@ namespace OpSync.Sync.Tests.Nodes;
 public sealed class NodeWorkTests
 {
     private static readonly DateTimeOffset Start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly Instant Asked = (Instant)Start;
     private static readonly BlockId Block = DevnetBlocks.Ids[460];
 
     public static TheoryData<NodeStep, NodeState, string> Steps => new()
@@ -23,9 +24,9 @@ public sealed class NodeWorkTests
     [MemberData(nameof(Steps))]
     public void Node_that_does_not_answer_is_not_at_the_tip(NodeStep step, NodeState state, string words)
     {
-        NodeStatus before = new(NodeState.AtTip, "", Start);
-        Assert.Equal(before, NodeWork.During(before, step, Start, Start + TimeSpan.FromSeconds(4)));
-        NodeStatus now = NodeWork.During(before, step, Start, Start + TimeSpan.FromSeconds(12));
+        NodeStatus before = new(NodeState.AtTip, "", Asked);
+        Assert.Equal(before, NodeWork.During(before, step, Asked, Asked + TimeSpan.FromSeconds(4)));
+        NodeStatus now = NodeWork.During(before, step, Asked, Asked + TimeSpan.FromSeconds(12));
         Assert.Equal(state, now.State);
         Assert.Contains(words, now.Text, StringComparison.Ordinal);
     }
@@ -47,13 +48,13 @@ public sealed class NodeWorkTests
     [InlineData(NodeState.AtTip, FollowState.CaughtUp, NodeState.Waiting)]
     [InlineData(NodeState.Syncing, FollowState.Behind, NodeState.Syncing)]
     public void Node_is_not_at_the_tip_while_the_chain_is_late(NodeState says, FollowState chain, NodeState shown) =>
-        Assert.Equal(shown, NodeWork.Beside(new NodeStatus(says, "", Start), chain, Start).State);
+        Assert.Equal(shown, NodeWork.Beside(new ShownStatus(says, "", Start), chain, Start).State);
 
     [Fact]
     public void Trouble_that_is_known_stays_in_sight_while_the_node_is_asked_again()
     {
-        NodeStatus before = new(NodeState.Refusing, "Compare the JWT secret.", Start);
-        Assert.Equal(before, NodeWork.During(before, new NodeStep.Look(), Start, Start + TimeSpan.FromSeconds(12)));
+        NodeStatus before = new(NodeState.Refusing, "Compare the JWT secret.", Asked);
+        Assert.Equal(before, NodeWork.During(before, new NodeStep.Look(), Asked, Asked + TimeSpan.FromSeconds(12)));
     }
 
     [Theory]

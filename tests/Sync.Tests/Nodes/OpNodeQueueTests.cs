@@ -7,15 +7,17 @@ namespace OpSync.Sync.Tests.Nodes;
 /// <summary>An op-node that confirms nothing but its head is brought to the tip.</summary>
 public sealed class OpNodeQueueTests
 {
+    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+
     [Theory]
     [InlineData(StoredPlace.Replaced)]
     [InlineData(StoredPlace.Left)]
     public void Node_on_a_branch_that_the_chain_has_left_is_not_at_the_tip(StoredPlace place)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        OpNodeQueue queue = new(DateTimeOffset.UnixEpoch);
-        queue.On(new NodeReply.Looked(new NodeHeads(chain[400]), place), DateTimeOffset.UnixEpoch);
-        Assert.Equal(new NodeStep.Compare(400), queue.Next(new NodeTip(chain[400]), DateTimeOffset.UnixEpoch));
+        OpNodeQueue queue = new(s_start);
+        queue.On(new NodeReply.Looked(new NodeHeads(chain[400]), place), s_start);
+        Assert.Equal(new NodeStep.Compare(400), queue.Next(new NodeTip(chain[400]), s_start));
         Assert.Equal(NodeState.Waiting, queue.Status.State);
         Assert.Contains("block 400", queue.Status.Text, StringComparison.Ordinal);
     }
@@ -25,11 +27,11 @@ public sealed class OpNodeQueueTests
     public void Node_on_a_dead_branch_is_reset_once()
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        DateTimeOffset now = DateTimeOffset.UnixEpoch;
+        Instant now = s_start;
         OpNodeQueue queue = new(now);
         BlockId dead = new(400, chain[1].Hash);
         int resets = 0;
-        for (bool isFinding = false; now < DateTimeOffset.UnixEpoch.AddMinutes(5); now += TimeSpan.FromMilliseconds(50))
+        for (bool isFinding = false; now < s_start + TimeSpan.FromMinutes(5); now += TimeSpan.FromMilliseconds(50))
         {
             NodeStep step = queue.Next(new NodeTip(chain[401]), now);
             if (step is NodeStep.Reset) (resets, isFinding) = (resets + 1, true);
@@ -56,10 +58,10 @@ public sealed class OpNodeQueueTests
     public void Block_that_it_does_not_take_is_explained(NodeStatusCode status, string words)
     {
         List<BlockId> chain = DevnetBlocks.Ids;
-        OpNodeQueue queue = new(DateTimeOffset.UnixEpoch);
-        queue.On(new NodeReply.Looked(new NodeHeads(chain[400]), StoredPlace.Canonical), DateTimeOffset.UnixEpoch);
-        Assert.IsType<NodeStep.Push>(queue.Next(new NodeTip(chain[460]), DateTimeOffset.UnixEpoch));
-        queue.On(new NodeReply.Pushed(null, 0, PushEnd.Refused, new NodeAnswer(status), chain[401]), DateTimeOffset.UnixEpoch);
+        OpNodeQueue queue = new(s_start);
+        queue.On(new NodeReply.Looked(new NodeHeads(chain[400]), StoredPlace.Canonical), s_start);
+        Assert.IsType<NodeStep.Push>(queue.Next(new NodeTip(chain[460]), s_start));
+        queue.On(new NodeReply.Pushed(null, 0, PushEnd.Refused, new NodeAnswer(status), chain[401]), s_start);
         Assert.Equal(NodeState.Refusing, queue.Status.State);
         Assert.Contains(words, queue.Status.Text, StringComparison.Ordinal);
     }
@@ -68,9 +70,9 @@ public sealed class OpNodeQueueTests
     [Fact]
     public void Question_that_a_proxy_does_not_pass_on_is_no_matter_of_the_admin_API()
     {
-        OpNodeQueue queue = new(DateTimeOffset.UnixEpoch);
+        OpNodeQueue queue = new(s_start);
         NodeAnswer answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
-        queue.On(new NodeReply.Failed(answer), DateTimeOffset.UnixEpoch);
+        queue.On(new NodeReply.Failed(answer), s_start);
         Assert.Contains("a proxy before it", queue.Status.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
     }
@@ -84,7 +86,7 @@ public sealed class OpNodeQueueTests
         for (int seed = 0; seed < 500; seed++)
         {
             Random random = Seeds.Create(0x09de + seed);
-            DateTimeOffset now = DateTimeOffset.UnixEpoch, calm = now.AddMinutes(5), end = now.AddMinutes(15);
+            Instant now = s_start, calm = now + TimeSpan.FromMinutes(5), end = now + TimeSpan.FromMinutes(15);
             OpNodeQueue queue = new(now);
             SortedSet<ulong> waiting = [];
             ulong head = 0, top = (ulong)random.Next(1, 460);

@@ -31,7 +31,7 @@ internal sealed class OpNodeWorld
         Queue = new OpNodeQueue(Now, seen);
     }
 
-    public DateTimeOffset Now { get; private set; } = DateTimeOffset.UnixEpoch;
+    public Instant Now { get; private set; } = (Instant)DateTimeOffset.UnixEpoch;
 
     public OpNodeModel Node { get; }
 
@@ -63,7 +63,7 @@ internal sealed class OpNodeWorld
     /// <returns>The time that it took.</returns>
     public TimeSpan RunUntilTip()
     {
-        DateTimeOffset began = Now;
+        Instant began = Now;
         do Step();
         while (!IsAtTip && Now - began < TimeSpan.FromMinutes(5));
         Assert.True(IsAtTip, $"{Queue.Status}, client at {Node.Executed}, head {Node.Head}");
@@ -72,7 +72,7 @@ internal sealed class OpNodeWorld
 
     public void RunFor(TimeSpan time)
     {
-        for (DateTimeOffset end = Now + time; Now < end;) Step();
+        for (Instant end = Now + time; Now < end;) Step();
     }
 
     private void Step()

@@ -1,4 +1,4 @@
-using System.Reflection;
+using System.Text.Json;
 
 namespace OpSync.Sync.Tests.Nodes;
 
@@ -42,18 +42,25 @@ public sealed class SteadyTimeTests
         Assert.True(steady.End(begun, DateTimeOffset.MaxValue) > steady.Now);
     }
 
-    /// <summary>An instant is a time of day for pure decisions, so without these operators the two would compare.</summary>
+    /// <summary>Without a conversion that nobody asks for, and without an operator for both, the compiler refuses.</summary>
     [Fact]
-    public void The_compiler_refuses_to_compare_the_two_clocks()
+    public void Neither_clock_can_be_passed_for_the_other_or_compared_with_it()
     {
-        MethodInfo[] mixed =
-        [
-            .. typeof(Instant).GetMethods().Where(static m => m.IsSpecialName
-                && m.GetParameters().Select(static p => p.ParameterType).Contains(typeof(DateTimeOffset))
-                && m.GetParameters().Length == 2),
-        ];
-        Assert.Equal(10, mixed.Length);   // - < > <= >= from both sides
-        Assert.All(mixed, static m => Assert.True(m.GetCustomAttribute<ObsoleteAttribute>()!.IsError));
+        IEnumerable<string> mixed = typeof(Instant).GetMethods()
+            .Where(static m => m.IsSpecialName && m.GetParameters().Select(static p => p.ParameterType).Append(m.ReturnType)
+                .Contains(typeof(DateTimeOffset)))
+            .Select(static m => m.Name);
+        Assert.Equal(["op_Explicit"], mixed);
+        Assert.False(typeof(SteadyTime).IsAssignableTo(typeof(TimeProvider)));
+    }
+
+    [Fact]
+    public void An_instant_is_written_as_a_date_is()
+    {
+        DateTimeOffset date = new SetClock().Wall.AddTicks(1_234_500);
+        string json = JsonSerializer.Serialize(date);
+        Assert.Equal(json, JsonSerializer.Serialize((Instant)date));
+        Assert.Equal((Instant)date, JsonSerializer.Deserialize<Instant>(json));
     }
 
     /// <summary>A machine whose clock can be set.</summary>

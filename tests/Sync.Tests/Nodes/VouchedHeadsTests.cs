@@ -101,7 +101,7 @@ public sealed class VouchedHeadsTests
         NodeStep step = queue.Next(world.Tip, world.Now);
         Assert.IsType<NodeStep.Look>(step);
         queue.On(new NodeReply.Looked(new NodeHeads(world.At(460)), StoredPlace.Canonical), world.Now);
-        DateTimeOffset now = world.Now.AddSeconds(3);   // nobody else drives it
+        Instant now = world.Now + TimeSpan.FromSeconds(3);   // nobody else drives it
         while (queue.Next(world.Tip, now) is not NodeStep.Choose)
         {
             NodeStep question = queue.Next(world.Tip, now);

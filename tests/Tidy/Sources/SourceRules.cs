@@ -23,10 +23,18 @@ internal static partial class SourceRules
     /// <summary>Where a time of day is remembered and compared later, all the same.</summary>
     private static readonly string[] OnTimeOfDay =
     [
-        "src/Sync/Nodes/", "src/Grains/Nodes/",   // their grain gives them a clock that only goes forward
-        "src/Sync/Heads/",                                           // a time too far ahead has come: Follower.IsDue
-        "src/Sync/Peers/",                                           // bans and scores outlive the process
-        "src/Grains/Watching/IncidentBook.cs",                       // it takes both clocks
+        "src/Sync/Heads/SignerBook.cs", "src/Sync/Heads/SyncTracker.cs",   // they notice a clock that was set back
+        "src/Sync/Peers/",                                                 // bans and scores outlive the process
+        "src/Grains/Watching/IncidentBook.cs", "src/Model/SteadyTime.cs",  // they take both clocks
+    ];
+
+    /// <summary>Who may take a date for a time that only goes forward.</summary>
+    private static readonly string[] BetweenClocks =
+    [
+        "src/Model/Instant.cs", "src/Model/SteadyTime.cs", "src/Model/SteadyTimeProvider.cs",
+        "src/Gateway/Hosting/GatewayOrleans.cs", "src/Silo/Hosting/SiloOrleans.cs",   // Orleans knows no Instant
+        "src/Silo/Peers/ExecutionNetwork.cs",                                         // nor does Devp2p
+        "src/Grains/Heads/HeadDocument.cs",                                           // a former version wrote a date
     ];
 
     /// <summary>Loops that go on until they are stopped, and need no <c>Loop</c>.</summary>
@@ -152,6 +160,14 @@ internal static partial class SourceRules
         }
     }
 
+    /// <summary>The compiler keeps the two clocks apart, unless somebody tells it not to.</summary>
+    public static IEnumerable<string> MixedClocks(SourceFile file)
+    {
+        if (BetweenClocks.Contains(file.Path)) yield break;
+        foreach (Match match in MixedClock().Matches(file.Code))
+            yield return $"{At(file, match)} takes one clock for the other: \"{match.Value}\". SteadyTime translates.";
+    }
+
     /// <summary>A loop that goes on until it is stopped ends for good with the first exception that nobody thought of, and
     /// nobody notices.</summary>
     public static IEnumerable<string> EndlessLoops(SourceFile file)
@@ -233,6 +249,9 @@ internal static partial class SourceRules
         @"\b(now|wall|GetUtcNow\(\)) (-|<|>|<=|>=) (_\w+|\w+\.(Since|\w*At)\b)" +
         @"|(\b_\w+|\b\w+\.(Since|\w*At)) (-|<|>|<=|>=) (now\b|wall\b|\w+\.GetUtcNow\(\))")]
     private static partial Regex Remembered();
+
+    [GeneratedRegex(@"\(Instant\??\)|\bSteadyTimeProvider\b|\.TimeOfDay\((default|TimeSpan\.Zero)\)")]
+    private static partial Regex MixedClock();
 
     [GeneratedRegex(
         @"\bnew PeriodicTimer\b|\bPeriodicTimer \w+ = new\b|\bwhile \(![\w.]+\.IsCancellationRequested\b" +

@@ -82,9 +82,21 @@ public class SourceRulesTests
     [InlineData("bool IsSilent => time.GetUtcNow() - doing.Since >= Max;", true)]
     [InlineData("void F(TimeSpan now) { if (now - _movedAt > Max) return; }", false)]
     [InlineData("TimeSpan Age(DateTimeOffset now) => now - chain.TimeOf(head);", false)]
-    [InlineData("void F(DateTimeOffset now) { if (now - _movedAt > Max) return; }", false, "src/Sync/Nodes/A.cs")]
+    [InlineData("void F(DateTimeOffset now) { if (now - _movedAt > Max) return; }", true, "src/Sync/Nodes/A.cs")]
+    [InlineData("void F(Instant now) { if (now - _movedAt > Max) return; }", false, "src/Sync/Nodes/A.cs")]
     public void Pause_by_the_time_of_day_is_found(string text, bool found, string path = "src/Silo/A.cs") =>
         Finds(SourceRules.TimesOfDay, path, text, found);
+
+    [Fact]
+    public void Nobody_takes_one_clock_for_the_other() => Holds(SourceRules.MixedClocks, SourceTree.CSharp("src"));
+
+    [Theory]
+    [InlineData("feed.Next(tip, (Instant)time.GetUtcNow());", true)]
+    [InlineData("var now = new SteadyTimeProvider(time).GetUtcNow();", true)]
+    [InlineData("var since = status.Since.TimeOfDay(default);", true)]
+    [InlineData("var since = _steady.TimeOfDay(status.Since);", false)]
+    public void Clock_that_is_taken_for_the_other_is_found(string text, bool found) =>
+        Finds(SourceRules.MixedClocks, "src/Grains/A.cs", text, found);
 
     [Fact]
     public void Loops_that_must_go_on_do_so() => Holds(SourceRules.EndlessLoops, SourceTree.CSharp("src"));

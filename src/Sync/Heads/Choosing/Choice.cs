@@ -54,7 +54,7 @@ public sealed record Choice
     /// <param name="isUnheard">True if nobody passes on what the sequencer signs.</param>
     /// <param name="from">Blocks below this height are not kept.</param>
     public static Choice Of(
-        Evidence evidence, Ancestry tree, ChainSpec chain, ChainFollowing following, DateTimeOffset now, BlockId? stands,
+        Evidence evidence, Ancestry tree, ChainSpec chain, ChainFollowing following, Instant now, BlockId? stands,
         bool isUnheard, ulong from)
     {
         // What the sources call safe counts, unless it contradicts what clients were told as final.

@@ -12,8 +12,7 @@ namespace OpSync.Sync.Heads.Choosing;
 /// the clients      Clients    which block each of them executed last, and which one it calls invalid
 /// we ourselves     Final      what clients were told; Replaced and Apart: where sources and sequencer went different ways
 /// </code>
-/// Never changed in place: whoever keeps an older one can tell whether anything is new. Times are of a clock that only goes
-/// forward.
+/// Never changed in place: whoever keeps an older one can tell whether anything is new.
 /// </remarks>
 public sealed record Evidence
 {
@@ -28,7 +27,7 @@ public sealed record Evidence
     public ImmutableList<SignedBranch> Signed { get; init; } = [];
 
     /// <summary>When a new block was heard with the sequencer's signature, or this process began.</summary>
-    public DateTimeOffset SpokeAt { get; init; }
+    public Instant SpokeAt { get; init; }
 
     /// <summary>How far the time of day was set since the clock began that all times here are of.</summary>
     public TimeSpan ClockSet { get; init; }
@@ -76,7 +75,7 @@ public sealed record Evidence
         new[] { Unsafe, Safe, Ordered, Final, Word.Unsafe, Word.Safe, Word.Finalized, Word.At }.OfType<L2BlockRef>());
 
     /// <summary>A process begins with what a former one wrote. The clock may have been set back in between.</summary>
-    public Evidence Begin(DateTimeOffset now) => this with
+    public Evidence Begin(Instant now) => this with
     {
         SpokeAt = HasCeased ? now - Finality.Ceased : now,
         ClockSet = default,
@@ -90,11 +89,11 @@ public sealed record Evidence
     };
 
     /// <summary>True if a block was made just now.</summary>
-    public bool IsNew(L2BlockRef block, DateTimeOffset now) =>
-        (now + ClockSet).ToUnixTimeSeconds() - (long)block.Timestamp <= SpeakingAgeMax;
+    public bool IsNew(L2BlockRef block, Instant now) =>
+        now.TimeOfDay(ClockSet).ToUnixTimeSeconds() - (long)block.Timestamp <= SpeakingAgeMax;
 
     /// <summary>The sequencer signed a block. It takes the place of its parent.</summary>
-    public Evidence Hear(L2BlockRef block, DateTimeOffset now)
+    public Evidence Hear(L2BlockRef block, Instant now)
     {
         if (block.Id.Number <= Final?.Id.Number) return this with { HasSpoken = true };
         Evidence heard = this with { HasSpoken = true, SpokeAt = IsNew(block, now) ? now : SpokeAt };
@@ -122,7 +121,7 @@ public sealed record Evidence
 
     /// <summary>An execution client says where it stands. What it called invalid before counts on, until it is another version
     /// or was resumed.</summary>
-    public Evidence Take(ClientWord said, DateTimeOffset now)
+    public Evidence Take(ClientWord said, Instant now)
     {
         ClientEvidence? before = Clients.GetValueOrDefault(said.Node);
         if (before is null && Clients.Count >= ClientsMax) return this;
@@ -139,7 +138,7 @@ public sealed record Evidence
     }
 
     /// <summary>Forgets clients that have fallen silent.</summary>
-    public Evidence Forget(DateTimeOffset now)
+    public Evidence Forget(Instant now)
     {
         string[] gone =
             [.. Clients.Where(c => !c.Value.Said.IsKept && now - c.Value.At >= ClientKeptFor).Select(static c => c.Key)];
@@ -151,7 +150,7 @@ public sealed record Evidence
         : this with { Word = default, Unsafe = null, Safe = null, Named = [], Replaced = [], Apart = null };
 
     /// <summary>Keeps what a choice has found, and drops what it has settled.</summary>
-    public Evidence Settle(Choice choice, Ancestry tree, DateTimeOffset now)
+    public Evidence Settle(Choice choice, Ancestry tree, Instant now)
     {
         BlockId? top = Lead;
         L2BlockRef? final = choice.Final is not { } id || id == Final?.Id ? Final : Blocks.First(b => b.Id == id);
@@ -185,21 +184,21 @@ public sealed record Evidence
         return named.GetRange(first, Math.Min(NamedMax, named.Count - first));
     }
 
-    private static DateTimeOffset Earlier(DateTimeOffset one, DateTimeOffset other) => one < other ? one : other;
+    private static Instant Earlier(Instant one, Instant other) => one < other ? one : other;
 }
 
 /// <summary>A branch that the sequencer signed.</summary>
 /// <param name="Tip">Its newest block.</param>
-public sealed record SignedBranch(L2BlockRef Tip, DateTimeOffset HeardAt);
+public sealed record SignedBranch(L2BlockRef Tip, Instant HeardAt);
 
 /// <summary>What an execution client said last.</summary>
 /// <param name="Invalid">Blocks that it calls invalid.</param>
 /// <param name="Waits">Null while it is away, and of a witness.</param>
 public sealed record ClientEvidence(
-    ClientWord Said, ImmutableList<InvalidWord> Invalid, DateTimeOffset At, ClientWait? Waits = null);
+    ClientWord Said, ImmutableList<InvalidWord> Invalid, Instant At, ClientWait? Waits = null);
 
 /// <summary>The block on which a client waits for the next one, and since when.</summary>
-public readonly record struct ClientWait(BlockId On, DateTimeOffset Since);
+public readonly record struct ClientWait(BlockId On, Instant Since);
 
 /// <summary>A block that a client calls invalid, and since when.</summary>
-public readonly record struct InvalidWord(BlockId Block, DateTimeOffset Since);
+public readonly record struct InvalidWord(BlockId Block, Instant Since);

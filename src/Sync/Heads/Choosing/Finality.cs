@@ -27,7 +27,7 @@ internal static class Finality
     /// <param name="from">Blocks below this height are not kept. Nobody gets them, so there the word of the sources will
     /// do.</param>
     public static BlockId? Of(
-        Evidence evidence, Ancestry tree, ChainSpec chain, ChainFollowing following, DateTimeOffset now, BlockId? lead,
+        Evidence evidence, Ancestry tree, ChainSpec chain, ChainFollowing following, Instant now, BlockId? lead,
         Parting parting, bool isUnheard, ulong from)
     {
         BlockId? before = evidence.Final?.Id, safe = evidence.Word.Safe?.Id;
@@ -46,7 +46,8 @@ internal static class Finality
         bool isAwaited = following is not { Signer: null, L1: null };
         bool areAlone = isUnheard
             || now - evidence.SpokeAt >= (evidence.HasSpoken ? Ceased : isAwaited ? NeverHeard : TimeSpan.Zero);
-        if (!areAlone && (lead is not { } signed || now + evidence.ClockSet - chain.TimeOf(signed.Number) > Fresh)) return before;
+        if (!areAlone && (lead is not { } signed || now.TimeOfDay(evidence.ClockSet) - chain.TimeOf(signed.Number) > Fresh))
+            return before;
         BlockId? witness = areAlone ? safe : lead;
         if (witness is not { } builds || builds.Number < final.Number + (areAlone ? 1UL : 0)) return before;
         bool isProven = tree.AreKin(builds, final)

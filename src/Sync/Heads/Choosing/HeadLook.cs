@@ -19,7 +19,7 @@ namespace OpSync.Sync.Heads.Choosing;
 /// <param name="write">Makes the record durable.</param>
 public sealed class HeadLook(
     ChainSpec chain, ChainFollowing following, IHeadStore store, IHeadRanges ranges, Func<HeadRecord, ValueTask> write,
-    HeadRecord record, DateTimeOffset now)
+    HeadRecord record, Instant now)
 {
     /// <summary>Pause between two looks if nothing new is heard: while something is missing or wrong, and while all is
     /// well.</summary>
@@ -39,9 +39,9 @@ public sealed class HeadLook(
     private readonly SourceSwings _swings = new();
     private readonly HeadFetch _fetch = new(ranges);
     private HeadRecord _written = record;
-    private DateTimeOffset _writtenAt = now, _nextLook = now;
-    private DateTimeOffset _wholeAt = now;   // when readers had the head last, with all below it
-    private DateTimeOffset? _lackedAt;       // since when they do not have the head itself
+    private Instant _writtenAt = now, _nextLook = now;
+    private Instant _wholeAt = now;   // when readers had the head last, with all below it
+    private Instant? _lackedAt;       // since when they do not have the head itself
     private SourceAgreement? _told;
     private bool _isNew = true;   // something was heard that no look has weighed yet
 
@@ -75,7 +75,7 @@ public sealed class HeadLook(
 
     /// <summary>The sequencer signed a block. Nearly always it is the next one and readers have it: then it is the head, and
     /// nothing else is to be done.</summary>
-    public async ValueTask HearAsync(L2BlockRef block, DateTimeOffset now)
+    public async ValueTask HearAsync(L2BlockRef block, Instant now)
     {
         // A signer whose key was stolen counts for a while after its successor. A block that nobody reaches would stay the head.
         ulong highest = chain.ExpectedNumberAt(block.Timestamp) ?? chain.Genesis.Number;
@@ -97,7 +97,7 @@ public sealed class HeadLook(
         if (Heads.Unsafe?.Id != parent || !await _stored.IsReadAsync(block.Id)) return;
         Heads = Heads with
         {
-            Unsafe = new Head(block, HeadSource.Signature, now + ClockSet),
+            Unsafe = new Head(block, HeadSource.Signature, now.TimeOfDay(ClockSet)),
             Whole = Heads.Whole == parent ? block.Id : Heads.Whole,
         };
         (_lackedAt, _isNew) = (null, wasNew);
@@ -107,7 +107,7 @@ public sealed class HeadLook(
     public void Tell(in SourceAgreement word) => (_told, _isNew) = (word, true);
 
     /// <summary>An execution client says where it stands.</summary>
-    public void Take(ClientWord word, DateTimeOffset now)
+    public void Take(ClientWord word, Instant now)
     {
         ClientEvidence? before = Record.Evidence.Clients.GetValueOrDefault(word.Node);
         Record = Record with { Evidence = Record.Evidence.Take(word, now) };
@@ -133,7 +133,7 @@ public sealed class HeadLook(
     public void Wake() => _isNew = true;
 
     /// <summary>Looks if there is a reason to. Otherwise it only asks whether others have changed blocks.</summary>
-    public async ValueTask TickAsync(DateTimeOffset now)
+    public async ValueTask TickAsync(Instant now)
     {
         _isNew |= await HasChangedAsync(now, byOthers: true);
 
@@ -157,16 +157,16 @@ public sealed class HeadLook(
     }
 
     /// <summary>Takes note of what readers lost, whoever took it from them.</summary>
-    private async ValueTask<bool> HasChangedAsync(DateTimeOffset now, bool byOthers = false)
+    private async ValueTask<bool> HasChangedAsync(Instant now, bool byOthers = false)
     {
         if (BranchChange.Merge(await store.ReadChangesAsync(Record.ChangesSeen)) is not { } change) return false;
         if (byOthers) await YieldAsync(change);
-        Record = Record.Note(change, now + ClockSet);
+        Record = Record.Note(change, now.TimeOfDay(ClockSet));
         _stored.ForgetRanks();
         return true;
     }
 
-    private async ValueTask LookAsync(DateTimeOffset now)
+    private async ValueTask LookAsync(Instant now)
     {
         _isNew = true;   // until the end: whatever fails, the next look finds the same
         _stored.Rest();
@@ -245,7 +245,7 @@ public sealed class HeadLook(
     }
 
     /// <summary>Takes what the sources said since the last look.</summary>
-    private async ValueTask WeighAsync(DateTimeOffset now)
+    private async ValueTask WeighAsync(Instant now)
     {
         foreach (L2BlockRef block in Record.Evidence.Blocks) Tree.Learn(new KnownBlock(block));
         Record = Record with { Evidence = Record.Evidence.Forget(now) };
@@ -265,7 +265,7 @@ public sealed class HeadLook(
     }
 
     /// <summary>Chooses. The store answers what the choice could not know, until there is nothing more to learn.</summary>
-    private async ValueTask<Choice> ChooseAsync(DateTimeOffset now)
+    private async ValueTask<Choice> ChooseAsync(Instant now)
     {
         IReadOnlyList<Island> runs = Record.From is { } from ? await store.ReadRunsAsync(from) : [];
         Island? run = await FindRunAsync(runs);
@@ -293,7 +293,7 @@ public sealed class HeadLook(
 
     /// <summary>Up to where the chain is whole and right. Where the top of what readers have is not of the safe chain, that is
     /// the highest block that the sources have named.</summary>
-    private async ValueTask<BlockId?> FindWholeAsync(Choice choice, Island? run, DateTimeOffset now)
+    private async ValueTask<BlockId?> FindWholeAsync(Choice choice, Island? run, Instant now)
     {
         if (TopOf(run) is not { } whole || choice.Safe is not { } safe) return TopOf(run);
         bool? isKin = await _stored.AreKinAsync(whole, safe);
@@ -308,7 +308,7 @@ public sealed class HeadLook(
         return null;
     }
 
-    private async ValueTask<Head?> DescribeAsync(BlockId? block, Head? before, DateTimeOffset now)
+    private async ValueTask<Head?> DescribeAsync(BlockId? block, Head? before, Instant now)
     {
         if (block is not { } id || id == before?.Id) return block is null ? null : before;
         L2BlockRef named = (Tree.Find(id) ?? await _stored.FindAsync(id))?.Block
@@ -317,10 +317,10 @@ public sealed class HeadLook(
         HeadSource by = id == evidence.Ordered?.Id ? HeadSource.Administrator
             : id == evidence.Unsafe?.Id || id.Number <= evidence.Safe?.Id.Number ? HeadSource.TrustedSource
             : HeadSource.Signature;
-        return new Head(named, by, now + ClockSet);
+        return new Head(named, by, now.TimeOfDay(ClockSet));
     }
 
-    private async ValueTask WriteAsync(DateTimeOffset now)
+    private async ValueTask WriteAsync(Instant now)
     {
         HeadRecord writing = Record;
         await write(writing);

@@ -17,7 +17,7 @@ internal static class InvalidBlocks
     private static readonly TimeSpan SayTime = TimeSpan.FromHours(1);
 
     /// <param name="safe">What it descends from is right.</param>
-    public static List<BlockId> Find(Evidence evidence, Ancestry tree, BlockId? safe, DateTimeOffset now)
+    public static List<BlockId> Find(Evidence evidence, Ancestry tree, BlockId? safe, Instant now)
     {
         List<BlockId> wrong = [];
         if (evidence.Clients.Values.All(static c => c.Invalid.IsEmpty)) return wrong;
@@ -53,14 +53,14 @@ internal static class InvalidBlocks
         new[] { client.Said.Executed, client.Waits?.On }.OfType<BlockId>();
 
     /// <param name="isNew">True if the block came lately: after a halt of the chain, all have waited for long.</param>
-    private static bool IsToSay(ClientEvidence client, BlockId block, bool isNew, Ancestry tree, DateTimeOffset now) =>
+    private static bool IsToSay(ClientEvidence client, BlockId block, bool isNew, Ancestry tree, Instant now) =>
         client.Waits is { } waits && waits.On.Number + 1 == block.Number && (isNew || now - waits.Since < SayTime)
         && !client.Invalid.Exists(i => i.Block == block) && tree.Descends(block, waits.On);
 
     private static bool AreTwo(
-        IEnumerable<(ClientWord Said, DateTimeOffset Since)> words, Func<ClientWord, string> nameOf, DateTimeOffset now)
+        IEnumerable<(ClientWord Said, Instant Since)> words, Func<ClientWord, string> nameOf, Instant now)
     {
-        DateTimeOffset[] since =
+        Instant[] since =
         [
             .. words.Where(w => nameOf(w.Said).Length > 0).GroupBy(w => nameOf(w.Said), StringComparer.OrdinalIgnoreCase)
                 .Select(static g => g.Min(static w => w.Since)).Order(),

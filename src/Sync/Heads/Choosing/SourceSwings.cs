@@ -10,12 +10,12 @@ internal sealed class SourceSwings
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(15);
 
     private ulong? _agreed;   // its last safe block on the sequencer's branch
-    private DateTimeOffset? _leftAt, _swungAt;
+    private Instant? _leftAt, _swungAt;
 
     /// <summary>Takes a word.</summary>
     /// <param name="isSigned">True if the sequencer's newest block and the safe one are of one branch; null if unknown.</param>
     /// <returns>False if it counts for nothing.</returns>
-    public bool Take(BlockId safe, bool? isSigned, DateTimeOffset now)
+    public bool Take(BlockId safe, bool? isSigned, Instant now)
     {
         bool isSwinging = now - _swungAt < Memory;
         if (isSigned == false)

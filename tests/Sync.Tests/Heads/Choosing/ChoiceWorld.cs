@@ -105,7 +105,7 @@ internal sealed class ChoiceWorld
     /// <summary>Time that passed for the service while the chain stood still.</summary>
     public TimeSpan Skipped { get; set; }
 
-    private DateTimeOffset Clock => Began + Skipped + TimeSpan.FromSeconds(Now);
+    private Instant Clock => (Instant)Began + Skipped + TimeSpan.FromSeconds(Now);
 
     private L2BlockRef Truth => _source ?? Tip;
 

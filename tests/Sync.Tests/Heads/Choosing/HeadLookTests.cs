@@ -33,10 +33,10 @@ public sealed class HeadLookTests
     [Fact]
     public async Task Source_that_only_knows_genesis_does_not_choose_how_far_down_the_chain_goes()
     {
-        HeadLook look = Make(Began);
+        HeadLook look = Make((Instant)Began);
         L2BlockRef genesis = new(_chain.Genesis, default, _chain.GenesisTime, null, 0);
         look.Tell(new SourceAgreement(genesis, genesis, null));
-        await look.TickAsync(Began);
+        await look.TickAsync((Instant)Began);
         Assert.Null(look.Record.From);
 
         L2BlockRef tip = Grow(_chain.Genesis, 100);
@@ -82,7 +82,7 @@ public sealed class HeadLookTests
     public async Task Invalid_block_stays_hidden_after_a_start_with_an_earlier_clock()
     {
         L2BlockRef tip = Grow(_chain.Genesis, 100);
-        DateTimeOffset now = TimeOf(tip);
+        Instant now = TimeOf(tip);
         HeadLook look = Make(now);
         await look.HearAsync(_tree.Ancestor(tip, 90), now);
         await look.HearAsync(tip, now);
@@ -270,7 +270,7 @@ public sealed class HeadLookTests
             _rows.Repoint([.. heights.Select(n => _tree.Ancestor(other, (ulong)n).Id)], TrustRank.Signed);
         }
 
-        DateTimeOffset now = TimeOf(tip);
+        Instant now = TimeOf(tip);
         HeadLook look = Make(now, new ChainFollowing { Depth = ChainFollowing.All, Signer = new Address(new byte[20]) });
         await look.HearAsync(tip, now);
         for (int i = 0; i < 100 && look.Heads.Whole != tip.Id; i++)
@@ -283,7 +283,7 @@ public sealed class HeadLookTests
         Assert.Equal((tip.Id, null), (look.Heads.Whole, _rows.FindBreak(1, tip.Id)));
     }
 
-    private DateTimeOffset TimeOf(L2BlockRef block) => _chain.TimeOf(block.Id.Number);
+    private Instant TimeOf(L2BlockRef block) => (Instant)_chain.TimeOf(block.Id.Number);
 
     private L2BlockRef Grow(BlockId parent, ulong count)
     {
@@ -298,7 +298,7 @@ public sealed class HeadLookTests
         return block;
     }
 
-    private HeadLook Make(DateTimeOffset now, ChainFollowing? following = null, Func<Hash32, L2BlockRef?>? fetch = null) => new(
+    private HeadLook Make(Instant now, ChainFollowing? following = null, Func<Hash32, L2BlockRef?>? fetch = null) => new(
         _chain, following ?? new ChainFollowing { Signer = new Address(new byte[20]) }, _store,
         new SimHeadRanges(_rows, fetch ?? _tree.Find, _store.Call), record =>
         {
