@@ -158,7 +158,8 @@ public sealed class RefusedBranchTests
         world.AssertWhole(100, world.Block(119).Id);
     }
 
-    /// <summary>The chain stood still for two hours. A supernode's client rightly stays below an invalid block for ever.</summary>
+    /// <summary>The chain stood still for two hours. A supernode's client rightly stays below an invalid block for
+    /// ever.</summary>
     [Theory]
     [InlineData(false, 110UL)]
     [InlineData(true, 107UL)]

@@ -129,7 +129,8 @@ public sealed record Evidence
             : before?.Said.Run == said.Run && before.Waits?.On == head ? before.Waits : new ClientWait(head, now);
 
         // A client that goes back has executed its blocks all the same, unless it refuses one of them now.
-        if (before?.Said.Executed is { } had && had.Number > (said.Executed?.Number ?? 0) && !(said.Refused?.Number <= had.Number))
+        if (before?.Said.Executed is { } had && had.Number > (said.Executed?.Number ?? 0)
+            && !(said.Refused?.Number <= had.Number))
             said = said with { Executed = had };
         ImmutableList<InvalidWord> invalid = before?.Said.Run == said.Run ? before.Invalid : [];
         if (said.Refused is { } block && !invalid.Exists(i => i.Block == block))

@@ -115,7 +115,8 @@ public sealed class HeadLookTests
         Assert.Contains(safe, look.Record.Evidence.Named);
     }
 
-    /// <summary>A node needs blocks from below those that are followed. No range gives readers a block that was refused.</summary>
+    /// <summary>A node needs blocks from below those that are followed. No range gives readers a block that was
+    /// refused.</summary>
     [Fact]
     public async Task Block_that_was_refused_once_comes_back_also_below_the_followed_ones()
     {
