@@ -41,7 +41,7 @@ public sealed class SqliteBlockStore : IBlockStore
         _receipts = receipts;
         _options = options;
         _tidyWanted = new SemaphoreSlim(isTidy ? 0 : 1);
-        _tidying = !mayTidy ? Task.CompletedTask : Task.Run(TidyWhenWantedAsync);
+        _tidying = !mayTidy ? Task.CompletedTask : Task.Run(KeepTidyAsync);
     }
 
     public ulong ChainId { get; }
@@ -169,7 +169,7 @@ public sealed class SqliteBlockStore : IBlockStore
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            if (_tidyWanted.CurrentCount == 0) _tidyWanted.Release();
+            WantTidy();
         }
 
         try
@@ -247,28 +247,22 @@ public sealed class SqliteBlockStore : IBlockStore
         }
     }
 
-    private async Task TidyWhenWantedAsync()
+    /// <summary>If it fails, the disk is full or broken, which the next append tells. All payloads are read where they
+    /// lie.</summary>
+    private Task KeepTidyAsync() =>
+        Loop.EveryAsync(TidyRetry, TimeProvider.System, TidyWhenWantedAsync, _ => WantTidy(), _closing.Token);
+
+    private async Task TidyWhenWantedAsync(CancellationToken closing)
     {
-        try
+        while (true)
         {
-            while (true)
-            {
-                await _tidyWanted.WaitAsync(_closing.Token).ConfigureAwait(false);
-                try
-                {
-                    await TidyAsync(_closing.Token).ConfigureAwait(false);
-                }
-                catch (IOException)
-                {
-                    // The disk is full or broken, which the next append tells. All payloads are read where they lie.
-                    await Task.Delay(TidyRetry, _closing.Token).ConfigureAwait(false);
-                    if (_tidyWanted.CurrentCount == 0) _tidyWanted.Release();
-                }
-            }
+            await _tidyWanted.WaitAsync(closing).ConfigureAwait(false);
+            await TidyAsync(closing).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
-        {
-            // The store is closed. The next start goes on.
-        }
+    }
+
+    private void WantTidy()
+    {
+        if (_tidyWanted.CurrentCount == 0) _tidyWanted.Release();
     }
 }

@@ -43,6 +43,8 @@ internal static partial class SourceRules
         "src/Model/Loop.cs",
         "src/Libp2p/Swarms/SwarmListener.cs", "src/Devp2p/Discovery/",   // they do not see it, and catch everything
         "src/Devp2p/Eth/EthPeer.cs",                                     // as long as its connection
+        "src/Libp2p/Protocols/Gossipsub/GossipLink.cs",                  // as long as its stream
+        "src/Demo/DemoEngine.cs",                                        // as long as an act, which fails without it
         "src/Gateway/Live/", "src/Gateway/Rpc/Sockets/",                 // as long as somebody listens, who comes again
         "src/Gateway/Telemetry/ChainFigures.cs",                         // looks once more at the stop
         "src/Grains/Nodes/NodeGrain.cs",                                 // its timer begins it anew
@@ -179,6 +181,9 @@ internal static partial class SourceRules
             if (match.Value == ": BackgroundService" && hasHelper) continue;
             yield return $"{At(file, match)} may end with any exception: \"{match.Value}\". Loop.EveryAsync goes on.";
         }
+
+        foreach (Match match in LoopsWithoutEnd.Find(file.Code))
+            yield return $"{At(file, match)} ends with nothing but an exception: \"{match.Value}\". Loop.EveryAsync goes on.";
     }
 
     public static IEnumerable<string> LineEnds(SourceFile file)

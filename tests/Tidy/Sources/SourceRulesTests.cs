@@ -110,6 +110,13 @@ public class SourceRulesTests
     [InlineData("class A(int x) : BackgroundService { Task F() => Loop.EveryAsync(Period, time, Look, Tell, stop); }", false)]
     [InlineData("while (open > 0 && !stop.IsCancellationRequested) open--;", false)]
     [InlineData("while (!stop.IsCancellationRequested) await LookAsync();", false, "src/Model/Loop.cs")]
+    [InlineData("async Task F() { while (true) await LookAsync(); }", true)]
+    [InlineData("async Task F() { while (true) { if (stop.IsCancellationRequested) return; await LookAsync(); } }", true)]
+    [InlineData("async Task F() { for (int i = 0; ; i++)\n{ await LookAsync(i); } }", true)]
+    [InlineData("async Task F() { while (true) { if (await LookAsync()) return; } }", false)]
+    [InlineData("async Task F() { while (true) await A(); } Task G() => Loop.EveryAsync(P, t, _ => F(), T, s);", false)]
+    [InlineData("async Task F() { while (true) await A(); } Task G() => Loop.EveryAsync(P, t, _ => H(), T, s);", true)]
+    [InlineData("async Task F() { while (true) await A(); } Task K(W w) => Loop.EveryAsync(w); Task G() => K(F);", false)]
     public void Loop_that_ends_with_any_exception_is_found(string text, bool found, string path = "src/Silo/A.cs") =>
         Finds(SourceRules.EndlessLoops, path, text, found);
 
