@@ -53,7 +53,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
         int silo = FreePort.Find(), gateway = FreePort.Find();
         using HttpListener door = new() { Prefixes = { $"http://127.0.0.1:{silo}/" } };
         door.Start();
-        _ = AnswerAsync();
+        _ = AnswerAsync(door, HttpStatusCode.OK, times: 3);
         string config = temp["opsync.json"];
         await File.WriteAllTextAsync(config, $$"""
             { "http": { "listen": ["127.0.0.1:{{gateway}}"] }, "health": { "listen": "127.0.0.1:{{silo}}" } }
@@ -63,7 +63,23 @@ public sealed class ServiceManagerTests(SharedChains chains)
         Assert.Contains($"No service listens on 127.0.0.1:{gateway}.", gone.Error, StringComparison.Ordinal);
         (await Opsync.RunAsync("health", "--config", config, "--role", "silo")).ExpectExit(0);
 
-        async Task AnswerAsync() => (await door.GetContextAsync()).Response.Close();
+        // Without a role, it cannot know whether there should be one.
+        Opsync.Result alone = (await Opsync.RunAsync("health", "--config", config)).ExpectExit(0);
+        Assert.Contains($"No gateway listens on 127.0.0.1:{gateway}", alone.Error, StringComparison.Ordinal);
+
+        using HttpListener unwell = new() { Prefixes = { $"http://127.0.0.1:{gateway}/" } };
+        unwell.Start();
+        _ = AnswerAsync(unwell, HttpStatusCode.ServiceUnavailable, times: 1);
+        (await Opsync.RunAsync("health", "--config", config)).ExpectExit(1);
+
+        static async Task AnswerAsync(HttpListener listener, HttpStatusCode status, int times)
+        {
+            for (int i = 0; i < times; i++)
+            {
+                using HttpListenerResponse response = (await listener.GetContextAsync()).Response;
+                response.StatusCode = (int)status;
+            }
+        }
     }
 
     /// <summary>Long before there is a command that could stop.</summary>

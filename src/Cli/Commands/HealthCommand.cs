@@ -27,14 +27,38 @@ internal static class HealthCommand
         {
             config, reads, role,
         };
-        command.SetAction((parsed, cancellationToken) => AskAsync(
-            Doors(parsed.GetValue(config), parsed.GetValue(role)), parsed.GetValue(reads) ? "/readyz/reads" : "/readyz",
-            cancellationToken));
+        command.SetAction((parsed, cancellationToken) => RunAsync(
+            Surroundings.Read(parsed.GetValue(config)), parsed.GetValue(role),
+            parsed.GetValue(reads) ? "/readyz/reads" : "/readyz", cancellationToken));
         return command;
     }
 
-    /// <summary>Asks the first that listens.</summary>
-    private static async Task<int> AskAsync(IReadOnlyList<IPEndPoint> doors, string path, CancellationToken cancellationToken)
+    /// <summary>Of a configuration that is missing or has mistakes, what can be read counts: to explain it is the service's
+    /// affair.</summary>
+    /// <param name="role">Whom to ask; null for whoever listens.</param>
+    private static async Task<int> RunAsync(SettingValues values, Role? role, string path, CancellationToken cancellationToken)
+    {
+        IPEndPoint[] ofSilo = role is null or Role.Silo ? [OwnService.Reachable(new ClusterValues(values).HealthListen())] : [];
+        IReadOnlyList<IPEndPoint> ofGateway = role == Role.Silo ? [] : OwnService.Doors(values);
+        Answer?[] answers = await Task.WhenAll(
+            AskAsync(ofSilo, path, cancellationToken), AskAsync(ofGateway, path, cancellationToken));
+        Answer told = answers.OfType<Answer>().OrderBy(static a => a.IsWell).FirstOrDefault()
+            ?? throw new IOException($"No service listens on {string.Join(" or ", ofSilo.Concat(ofGateway))}.");
+        await Console.Out.WriteLineAsync(Window.Clean(told.Text));
+
+        // All roles share one configuration, so it does not tell whether a gateway belongs on the machine of a silo.
+        if (role is null && answers is [not null, null])
+        {
+            await Console.Error.WriteLineAsync(
+                $"This is the answer of a silo. No gateway listens on {string.Join(" or ", ofGateway)}: "
+                    + "if one should, ask with --role gateway.");
+        }
+
+        return told.IsWell ? ExitCode.Done : ExitCode.Failed;
+    }
+
+    /// <summary>Asks the first that listens; null if none does.</summary>
+    private static async Task<Answer?> AskAsync(IReadOnlyList<IPEndPoint> doors, string path, CancellationToken cancellationToken)
     {
         using HttpClient http = new() { Timeout = Timeout, MaxResponseContentBufferSize = 1 << 20 };
         foreach (IPEndPoint door in doors)
@@ -42,8 +66,7 @@ internal static class HealthCommand
             try
             {
                 using HttpResponseMessage answer = await http.GetAsync(new Uri($"http://{door}{path}"), cancellationToken);
-                await Console.Out.WriteLineAsync(Window.Clean(await answer.Content.ReadAsStringAsync(cancellationToken)));
-                return answer.IsSuccessStatusCode ? ExitCode.Done : ExitCode.Failed;
+                return new Answer(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(cancellationToken));
             }
             catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
             {
@@ -55,16 +78,8 @@ internal static class HealthCommand
             }
         }
 
-        throw new IOException($"No service listens on {string.Join(" or ", doors)}.");
+        return null;
     }
 
-    /// <summary>Where a silo answers probes, and where a gateway does. Of a configuration that is missing or has mistakes, what
-    /// can be read counts: to explain it is the service's affair.</summary>
-    /// <param name="role">Whose; null for the first that listens.</param>
-    private static IReadOnlyList<IPEndPoint> Doors(string? file, Role? role)
-    {
-        SettingValues values = Surroundings.Read(file);
-        IPEndPoint[] silo = role is null or Role.Silo ? [OwnService.Reachable(new ClusterValues(values).HealthListen())] : [];
-        return [.. silo, .. (role == Role.Silo ? [] : OwnService.Doors(values))];
-    }
+    private sealed record Answer(bool IsWell, string Text);
 }
