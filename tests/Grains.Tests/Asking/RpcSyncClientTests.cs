@@ -141,6 +141,19 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     }
 
     [Fact]
+    public async Task Key_that_was_replaced_goes_with_the_next_call()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        ServerHeaders keys = new([(endpoint.Url, "X-Api-Key", "k1")]);
+        using JsonRpcClient rpc = new(TimeProvider.System, keys);
+        RpcSyncClient client = Ask(endpoint, rpc);
+        await client.CallAsync("eth_chainId", Token);
+        keys.Take(new ServerHeaders([(endpoint.Url, "X-Api-Key", "k2")]));
+        await client.CallAsync("eth_chainId", Token);
+        Assert.Equal("k2", endpoint.Headers["X-Api-Key"]);
+    }
+
+    [Fact]
     public async Task Headers_are_those_of_another_OpSync_and_one_of_another_fork_is_not_found()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);

@@ -42,6 +42,7 @@ public sealed class RangeSyncRoomTests
         Assert.Equal(64, script.Open.Count);
         foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray()) script.Fail(number, FetchOutcome.OurFault);
         Assert.Equal(StallReason.MemoryShort, script.Status.Stall);
+        Assert.Contains("or the log says why", script.Status.StallText, StringComparison.Ordinal);   // it may be another fault
         script.Wait(script.WakeAt - script.Now);
         Assert.Equal(32, script.Open.Count);
         Assert.Empty(script.Charges);
