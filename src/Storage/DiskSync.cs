@@ -38,6 +38,14 @@ public static class DiskSync
         Flush(file.SafeFileHandle, file.Name);
     }
 
+    /// <summary>The same, of what another process has written.</summary>
+    public static void Flush(string path)
+    {
+        using SafeFileHandle file = File.OpenHandle(
+            path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        Flush(file, path);
+    }
+
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static extern int FileSync(SafeFileHandle file);
 }

@@ -33,6 +33,10 @@ public sealed record StorageOptions
     /// <summary>Size of a disk for payload files alone, for tests of a full one; 0 for the real disk.</summary>
     internal long PayloadBytesMax { get; set; }
 
+    /// <summary>Called before each step, with its payload file, for tests that crash there. An <see cref="IOException"/> makes
+    /// the step fail.</summary>
+    internal Action<DiskStep, int>? BeforeStep { get; init; }
+
     /// <summary>Whether payloads are moved in the background. Tests move them themselves.</summary>
     internal bool MovesPayloads { get; init; } = true;
 

@@ -7,8 +7,8 @@ using OpSync.Sync.Storing;
 namespace OpSync.Storage.Tests;
 
 /// <summary>The files of one chain, and everything that happens to them in random order: groups of blocks, orders and rules that
-/// delete, backups, a full disk, calls that fail, killed processes and power cuts. It remembers what was acknowledged and
-/// compares.</summary>
+/// delete, backups and a full disk. Between any two writes of these, and of a start, a call may fail, the process be killed, or
+/// the power be cut. It remembers what was acknowledged and compares.</summary>
 internal sealed class StoreSimulation : IDisposable
 {
     private const int Heights = 400;
@@ -20,49 +20,50 @@ internal sealed class StoreSimulation : IDisposable
 
     private readonly Random _random;
     private readonly string _root;
-    private readonly StorageOptions _options = new()
-    {
-        PayloadFileBytes = FileBytes,
-        ReserveBytes = Reserve,
-        HashLevelLength = 50,
-        MovesLog = false,
-        MovesPayloads = false,
-        BusyTimeout = TimeSpan.FromSeconds(5),
-    };
-
+    private readonly SimulatedDisk _disk;
+    private readonly StorageOptions _options;
     private readonly SortedSet<ulong> _acknowledged = [];
-    private readonly HashSet<ulong> _refused = [];   // the next start may find them all the same
-    private BlockWriter _writer = null!;
-    private PayloadFiles _files = null!;
-    private Dictionary<string, byte[]> _synced = null!;   // the index as a power cut may leave it
-    private int _place;
+    private readonly HashSet<ulong> _unsure = [];   // their call has failed: they may be there, or come to light at a start
+    private BlockWriter? _writer;
+    private PayloadFiles? _files;
     private (DirectorySnapshot Snapshot, ulong[] Blocks)? _backup;
 
     /// <param name="root">An empty directory.</param>
     public StoreSimulation(int seed, string root)
     {
         (_random, _root) = (new Random(seed), root);
-        Directory.CreateDirectory(Live);
+        _disk = new SimulatedDisk(root, _random, Count);
+        _options = new StorageOptions
+        {
+            PayloadFileBytes = FileBytes,
+            ReserveBytes = Reserve,
+            HashLevelLength = 50,
+            MovesLog = false,
+            MovesPayloads = false,
+            BusyTimeout = TimeSpan.FromSeconds(5),
+            BeforeStep = _disk.BeforeStep,
+        };
+        Directory.CreateDirectory(_disk.Place);
         BlockSchema.Definition.Create(Index, TestChain.Identity);
-        Open();
+        Restart();
     }
 
     /// <summary>How often what happened.</summary>
     public SortedDictionary<string, int> Events { get; } = [];
 
-    private string Live => Path.Combine(_root, $"live{_place}");
+    private BlockWriter Writer => _writer!;
 
-    private long Used => _files.List().Sum(f => new FileInfo(_files.PathOf(f)).Length);
+    private long Used => _files!.List().Sum(f => new FileInfo(_files.PathOf(f)).Length);
 
-    private string Index => Path.Combine(Live, "blocks.db");
+    private string Index => Path.Combine(_disk.Place, "blocks.db");
 
     public void Run(int steps)
     {
         for (int i = 0; i < 60; i++) Append();
-        for (int i = 0; i < steps; i++) Step();
+        for (int i = 0; i < steps; i++) Risk(Step);
         Restart();
-        Check();
-        using (BlockReader reader = new(Index, _files, _options))
+        Tidy();
+        using (BlockReader reader = new(Index, _files!, _options))
             Require(reader.CheckIntegrity() is null, "the files contradict each other");
         EndBackup();
     }
@@ -70,8 +71,31 @@ internal sealed class StoreSimulation : IDisposable
     public void Dispose()
     {
         _backup?.Snapshot.Dispose();
-        _writer.Dispose();
-        _files.Dispose();
+        Close();
+    }
+
+    /// <summary>Does something that may meet with an accident. So may the start after it.</summary>
+    private void Risk(Action act)
+    {
+        _disk.Arm();
+        try
+        {
+            act();
+        }
+        catch (IOException) when (_disk.HasFailed)
+        {
+            if (_writer is not null && !_disk.HasCrashed) FindUnsure();
+        }
+
+        if (_disk.HasCrashed)
+        {
+            EndBackup();
+            Close();
+            _disk.Recover();
+        }
+
+        if (_writer is null) Risk(Open);
+        _disk.Disarm();
     }
 
     private void Step()
@@ -83,9 +107,8 @@ internal sealed class StoreSimulation : IDisposable
             case 2: BeginBackup(); break;
             case 3: EndBackup(); break;
             case 4: Fill(); break;
-            case 5: Refuse(); break;
-            case 6: Kill(); break;
-            case 7: CutPower(); break;
+            case 5: _disk.Crash(isPowerCut: false); break;
+            case 6 or 7: _disk.Crash(isPowerCut: true); break;
             case 8: Restart(); break;
             case 9: Prune("half a prune", (ulong)_random.Next(Heights), isWhole: false); break;
             default: Append(); break;
@@ -103,18 +126,18 @@ internal sealed class StoreSimulation : IDisposable
         ];
         try
         {
-            _writer.Append(items);
+            Writer.Append(items);
             foreach (AppendItem item in items) _acknowledged.Add(item.Block.Number);
             Count("append");
         }
-        catch (StoreFullException)
+        catch (StoreFullException) when (!_disk.HasFailed)
         {
             Count("full");
         }
-        catch (SqliteStoreException)
+        catch (IOException)
         {
-            _refused.UnionWith(items.Select(static i => i.Block.Number));
-            Count("refused");
+            _unsure.UnionWith(items.Select(static i => i.Block.Number));
+            throw;
         }
     }
 
@@ -125,24 +148,24 @@ internal sealed class StoreSimulation : IDisposable
         _options.PayloadBytesMax = _random.Next(3) == 0 ? 0 : Used + Reserve + _random.Next(100_000);
     }
 
-    /// <summary>One append that the index does not take.</summary>
-    private void Refuse()
-    {
-        using (Database beside = Database.OpenWriter(Index, _options.BusyTimeout))
-            beside.Execute("CREATE TRIGGER no BEFORE UPDATE ON files BEGIN SELECT RAISE(ABORT, 'no'); END");
-        Append();
-        using (Database beside = Database.OpenWriter(Index, _options.BusyTimeout)) beside.Execute("DROP TRIGGER no");
-    }
-
     private void Prune(string what, ulong below, bool isWhole = true)
     {
         Count(what);
-        _acknowledged.RemoveWhere(n => n < below);
-        while (_writer.PruneBelow(below, 50).More)
+        ulong[] going = [.. _acknowledged.Where(n => n < below)];
+        _acknowledged.ExceptWith(going);
+        try
         {
+            while (Writer.PruneBelow(below, 50).More)
+            {
+            }
+        }
+        catch (IOException)
+        {
+            _unsure.UnionWith(going);
+            throw;
         }
 
-        _synced = ReadIndex();
+        _disk.EndStep();
         if (isWhole) Tidy();
     }
 
@@ -151,7 +174,7 @@ internal sealed class StoreSimulation : IDisposable
     {
         long all = _acknowledged.Sum(static n => (long)Blocks[n].Wire.Length), keep = _random.NextInt64(all + 1);
         ulong cut;
-        using (BlockReader reader = new(Index, _files, _options)) cut = reader.FindCut(keep, default);
+        using (BlockReader reader = new(Index, _files!, _options)) cut = reader.FindCut(keep, default);
         ulong[] left = [.. _acknowledged.Where(n => n >= cut)];
         long bytes = left.Sum(static n => (long)Blocks[n].Wire.Length);
         Require(bytes <= keep, $"{bytes} bytes are left, and {keep} were to stay");
@@ -165,14 +188,13 @@ internal sealed class StoreSimulation : IDisposable
     {
         try
         {
-            for (int steps = 0; _writer.Tidy(); steps++) Require(steps < 200, "moving does not end");
+            for (int steps = 0; Writer.Tidy(); steps++) Require(steps < 200, "moving does not end");
         }
-        catch (StoreFullException)
+        catch (StoreFullException) when (!_disk.HasFailed)
         {
             Count("no room to move");
         }
 
-        _synced = ReadIndex();
         long used = Used;
         long needed = _acknowledged.Sum(static n => (long)Blocks[n].Wire.Length + PayloadRecord.PrefixSize(Blocks[n]));
         Require(used <= (2 * needed) + FileBytes + GroupBytesMax, $"{used} bytes are in use for {needed}");
@@ -183,7 +205,7 @@ internal sealed class StoreSimulation : IDisposable
         if (_backup is not null) return;
         Count("backup");
         string scratch = Directory.CreateDirectory(Path.Combine(_root, "scratch")).FullName;
-        _backup = (DirectorySnapshot.Take(new DataPlaces(Live, []), scratch), [.. _acknowledged]);
+        _backup = (DirectorySnapshot.Take(new DataPlaces(_disk.Place, []), scratch), [.. _acknowledged]);
     }
 
     /// <summary>The files are read long after the snapshot was taken.</summary>
@@ -204,7 +226,8 @@ internal sealed class StoreSimulation : IDisposable
         snapshot.Dispose();
         using (PayloadFiles files = new(Path.Combine(copy, PayloadFiles.DirectoryName)))
         {
-            using (new BlockWriter(Path.Combine(copy, "blocks.db"), files, _options with { PayloadBytesMax = 0 }))
+            StorageOptions elsewhere = _options with { PayloadBytesMax = 0, BeforeStep = null };
+            using (new BlockWriter(Path.Combine(copy, "blocks.db"), files, elsewhere))
             using (BlockReader reader = new(Path.Combine(copy, "blocks.db"), files, _options))
                 Check(reader, blocks, "the backup");
         }
@@ -212,71 +235,43 @@ internal sealed class StoreSimulation : IDisposable
         Directory.Delete(copy, recursive: true);
     }
 
-    private void Kill()
-    {
-        Count("kill");
-        Take(ReadIndex());
-    }
-
-    private void CutPower()
-    {
-        Count("power cut");
-        Take(_synced);
-    }
-
-    /// <summary>Goes on with the files as they are now, and an index that may be older.</summary>
-    private void Take(Dictionary<string, byte[]> index)
-    {
-        EndBackup();
-        string from = Live;
-        _place++;
-        Directory.CreateDirectory(Path.Combine(Live, PayloadFiles.DirectoryName));
-        foreach ((string name, byte[] bytes) in index) File.WriteAllBytes(Path.Combine(Live, name), bytes);
-        foreach (int file in _files.List())
-            File.Copy(_files.PathOf(file), Path.Combine(Live, PayloadFiles.DirectoryName, Path.GetFileName(_files.PathOf(file))));
-        _writer.Dispose();
-        _files.Dispose();
-        Directory.Delete(from, recursive: true);
-        Open();
-        Check();
-    }
-
     private void Restart()
     {
         Count("restart");
-        _writer.Dispose();
-        _files.Dispose();
+        Close();
+        _disk.IndexWasClosed();
         Open();
-        Check();
+    }
+
+    private void Close()
+    {
+        _writer?.Dispose();
+        _files?.Dispose();
+        (_writer, _files) = (null, null);
     }
 
     private void Open()
     {
-        _files = new PayloadFiles(Path.Combine(Live, PayloadFiles.DirectoryName));
+        Close();
+        _files = new PayloadFiles(Path.Combine(_disk.Place, PayloadFiles.DirectoryName));
         _writer = new BlockWriter(Index, _files, _options);
-        _synced = ReadIndex();
+        _disk.EndStep();
+        FindUnsure();
+        if (_disk.WasPowerCut) _unsure.Clear();   // until then, what was cut off may come back
         using (BlockReader reader = new(Index, _files, _options))
-            _acknowledged.UnionWith(_refused.Where(n => reader.Get(n, TrustRank.None) is not null));
-        _refused.Clear();
+        {
+            Check(reader, _acknowledged, "the store");
+            Require(reader.Count() == _acknowledged.Count, $"{reader.Count()} blocks are there, not {_acknowledged.Count}");
+        }
+
         if (!_writer.IsTidy) Tidy();
     }
 
-    private Dictionary<string, byte[]> ReadIndex() => ((string[])["blocks.db", "blocks.db-wal"])
-        .Where(n => File.Exists(Path.Combine(Live, n))).ToDictionary(static n => n, n => ReadAll(Path.Combine(Live, n)));
-
-    private static byte[] ReadAll(string path)
+    /// <summary>What a reader has seen counts as acknowledged: nobody fetches it again.</summary>
+    private void FindUnsure()
     {
-        using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        byte[] bytes = new byte[file.Length];
-        file.ReadExactly(bytes);
-        return bytes;
-    }
-
-    private void Check()
-    {
-        using BlockReader reader = new(Index, _files, _options);
-        Check(reader, _acknowledged, "the store");
-        Require(reader.Count() == _acknowledged.Count, $"{reader.Count()} blocks are there in place of {_acknowledged.Count}");
+        using BlockReader reader = new(Index, _files!, _options);
+        _acknowledged.UnionWith(_unsure.Where(n => reader.Get(n, TrustRank.None) is not null));
     }
 
     private static void Check(BlockReader reader, IEnumerable<ulong> numbers, string where)

@@ -40,9 +40,13 @@ public sealed class StoreSimulationTests
             if (Directory.Exists(root)) Directory.Delete(root, recursive: true);
         }
 
-        // Each of them has happened, or the test says nothing.
+        // Each of them has happened, or the test says nothing. One seed that is repeated cannot have them all.
+        if (seeds == 1) return;
         string[] all =
-            ["append", "backup", "disk", "full", "half a prune", "keep", "kill", "order", "power cut", "refused", "restart"];
+        [
+            "append", "backup", "disk", "full", "half a prune", "keep", "kill", "order", "power cut", "failure", "restart",
+            .. Enum.GetValues<DiskStep>().Select(static s => $"accident before {s}"),
+        ];
         Assert.All(all, what => Assert.True(events.GetValueOrDefault(what) > 0, what));
         TestContext.Current.TestOutputHelper?.WriteLine(string.Join(", ", events.Select(static e => $"{e.Value} {e.Key}")));
     }

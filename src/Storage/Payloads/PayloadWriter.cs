@@ -89,12 +89,14 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
                 buffers.Add(prefix);
                 buffers.Add(block.Wire);
                 if (buffers.Count < BuffersMax && i < _group.Count - 1) continue;
+                options.BeforeStep?.Invoke(DiskStep.Write, File);
                 RandomAccess.Write(_handle, buffers, written);
                 buffers.Clear();
                 written = at;
             }
 
             if (RandomAccess.GetLength(_handle) > at) RandomAccess.SetLength(_handle, at);
+            options.BeforeStep?.Invoke(DiskStep.Flush, File);
             DiskSync.Flush(_handle, files.PathOf(File));
             End = at;
             Forget();
@@ -153,6 +155,13 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         foreach (int next in files.List().Where(f => f >= file))
         {
             long whole = next == file ? end : 0;
+            if (new FileInfo(files.PathOf(next)).Length > whole)
+            {
+                // A process that was killed may not have synced it, and the index is to name it.
+                options.BeforeStep?.Invoke(DiskStep.Flush, next);
+                DiskSync.Flush(files.PathOf(next));
+            }
+
             List<PayloadEntry> group = [];
             foreach ((PayloadEntry entry, long after) in Scan(next, whole))
             {
@@ -203,12 +212,20 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
 
     private SafeFileHandle Open()
     {
-        string path = files.PathOf(File);
-        bool isNew = !System.IO.File.Exists(path);
-        if (isNew) DataDirectory.CreateDirectory(files.Directory);
+        options.BeforeStep?.Invoke(DiskStep.Create, File);
+        DataDirectory.CreateDirectory(files.Directory);
         SafeFileHandle handle = System.IO.File.OpenHandle(
-            path, isNew ? FileMode.CreateNew : FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-        if (isNew) DirectorySync.Flush(files.Directory);
-        return handle;
+            files.PathOf(File), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        try
+        {
+            options.BeforeStep?.Invoke(DiskStep.FlushNames, File);
+            DirectorySync.Flush(files.Directory);   // also if it was there: whoever made it may not have come so far
+            return handle;
+        }
+        catch
+        {
+            handle.Dispose();
+            throw;
+        }
     }
 }

@@ -87,12 +87,7 @@ internal sealed class BlockMover : IDisposable
         if (_sparseFile == 0) return false;
         if (live > _payloads.MoveRoom)
             throw DiskFull.At(_database.File, "there is no room to move what is left in files that are mostly empty");
-        if (_sparseFile < _payloads.File) return true;
-
-        // What is appended goes to another file from now on. That one is named by the index before this one goes: the newest
-        // file that the index names tells the next start where to read on.
-        _payloads.GoOn();
-        _table.Grew(_payloads.File, 0, 0);
+        if (_sparseFile == _payloads.File) _payloads.GoOn();   // what is appended goes to another file from now on
         return true;
     }
 

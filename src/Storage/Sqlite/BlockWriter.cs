@@ -30,13 +30,17 @@ internal sealed class BlockWriter : IDisposable
     private readonly HashIndex _hashes;
     private readonly OldHashes _oldHashes;
     private readonly Statement _insertBlock, _addSignature, _insertHeader, _lowest, _bytesBelow, _hashesBelow;
+    private readonly Action<DiskStep, int>? _beforeStep;
+    private readonly SortedSet<int> _unwanted = [];   // files that the index has given up, until they are deleted
+    private bool _isDurable;   // the open transaction
     private long _appendedBytes;   // of the group
     private bool _isUnrepeatable;   // the group changed what its payload file does not tell
     private long _nextId;
 
     public BlockWriter(string file, PayloadFiles files, StorageOptions options)
     {
-        _files = files;
+        (_files, _beforeStep) = (files, options.BeforeStep);
+        FlushLog(file);
         _database = Database.OpenWriter(file, options.BusyTimeout);
         _log = new LogBound(_database, options);
         _freePages = new FreePages(_database);
@@ -49,6 +53,8 @@ internal sealed class BlockWriter : IDisposable
                 PRAGMA journal_size_limit = {options.CheckpointBytes};
                 """);
             BlockSchema.Definition.Migrate(_database);
+            if (_beforeStep is { } step)
+                _database.BeforeCommit(() => step(_isDurable ? DiskStep.DurableCommit : DiskStep.Commit, 0));
             if (options.PageCountMax > 0) _database.Execute($"PRAGMA max_page_count = {options.PageCountMax}");
             _payloads = new PayloadWriter(
                 files, options, _database.Scalar("SELECT value FROM meta WHERE name = 'files_id'"));
@@ -176,7 +182,7 @@ internal sealed class BlockWriter : IDisposable
             _canonical.Refresh(heights[0], heights[^1]);
             return (deleted, heights.Count == countMax, _table.DropEmpty(_payloads.File));
         });
-        foreach (int file in pruned.Files) _files.Delete(file);
+        Delete(pruned.Files);
         _log.Keep();
         return (pruned.Deleted, pruned.More);
     }
@@ -188,7 +194,7 @@ internal sealed class BlockWriter : IDisposable
     {
         _freePages.Release();   // first: a move needs room
         bool more = _mover.Step(isPrune) || (!isPrune && _oldHashes.Move());
-        foreach (int file in TransactDurably(() => _table.DropEmpty(_payloads.File))) _files.Delete(file);
+        Delete(TransactDurably(() => _table.DropEmpty(_payloads.File)));
         _log.Keep();
         return more;
     }
@@ -208,7 +214,27 @@ internal sealed class BlockWriter : IDisposable
         }
 
         HashSet<int> wanted = [.. known.Select(static k => k.File)];
-        foreach (int file in _files.List().Where(f => f < newest && !wanted.Contains(f))) _files.Delete(file);
+        Delete(_files.List().Where(f => f < newest && !wanted.Contains(f)));
+    }
+
+    private void Delete(IEnumerable<int> files)
+    {
+        _unwanted.UnionWith(files);
+        foreach (int file in _unwanted.ToArray())
+        {
+            _beforeStep?.Invoke(DiskStep.Delete, file);
+            _files.Delete(file);
+            _unwanted.Remove(file);
+        }
+    }
+
+    /// <summary>A process that was killed may have left commits that are not synced. This one builds on them, and deletes
+    /// files by their word.</summary>
+    private void FlushLog(string file)
+    {
+        if (!Database.HasLog(file)) return;
+        _beforeStep?.Invoke(DiskStep.FlushLog, 0);
+        DiskSync.Flush(file + "-wal");
     }
 
     /// <summary>Commits a group of appended blocks to the index. Its bytes are durable before.</summary>
@@ -286,12 +312,14 @@ internal sealed class BlockWriter : IDisposable
     private T TransactDurably<T>(Func<T> work)
     {
         _database.Execute("PRAGMA synchronous = FULL");
+        _isDurable = true;
         try
         {
             return _database.Transact(work);
         }
         finally
         {
+            _isDurable = false;
             _database.Execute("PRAGMA synchronous = NORMAL");
         }
     }

@@ -134,6 +134,20 @@ internal sealed class Database : IDisposable
         }
     }
 
+    /// <summary>Has something called before each commit. An <see cref="IOException"/> of it makes the commit fail.</summary>
+    public void BeforeCommit(Action call) => raw.sqlite3_commit_hook(_handle, _ =>
+    {
+        try
+        {
+            call();
+            return 0;
+        }
+        catch (IOException)
+        {
+            return 1;
+        }
+    }, null);
+
     /// <summary>The exception for a result code. The statement's own code says less than the connection's.</summary>
     public IOException Failure(int code)
     {

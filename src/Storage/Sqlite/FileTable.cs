@@ -9,6 +9,9 @@ internal sealed class FileTable(Database database)
         ON CONFLICT DO UPDATE SET end = ?2, live = live + ?3, total = total + ?3
         """);
 
+    private readonly Statement _named = database.Prepare(
+        "INSERT OR IGNORE INTO files (file, end, live, total) VALUES (?1, 0, 0, 0)");
+
     private readonly Statement _lost = database.Prepare("UPDATE files SET live = live - ?2 WHERE file = ?1");
 
     private readonly Statement _empty = database.Prepare("DELETE FROM files WHERE file < ?1 AND live <= 0 RETURNING file");
@@ -36,7 +39,14 @@ internal sealed class FileTable(Database database)
 
     /// <summary>Forgets the files below the newest one that hold no block any more.</summary>
     /// <returns>Files to delete once that is durable.</returns>
-    public List<int> DropEmpty(int newest) => _empty.Bind(1, newest).List(static r => (int)r.Int64(0));
+    public List<int> DropEmpty(int newest)
+    {
+        List<int> empty = _empty.Bind(1, newest).List(static r => (int)r.Int64(0));
+
+        // The next start reads on from the newest file that is named here. It must not read one of these, if it is still there.
+        if (empty.Count > 0) _named.Bind(1, newest).Run();
+        return empty;
+    }
 
     /// <summary>The same of an index that may be of an older version.</summary>
     public static List<(int File, long End)> ListIfAny(Database database) =>
