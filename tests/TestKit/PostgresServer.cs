@@ -114,6 +114,13 @@ public sealed class PostgresServer : IAsyncDisposable
         return $"Host={Directory};Username=postgres;Database={name}";
     }
 
+    /// <summary>Writes a database into a file, as <c>pg_dump</c> does.</summary>
+    public Task DumpAsync(string database, string file) => RunAsync([.. Client("pg_dump", database), "-f", file]);
+
+    /// <summary>Fills an empty database from such a file.</summary>
+    public Task RestoreAsync(string database, string file) =>
+        RunAsync([.. Client("psql", database), "-q", "-v", "ON_ERROR_STOP=1", "-f", file]);
+
     /// <summary>What the server says of itself, such as <c>postgres (PostgreSQL) 15.1</c>.</summary>
     public async Task<string> VersionAsync() => (await OutputAsync(Path.Combine(_binaries, "postgres"), "--version")).Trim();
 
@@ -124,6 +131,10 @@ public sealed class PostgresServer : IAsyncDisposable
         await StopAsync(crash: true);
         System.IO.Directory.Delete(Directory, recursive: true);
     }
+
+    /// <param name="database">What <see cref="CreateDatabaseAsync"/> gave.</param>
+    private string[] Client(string program, string database) =>
+        [Path.Combine(_binaries, program), "-h", Directory, "-U", "postgres", "-d", database.Split('=')[^1]];
 
     private static async Task<string> MakeDirectoryAsync()
     {

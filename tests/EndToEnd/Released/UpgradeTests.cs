@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Npgsql;
 using OpSync.TestKit;
 using Xunit;
 
@@ -50,11 +48,10 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
-        Skip.UnlessTool("psql");
         await using PostgresServer server = await PostgresServer.StartAsync();
         string database = await server.CreateDatabaseAsync();
         await released.UnpackAsync("database.sql.gz", _temp["database.sql"], Token);
-        await RestoreAsync(database, _temp["database.sql"]);
+        await server.RestoreAsync(database, _temp["database.sql"]);
         (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0);
         string[] stored = [.. released.Names, "--postgres", database];
         Assert.Equal(Blocks, await VerifyAsync(released, stored));
@@ -151,15 +148,4 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
     private static async Task<long> VerifyAsync(ReleasedFiles released, string[] stored) =>
         (long)(await Opsync.RunAsync(["blocks", "verify", "--anchor", released.Anchor, "--json", .. stored])).ExpectExit(0).Json["verified"]!;
-
-    private static async Task RestoreAsync(string database, string file)
-    {
-        NpgsqlConnectionStringBuilder target = new(database);
-        string[] arguments = ["-q", "-v", "ON_ERROR_STOP=1", "-h", target.Host!, "-U", target.Username!, "-d", target.Database!, "-f", file];
-        using Process psql = Process.Start(new ProcessStartInfo("psql", arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
-        Task<string> output = psql.StandardOutput.ReadToEndAsync(Token);
-        string error = await psql.StandardError.ReadToEndAsync(Token);
-        await psql.WaitForExitAsync(Token);
-        Assert.True(psql.ExitCode == 0, await output + error);
-    }
 }
