@@ -1,4 +1,6 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -110,6 +112,28 @@ public sealed class ReceiptTests
 
         Assert.InRange(calls, 1, 3);
         hasTime.Set();
+    }
+
+    [Fact]
+    public async Task Request_that_has_no_time_left_for_a_nonce_is_told_to_come_again()
+    {
+        using ManualResetEventSlim hasTime = new();
+        await using Client client = new(Chain, static _ => null)
+        {
+            Receipts = hash =>
+            {
+                hasTime.Wait(Token);
+                return s_chain.FindReceipts(hash);
+            },
+        };
+        await using RpcHost host = await StartAsync(client);
+        RpcCaller caller = new(default, null!, null!, 0, Token) { Waited = TimeSpan.FromMinutes(1) };
+        await using Utf8JsonWriter nowhere = new(Stream.Null);
+        RpcCall call = new(RpcHost.Chain(s_chain.Spec), "eth_getBlockByNumber", default, nowhere, 1 << 20, caller);
+        Exception? refused = await Record.ExceptionAsync(() => host.Services.GetRequiredService<DepositReceipts>().WriteAsync(
+            call, new BlockName(7), null, static (result, _, _) => result.WriteNullValue()));
+        hasTime.Set();
+        Assert.Equal(-32603, Assert.IsType<RpcException>(refused).Error.Code);
     }
 
     [Fact]

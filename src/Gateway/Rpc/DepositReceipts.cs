@@ -12,9 +12,10 @@ namespace OpSync.Gateway.Rpc;
 /// <remarks>
 /// <code>
 /// block ──► a deposit in it? ──► receipts in memory, in the store, or from a client in time? ──► nonce
-///                   └── no: as it is                              └── no: nonce 0
+///                   └── no: as it is                              ├── the request had no time left: try again
+///                                                                 └── nobody gives them: nonce 0
 /// </code>
-/// A block is worth having without them. A read that took too long goes on, for the next caller.
+/// A block is worth having while all clients are away, or have pruned it. A read that took too long goes on, for the next caller.
 /// </remarks>
 internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimeProvider time)
 {
@@ -37,7 +38,7 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
     /// <param name="only">Place of the only transaction that is written; null for all.</param>
     public async Task WriteAsync(RpcCall call, BlockName? name, int? only, Writer write)
     {
-        bool mayAsk = call.Caller.Waited < 2 * WaitMax;
+        bool mayAsk = call.Caller.Waited < 2 * WaitMax || !IsSlow(call.Chain.ChainId);
         ReceiptsPlace? missing = null;
         await blocks.WriteAsync(call, name, (result, payload) =>
         {
@@ -73,6 +74,10 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
         try
         {
             return await reading.WaitAsync(patience, time, call.Caller.Aborted);
+        }
+        catch (TimeoutException) when (patience < WaitMax / 2 && !IsSlow(call.Chain.ChainId))
+        {
+            throw new RpcException(RpcError.NotNow("the nonces of its deposits are being fetched"));
         }
         catch (TimeoutException)
         {
