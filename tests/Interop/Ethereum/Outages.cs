@@ -1,5 +1,7 @@
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.EndToEnd;
+using OpSync.Storage;
 using OpSync.TestKit;
 using Xunit;
 
@@ -54,6 +56,21 @@ internal sealed class Outages : IAsyncDisposable
         await Anvil.ReplaceAsync(5);
         await Contract.MineAsync(2);
         _cable.Mend();
+    }
+
+    /// <summary>Waits until the service has stored the receipts of the newest block, and takes its client away.</summary>
+    public async Task LoseClientForGoodAsync()
+    {
+        string hash = (string)(await Anvil.CallAsync("eth_getBlockByNumber", "latest", false))["transactions"]![0]!;
+        string chain = System.IO.Directory.GetDirectories(_directory["service"]).Single(DataDirectory.HasBlocks);
+        await TestTime.UntilAsync(
+            async () =>
+            {
+                await using DataDirectory stored = DataDirectory.OpenReader(chain);
+                return await stored.Blocks.Receipts.FindAsync(Hash32.Parse(hash), TestContext.Current.CancellationToken);
+            },
+            static found => found.Count > 0, static _ => "The receipts of the newest block were not fetched.");
+        _cable.Cut();
     }
 
     /// <summary>The service ends as in a crash, and begins again when there are more blocks with events.</summary>

@@ -51,6 +51,17 @@ public sealed class WatchTests
         await PonderTests.UntilSameAsync(service.Anvil, ponder);
     }
 
+    [Fact]
+    public async Task Receipts_are_fetched_before_anybody_asks_and_outlive_the_client_and_the_process()
+    {
+        await using Outages service = await Outages.StartAsync();
+        await service.Contract.MineAsync(1);
+        await service.LoseClientForGoodAsync();
+        await service.RestartAsync(0);
+        await using JsPeer reader = await StartAsync(service.Url, service.Contract, past: true);
+        await UntilSameAsync(service.Anvil, reader, 0);
+    }
+
     private static Task<JsPeer> StartAsync(string url, EventContract contract, bool past) =>
         JsPeer.StartAsync(JsonSerializer.Serialize(new { url, address = contract.Address, past }), "ethereum", "watch.mjs");
 
@@ -85,15 +96,23 @@ public sealed class WatchTests
     private static async Task UntilSameAsync(Anvil anvil, JsPeer watcher, int first, string library = "")
     {
         JsonNode logs = await anvil.CallAsync("eth_getLogs", new { fromBlock = $"0x{first:x}" });
-        string[] expected = [.. logs.AsArray().Select(static l => (string)l!["transactionHash"]!).Order()];
+        Dictionary<string, int> expected = logs.AsArray().ToDictionary(
+            static l => (string)l!["transactionHash"]!, static l => Convert.ToInt32((string)l!["blockNumber"]!, 16));
         for (int tries = 0; ; tries++)
         {
-            Dictionary<string, JsonObject> read = await ReadAsync(watcher, library);
-            if (read.Values.All(l => expected.SequenceEqual(
-                l.Where(e => (int)e.Value! >= first).Select(static e => e.Key).Order()))) return;
-            Assert.True(tries < 1_200, $"{JsonSerializer.Serialize(read)}\nis not\n{string.Join('\n', expected)}");
+            string[] wrong = [.. (await ReadAsync(watcher, library)).SelectMany(l => Compare(l.Key, l.Value))];
+            if (wrong is []) return;
+            Assert.True(tries < 1_200, string.Join('\n', wrong));
             await anvil.CallAsync("evm_mine");   // ethers asks for events when there is a new block
             await Task.Delay(200, Token);
+        }
+
+        IEnumerable<string> Compare(string name, JsonObject has)
+        {
+            int[] lacking = [.. expected.Where(e => !has.ContainsKey(e.Key)).Select(static e => e.Value)];
+            int[] dead = [.. has.Where(e => (int)e.Value! >= first && !expected.ContainsKey(e.Key)).Select(e => (int)e.Value!)];
+            if (lacking.Length > 0) yield return $"{name} lacks logs of blocks {lacking.Min()} to {lacking.Max()}";
+            if (dead.Length > 0) yield return $"{name} has dead logs of blocks {dead.Min()} to {dead.Max()}";
         }
     }
 }

@@ -36,7 +36,8 @@ const ethers = provider => async on => {
   if (past) (await contract.queryFilter('Transfer', 0)).forEach(on)
 }
 await Promise.all([
-  watch('viem over http', viem(http(url))),
+  // The others can keep this process busy for longer than viem waits. It would then drop an answer that has come, with its logs.
+  watch('viem over http', viem(http(url, { timeout: 240_000 }))),
   watch('viem over a socket', viem(webSocket(socketUrl))),
   watch('ethers over http', ethers(new JsonRpcProvider(url, undefined, { pollingInterval: 200 }))),
   watch('ethers over a socket', ethers(new WebSocketProvider(socketUrl))),
