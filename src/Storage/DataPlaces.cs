@@ -13,7 +13,7 @@ public sealed class DataPlaces
     /// <summary>The identity in a data directory.</summary>
     public const string KeyName = "identity.key";
 
-    internal const string FileName = "places";
+    internal const string FileName = "places", DiskNoteEnd = ".on-disk";
 
     private const string KeyNote = "key", ConfigNote = "config";
 
@@ -53,6 +53,9 @@ public sealed class DataPlaces
 
     /// <summary>All directories.</summary>
     public IEnumerable<string> All => [Root, .. Elsewhere.Values];
+
+    /// <summary>The file that says on which disk the blocks of a chain lay.</summary>
+    public string DiskNoteOf(ulong chainId) => Path.Combine(Root, chainId.ToString(CultureInfo.InvariantCulture) + DiskNoteEnd);
 
     /// <summary>As the service has noted them. A directory without a note, as of an older version, stands for itself.</summary>
     public static DataPlaces Read(string root)

@@ -19,7 +19,7 @@ public sealed class DirectorySnapshot : IDisposable
     /// <summary>What belongs to the running process alone, or to a backup that became its data.</summary>
     private static readonly string[] Left =
             [DirectoryLock.LockFile, "opsync.pid", DiskBallast.FileName, DataPlaces.FileName, SumsFile, CopyMarks.Running],
-        LeftEndings = ["-wal", "-shm", "-journal", CopyMarks.Partial, ".new"];
+        LeftEndings = ["-wal", "-shm", "-journal", CopyMarks.Partial, ".new", DataPlaces.DiskNoteEnd];
 
     private readonly string _scratch;
     private readonly List<SnapshotFile> _files = [];

@@ -11,8 +11,10 @@ public static class NetworkDisk
     };
 
     /// <summary>What may go wrong with a directory that is, or will be, on such a disk; null on any other.</summary>
-    public static string? Warning(string directory) => FormatOf(directory) is { } format && IsRemote(format)
-        ? $"{directory} is on a network file system ({format}), where SQLite may damage its files. "
+    /// <param name="format">Its file system, if that is known: then the disk is not asked.</param>
+    public static string? Warning(string directory, string? format = null) =>
+        (format ?? FormatOf(directory)) is { } kind && IsRemote(kind)
+        ? $"{directory} is on a network file system ({kind}), where SQLite may damage its files. "
             + "Choose a local disk, or PostgreSQL."
         : null;
 

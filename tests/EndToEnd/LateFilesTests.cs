@@ -79,6 +79,34 @@ public sealed class LateFilesTests(SharedChains chains) : IDisposable
             isSo);
     }
 
+    /// <summary>The disk of the only chain is not mounted at the second start.</summary>
+    [Long]
+    [Fact]
+    public async Task Service_runs_and_names_the_directory_until_its_disk_is_there()
+    {
+        string directory = _temp["disk/chain"];
+        string[] arguments =
+            [.. (await chains.SmallAsync()).Names, "--data-dir", _temp["data"], "--set", $"chains[0].dataDir={directory}"];
+        await using (await SmallDisk.MountAsync(_temp["disk"], 64))
+        {
+            await using Service first = await Service.StartAsync(arguments);
+            Assert.Equal(0, await first.StopAsync());
+        }
+
+        await using Service service = await Service.StartAsync(arguments);
+        await UntilAsync(true);
+        Assert.False(Path.Exists(directory));
+        await using SmallDisk back = await SmallDisk.MountAsync(_temp["disk"], 64);
+        await UntilAsync(false);
+        Assert.True(File.Exists(Path.Combine(directory, "blocks.db")));
+
+        Task UntilAsync(bool waits) => TestTime.UntilAsync(
+            async () => await (await service.Http.GetAsync("/v1/status", Token)).Content.ReadAsStringAsync(Token),
+            text => JsonNode.Parse(text)!["verdict"] is { } verdict
+                && verdict.ToJsonString().Contains($"{directory} waits for its disk", StringComparison.Ordinal) == waits,
+            static text => text);
+    }
+
     /// <summary>A client makes the secret when it starts for the first time.</summary>
     [Long]
     [Fact]

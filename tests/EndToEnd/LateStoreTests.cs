@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Npgsql;
 using OpSync.Cli.Configuration;
 using OpSync.Cli.Local;
@@ -57,6 +58,82 @@ public sealed class LateStoreTests : IDisposable
             await using NpgsqlCommand command = source.CreateCommand(sql);
             await command.ExecuteNonQueryAsync(Token);
         }
+    }
+
+    [Theory]
+    [InlineData("/dev/sdb DISK ext4 defaults,nofail 0 2", true)]
+    [InlineData("/dev/sdb\tDISK/\text4", true)]
+    [InlineData("/dev/sdb DISK ext4 noauto 0 2", false)]
+    [InlineData("#/dev/sdb DISK ext4 defaults 0 2", false)]
+    [InlineData("/dev/sdb DISK2 ext4 defaults 0 2", false)]
+    public async Task Data_directory_waits_for_a_disk_that_is_listed_and_not_mounted(string line, bool waits)
+    {
+        File.CreateSymbolicLink(_temp["link"], _temp["my disk"]);
+        Disks disks = Mount(null, line);
+        string? said = null;
+        Task waiting = disks.WaitAsync(_temp["link/data"], text => said = text, Token);
+        Assert.Equal((waits, waits), (!waiting.IsCompleted, said?.Contains(_temp["my disk"], StringComparison.Ordinal) == true));
+        Mount("/dev/sdb", line);
+        await waiting.WaitAsync(TestTime.Max, Token);
+
+        // A service that began without the disk goes on without it.
+        await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(_temp["my disk/data"]).FullName, "a"), "", Token);
+        Assert.True(Mount(null, line).WaitAsync(_temp["link/data"], static _ => { }, Token).IsCompleted);
+    }
+
+    [Fact]
+    public async Task Chain_gets_no_new_store_while_its_disk_is_away_and_gets_one_where_it_was_emptied()
+    {
+        string directory = _temp["my disk/chain"];
+        UpPlan plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", directory));
+        plan = plan with { Chains = [plan.Chains[1]] };
+        Assert.Contains("is not mounted", await OpenAsync(Mount(null, "/dev/sdb DISK ext4")), StringComparison.Ordinal);
+        Assert.False(Path.Exists(directory));
+        Assert.Null(await OpenAsync(Mount("tank/blocks")));
+
+        Directory.Delete(directory, recursive: true);
+        Assert.Contains("its blocks were on tank/blocks", await OpenAsync(Mount(null)), StringComparison.Ordinal);
+        Assert.False(Path.Exists(directory));
+        Assert.Null(await OpenAsync(Mount("tank/blocks")));
+
+        // The disk is gone for good.
+        Directory.Delete(directory, recursive: true);
+        File.Delete(plan.Places.DiskNoteOf(plan.Chains[0].Spec.ChainId));
+        Assert.Null(await OpenAsync(Mount(null)));
+
+        async Task<string?> OpenAsync(Disks disks)
+        {
+            await using UpStores stores = await UpStores.OpenAsync(plan, Token, disks);
+            return (await stores.Chains[0].Store.GetRoomAsync(Token)).Problem;
+        }
+    }
+
+    /// <summary>Whoever opens a pipe waits until somebody writes to it, as on a disk that hangs.</summary>
+    [Fact]
+    public async Task Directory_that_hangs_holds_up_no_other_chain()
+    {
+        Skip.UnlessLinux();
+        string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
+        using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
+        UpPlan plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
+        await using UpStores stores = await Task.Run(() => UpStores.OpenAsync(plan, Token, patience: TimeSpan.Zero), Token)
+            .WaitAsync(TestTime.Max, Token);
+        await TestTime.UntilAsync(async () => (await stores.Chains[0].Store.GetRoomAsync(Token)).Problem, static p => p is null);
+        await AssertComesAsync(stores, async () =>
+        {
+            await using FileStream writer = new(pipe, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+        });
+    }
+
+    /// <param name="source">What is mounted at "my disk"; null for nothing.</param>
+    /// <param name="listed">What is to be mounted, with DISK for that place.</param>
+    private Disks Mount(string? source, string listed = "")
+    {
+        string point = _temp["my disk"].Replace(" ", "\\040", StringComparison.Ordinal);
+        File.WriteAllText(_temp["mounts.new"], "/dev/sda / ext4 rw 0 0\n" + (source is null ? "" : $"{source} {point} zfs rw"));
+        File.Move(_temp["mounts.new"], _temp["mounts"], overwrite: true);
+        File.WriteAllText(_temp["fstab"], listed.Replace("DISK", point, StringComparison.Ordinal));
+        return new Disks(_temp["mounts"], _temp["fstab"]);
     }
 
     /// <summary>The first chain is served, and the second one says why it is not, until its store is mended.</summary>

@@ -28,6 +28,7 @@ internal static class RoleCommand
             if (!hasTerminal) StopSignals.HangUp = source.Ask;
             try
             {
+                if (role != Role.Gateway) await WaitForDisksAsync(values, log, cancellationToken);
                 UpPlan? plan = new UpPlanner(values, role).Make();
                 foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
                 if (plan is null) throw Refusal(values);
@@ -49,6 +50,16 @@ internal static class RoleCommand
             return ExitCode.Done;
         });
         return command;
+    }
+
+    /// <summary>Nothing runs without the state and the identity. A new one under a disk that comes later would be lost.</summary>
+    private static async Task WaitForDisksAsync(SettingValues values, StartLog log, CancellationToken cancellationToken)
+    {
+        if (values.Problems.Count > 0 || values.Has("p2p.keyDir")) return;
+        Disks disks = new();
+        await disks.WaitAsync(values.DataDir, log.Warn, cancellationToken);
+        if (values.Text("p2p.key") is { } key && Path.GetDirectoryName(Path.GetFullPath(key)) is { } directory)
+            await disks.WaitAsync(directory, log.Warn, cancellationToken);
     }
 
     /// <summary>A mistake does not mend itself, so nobody starts the service again after one. A file may come later: from

@@ -46,7 +46,7 @@ internal sealed class UpPlanner(SettingValues values, Role role)
         GatewaySettings? gateway = role == Role.Silo ? null : Gateway(chains, otlp);
         IPEndPoint? health = role == Role.Silo ? _cluster.HealthListen() : null;
         PostgresOptions? postgres = Postgres();
-        if (role == Role.Up && postgres is null) WarnOfNetworkDisk([dataDir, .. chains.Select(static c => c.DataDir)]);
+        if (role == Role.Up && postgres is null) WarnOfNetworkDisk(dataDir, chains);
         return values.Problems.Count > 0 ? null : new UpPlan
         {
             Role = role,
@@ -101,9 +101,12 @@ internal sealed class UpPlanner(SettingValues values, Role role)
         };
     }
 
-    private void WarnOfNetworkDisk(IEnumerable<string> directories)
+    private void WarnOfNetworkDisk(string dataDir, IEnumerable<ChainPlan> chains)
     {
-        string? warning = directories.Select(NetworkDisk.Warning).FirstOrDefault(static w => w is not null);
+        // The disk of a chain is not asked: it may hang.
+        string? warning = NetworkDisk.Warning(dataDir) ?? chains
+            .Select(static c => NetworkDisk.Warning(c.DataDir, new Disks().FormatOf(c.DataDir)))
+            .FirstOrDefault(static w => w is not null);
         if (warning is not null) values.Warnings.Add(new ConfigProblem("dataDir", "", warning));
     }
 
@@ -360,12 +363,7 @@ internal sealed class UpPlanner(SettingValues values, Role role)
         foreach (int i in entries.Take(TokensMax))
         {
             string at = $"http.tokens[{i}]";
-            byte[] hash = new byte[32];
-            if (!Hex.TryDecodeExact(values.Text($"{at}.hash")?.Replace("sha256:", "", StringComparison.Ordinal), hash))
-            {
-                values.Fault($"{at}.hash", "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
-            }
-
+            byte[] hash = TokenHash(at);
             GatewayScopes scopes = GatewayScopes.None;
             foreach (string text in values.List($"{at}.scopes"))
             {
@@ -380,6 +378,25 @@ internal sealed class UpPlanner(SettingValues values, Role role)
         }
 
         return tokens;
+    }
+
+    /// <summary>A hash in a variable or a flag counts more than a file with one, and that more than a hash in the
+    /// configuration.</summary>
+    private byte[] TokenHash(string at)
+    {
+        string path = $"{at}.hash";
+        string? text = values.Text(path), error = null;
+        if (values.Text($"{at}.hashFile") is { } file
+            && (text is null || values.SourceOf(path) == Path.GetFileName(values.ConfigFile)))
+        {
+            path = $"{at}.hashFile";
+            if (!TextFile.TryReadWord(file, out text, out error)) values.Fault(path, $"{file} {error}.");
+        }
+
+        byte[] hash = new byte[32];
+        if (error is null && !Hex.TryDecodeExact(text?.Replace("sha256:", "", StringComparison.Ordinal), hash))
+            values.Fault(path, "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
+        return hash;
     }
 
     private Uri? Url(string path) => values.One(path, static t =>

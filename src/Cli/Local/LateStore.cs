@@ -5,12 +5,12 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Local;
 
-/// <summary>The store of a chain that could not be opened at the start: its disk is not there, or a file is damaged. Other
-/// chains need the service all the same. Until it can be opened, which is tried again and again, whoever uses it hears why
-/// not.</summary>
+/// <summary>The store of a chain that could not be opened at the start: its disk is not there or hangs, or a file is
+/// damaged. Other chains need the service all the same. Until it can be opened, which is tried again and again, whoever uses
+/// it hears why not.</summary>
 internal class LateStore : DispatchProxy
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10), CloseMax = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
     private ChainIdentity _chain;
@@ -21,12 +21,14 @@ internal class LateStore : DispatchProxy
     private volatile string _reason = "";
 
     /// <param name="open">Opens it.</param>
-    /// <param name="fault">Why that has just failed.</param>
-    public static ChainStore Create(ChainIdentity chain, Func<Task<ChainStore>> open, IOException fault)
+    /// <param name="first">The first try, which has failed or goes on.</param>
+    /// <param name="reason">What to say while it goes on.</param>
+    public static ChainStore Create(ChainIdentity chain, Func<Task<ChainStore>> open, Task<ChainStore> first, string reason)
     {
         IBlockStore store = Create<IBlockStore, LateStore>();
         var late = (LateStore)(object)store;
-        (late._chain, late._open, late._reason) = (chain, open, fault.Message);
+        (late._chain, late._open, late._reason) = (chain, open, reason);
+        late._opening = late.TakeAsync(first);
         StateTries tries = new((make, cancellationToken) => late.Find() is { } found
             ? found.Tries.FindAsync(make, cancellationToken).AsTask() : throw new StoreUnavailableException(late._reason));
         return new ChainStore(store, tries, store);
@@ -57,17 +59,17 @@ internal class LateStore : DispatchProxy
         lock (_lock)
         {
             if (_opening.IsCompleted && TimeProvider.System.GetElapsedTime(_triedAt) >= RetryAfter)
-                (_triedAt, _opening) = (TimeProvider.System.GetTimestamp(), Task.Run(OpenAsync));
+                (_triedAt, _opening) = (TimeProvider.System.GetTimestamp(), TakeAsync(Task.Run(_open)));
         }
 
         return _store;
     }
 
-    private async Task OpenAsync()
+    private async Task TakeAsync(Task<ChainStore> opening)
     {
         try
         {
-            _store = await _open();
+            _store = await opening;
         }
         catch (Exception e)
         {
@@ -77,7 +79,7 @@ internal class LateStore : DispatchProxy
 
     private async ValueTask CloseAsync()
     {
-        await _opening;
-        if (_store is { } open) await open.Owner.DisposeAsync();
+        await _opening.WaitAsync(CloseMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_store is { } open) await open.DisposeAsync();
     }
 }

@@ -2,12 +2,14 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Cli.Configuration;
 using OpSync.Contracts.Nodes;
+using OpSync.Silo.Chains;
 
 namespace OpSync.Cli.Local;
 
 /// <summary>Tells the grains at the start what the configuration names.</summary>
 internal sealed class PlanService(
-    UpPlan plan, PlanGrains hands, IGrainFactory grains, TimeProvider time, ILogger<PlanService> log) : IHostedService
+    UpPlan plan, PlanGrains hands, ChainRegistry chains, IGrainFactory grains, TimeProvider time, ILogger<PlanService> log)
+    : IHostedService
 {
     /// <summary>Time for which a call is made again. A silo that has just died may have the grain, and the others need a
     /// while to notice; the call that waited for it is given up after half a minute.</summary>
@@ -25,9 +27,9 @@ internal sealed class PlanService(
             {
                 await RepeatAsync(() => hands.ConfigureAsync(chain), cancellationToken);
             }
-            catch (IOException e) when (plan.Chains.Count > 1)
+            catch (IOException e) when (plan.Chains.Count > 1 || chains.Find(chain.Spec.ChainId) is LateStore)
             {
-                LogMessages.Warning(log, $"Chain {chain.Name} has to wait for its store, and the others do not: {e.Message}");
+                LogMessages.Warning(log, $"Chain {chain.Name} has to wait for its store, and the rest does not: {e.Message}");
                 _ = ConfigureLaterAsync(chain);
             }
         }

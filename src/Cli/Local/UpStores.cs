@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OpSync.Cli.Configuration;
 using OpSync.Silo.Accounts;
 using OpSync.Silo.Chains;
@@ -10,12 +11,15 @@ namespace OpSync.Cli.Local;
 /// meanwhile.</summary>
 internal sealed class UpStores : IAsyncDisposable
 {
+    /// <summary>For so long the other chains wait for one whose directory does not open.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+
     /// <summary>What to close, in reverse.</summary>
     private readonly Stack<IAsyncDisposable> _owned = [];
 
     private readonly List<ServedChain> _chains = [];
 
-    private readonly List<string> _notices = [];
+    private readonly ConcurrentQueue<string> _notices = [];
 
     private UpStores()
     {
@@ -24,7 +28,7 @@ internal sealed class UpStores : IAsyncDisposable
     public IReadOnlyList<ServedChain> Chains => _chains;
 
     /// <summary>What an operator should hear of their opening.</summary>
-    public IReadOnlyList<string> Notices => _notices;
+    public IReadOnlyList<string> Notices => [.. _notices];
 
     /// <summary>Grain state and reminders, if they are in a directory.</summary>
     public IStateStore? State { get; private set; }
@@ -36,13 +40,16 @@ internal sealed class UpStores : IAsyncDisposable
     public Task Lost { get; private set; } = new TaskCompletionSource().Task;
 
     /// <summary>Opens what the plan names. A refusal is an <see cref="IOException"/> that says what to do.</summary>
-    public static async Task<UpStores> OpenAsync(UpPlan plan, CancellationToken cancellationToken)
+    /// <param name="disks">Null for those of this machine.</param>
+    /// <param name="patience">Null for the usual one.</param>
+    public static async Task<UpStores> OpenAsync(
+        UpPlan plan, CancellationToken cancellationToken, Disks? disks = null, TimeSpan? patience = null)
     {
         UpStores stores = new();
         try
         {
             if (plan.Postgres is { } postgres) await stores.OpenDatabaseAsync(plan, postgres, cancellationToken);
-            else await stores.OpenDirectoriesAsync(plan);
+            else await stores.OpenDirectoriesAsync(plan, disks ?? new Disks(), patience ?? Patience);
             return stores;
         }
         catch
@@ -57,25 +64,35 @@ internal sealed class UpStores : IAsyncDisposable
         while (_owned.TryPop(out IAsyncDisposable? next)) await next.DisposeAsync();
     }
 
-    private async Task OpenDirectoriesAsync(UpPlan plan)
+    private async Task OpenDirectoriesAsync(UpPlan plan, Disks disks, TimeSpan patience)
     {
-        foreach (string place in plan.Places.All) DiskBallast.GiveWay(place);
+        DiskBallast.GiveWay(plan.DataDir);
         StateDirectory state = Own(StateDirectory.Open(plan.DataDir));
         State = state.State;
         plan.Places.Note();
         UnfinishedCopy.DeleteLeft(plan.DataDir);
-        foreach (ChainPlan chain in plan.Chains)
-        {
-            await AddAsync(plan, chain, () =>
-            {
-                DataDirectory directory = ChainDirectory.OpenWriter(
-                    chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile);
-                if (directory.Notice is { } notice) _notices.Add(notice);
-                return Task.FromResult(new ChainStore(directory.Blocks, StateTries.In(directory), directory));
-            });
-        }
 
-        foreach (string place in plan.Places.All) Own(new DiskBallast(place));
+        // Each has a thread of its own: a disk that hangs never gives it back.
+        await AddAsync(
+            plan, plan.Chains, plan.Chains.Count > 1 ? patience : Timeout.InfiniteTimeSpan, chain => Task.Factory.StartNew(
+                () => OpenDirectory(chain, plan.Places, disks), CancellationToken.None, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default));
+        Own(new DiskBallast(plan.DataDir));
+    }
+
+    private ChainStore OpenDirectory(ChainPlan chain, DataPlaces places, Disks disks)
+    {
+        string note = places.DiskNoteOf(chain.Spec.ChainId);
+        bool isElsewhere = places.Elsewhere.ContainsKey(chain.Spec.ChainId);
+        disks.Check(chain.DataDir, note);
+        if (isElsewhere) DiskBallast.GiveWay(chain.DataDir);
+        DataDirectory directory = ChainDirectory.OpenWriter(chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile);
+        disks.Note(chain.DataDir, note);
+        if (directory.Notice is { } notice) _notices.Enqueue(notice);
+        return new ChainStore(directory.Blocks, StateTries.In(directory), directory)
+        {
+            Ballast = isElsewhere ? new DiskBallast(chain.DataDir) : null,
+        };
     }
 
     /// <summary>Whether somebody has to decide what is right. Anything else is the trouble of one chain.</summary>
@@ -94,7 +111,7 @@ internal sealed class UpStores : IAsyncDisposable
         foreach (ChainPlan chain in plan.Chains)
         {
             ChainIdentity identity = ChainIdentity.Of(chain.Spec);
-            await AddAsync(plan, chain, async () =>
+            await AddAsync(plan, [chain], Timeout.InfiniteTimeSpan, async _ =>
             {
                 PostgresBlockStore blocks = await database.OpenBlocksAsync(identity, cancellationToken);
                 return new ChainStore(blocks, StateTries.In(database, identity), blocks);
@@ -102,21 +119,32 @@ internal sealed class UpStores : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens the store of a chain. If that fails, the others are served all the same, and it is tried again.</summary>
-    private async Task AddAsync(UpPlan plan, ChainPlan chain, Func<Task<ChainStore>> open)
+    /// <summary>Opens the stores of chains, all at once. If one fails or takes too long, the others are served all the same, and
+    /// it is tried again.</summary>
+    private async Task AddAsync(
+        UpPlan plan, IReadOnlyList<ChainPlan> chains, TimeSpan patience, Func<ChainPlan, Task<ChainStore>> open)
     {
-        ChainStore store;
-        try
+        Task<ChainStore>[] openings = [.. chains.Select(open)];
+        await ((Task)Task.WhenAll(openings)).WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task? refused = null;   // thrown once the others can be closed
+        foreach ((ChainPlan chain, Task<ChainStore> opening) in chains.Zip(openings))
         {
-            store = await open();
-        }
-        catch (IOException e) when (plan.Chains.Count > 1 && !IsMistake(e))
-        {
-            store = LateStore.Create(ChainIdentity.Of(chain.Spec), open, e);
+            if (opening.IsCanceled || (opening.Exception?.InnerException is { } fault && !MayPass(fault)))
+            {
+                refused ??= opening;
+                continue;
+            }
+
+            ChainStore store = Own(opening.IsCompletedSuccessfully ? await opening : LateStore.Create(
+                ChainIdentity.Of(chain.Spec), () => open(chain), opening,
+                $"{chain.DataDir} is not open yet. Its disk hangs, or its files are brought up to date."));
+            _chains.Add(chain.On(store.Blocks, store.Tries));
         }
 
-        Own(store.Owner);
-        _chains.Add(chain.On(store.Blocks, store.Tries));
+        if (refused is not null) await refused;
+
+        bool MayPass(Exception fault) =>
+            fault is DiskAwayException || (fault is IOException e && plan.Chains.Count > 1 && !IsMistake(e));
     }
 
     private T Own<T>(T store)

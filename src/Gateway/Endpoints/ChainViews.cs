@@ -20,6 +20,8 @@ internal sealed record ChainView(ChainReport Report, Island[] Islands, HeadsRepo
 internal sealed class ChainViews(
     GatewayChains served, IGrainFactory grains, HeadViews heads, StateViews states, TimeProvider time, ILogger<ChainViews> log)
 {
+    private static readonly TimeSpan s_storePatience = TimeSpan.FromSeconds(1);
+
     private Snapshot<ChainView> Views => field ??= new(id => TakeAsync(served.Find(id)!), time);
 
     /// <summary>The chain as it was a second ago or later.</summary>
@@ -45,8 +47,17 @@ internal sealed class ChainViews(
             }
         }
 
-        if (shown.TrueForAll(static c => c.Problem is not null)) failure?.Throw();
+        if (failure is not null && shown.TrueForAll(static c => c.Problem is not null) && !await IsUnopenedAsync(chains[0]))
+            failure.Throw();
         return [.. shown];
+    }
+
+    /// <summary>True if the service says itself why a store is not open, such as for a disk that is mounted later.</summary>
+    private async Task<bool> IsUnopenedAsync(GatewayChain chain)
+    {
+        Task<StoreReport?> asking = FindStoreAsync(chain.ChainId).WaitAsync(s_storePatience, time);
+        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return asking.IsCompletedSuccessfully && await asking is { Problem: not null, Bytes: 0 };
     }
 
     private static ChainJson Unread(GatewayChain chain) => new()

@@ -31,7 +31,8 @@ internal static class ChainJudge
     {
         if (look is not { Chain: { } chain, Heads: { } heads })
         {
-            return [new Symptom("unreadable", TroubleLevel.Critical, "It cannot be asked how it stands. The log says why.")];
+            string why = look.Store?.Problem ?? "The log says why.";
+            return [new Symptom("unreadable", TroubleLevel.Critical, $"It cannot be asked how it stands. {why}")];
         }
 
         // A clock that is off makes new blocks look late, and a silent source hides them.
