@@ -11,7 +11,7 @@ public sealed record GatewayChain(string Name, ChainSpec Spec)
 
     /// <summary>The rollup configuration as <c>optimism_rollupConfig</c> answers it, one JSON object; null for that of a
     /// known network, or else what OpSync knows of the chain, which lacks the keys that say nothing about blocks.</summary>
-    public ReadOnlyMemory<byte>? RollupConfigJson { get; init; }
+    public ReadOnlyMemory<byte>? RollupConfigJson { get => _now is { } now ? now.RollupConfigJson : field; init; }
 
     /// <summary>Who is asked for safe, finalized and L1 references; nobody, and they are an error.</summary>
     public IReadOnlyList<TrustedSourceSettings> Sources { get => _now?.Sources ?? field; init; } = [];
@@ -22,6 +22,10 @@ public sealed record GatewayChain(string Name, ChainSpec Spec)
 
     public ulong ChainId => Spec.ChainId;
 
-    /// <summary>Goes on with another setting of its sources, and of blocks that are posted.</summary>
-    internal void Take(GatewayChain now) => _now = now;
+    /// <summary>Goes on with other fork times, and another setting of its sources and of blocks that are posted.</summary>
+    internal void Take(GatewayChain now)
+    {
+        Spec.Take(now.Spec);
+        _now = now;
+    }
 }

@@ -45,7 +45,7 @@ public sealed record GatewaySettings
 
     public GatewayLimits Limits { get => _now?.Limits ?? field; init; } = new();
 
-    public RpcLimits RpcLimits { get; init; } = new();
+    public RpcLimits RpcLimits { get => _now?.RpcLimits ?? field; init; } = new();
 
     /// <summary>Where metrics and traces are sent with OTLP; null for nowhere.</summary>
     public Uri? OtlpEndpoint { get; init; }
@@ -58,8 +58,8 @@ public sealed record GatewaySettings
     /// <summary>True if some way to prove a scope is configured.</summary>
     public bool HasCredentials => Tokens.Count > 0 || JwtSecret is not null;
 
-    /// <summary>Goes on with newer settings, as far as they can change while the gateway runs: who gets in, the limits that are
-    /// looked at for each request, and the sources of the chains.</summary>
+    /// <summary>Goes on with newer settings, as far as they can change while the gateway runs: who gets in, the limits, and
+    /// the sources and fork times of the chains.</summary>
     public void Take(GatewaySettings now)
     {
         _now = now;

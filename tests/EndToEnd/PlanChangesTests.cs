@@ -1,9 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Nodes;
 using OpSync.Cli.Configuration;
 using OpSync.Cli.Local;
+using OpSync.Cluster.Kit;
 using OpSync.Codec.OpStack;
 using OpSync.Gateway;
+using OpSync.Silo.Hosting;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.EndToEnd;
@@ -275,6 +279,111 @@ public sealed class PlanChangesTests : IDisposable
 
         Write("rollup.json", rollup.Replace("\"block_time\":2", "\"block_time\":1", StringComparison.Ordinal));
         Assert.Equal(["chains[mine].rollup"], Find(source, running).Restart);
+    }
+
+    [Fact]
+    public void Fork_that_is_still_to_come_counts_at_once_and_one_that_has_passed_after_a_restart()
+    {
+        const long Time = 4_000_000_000;
+        Assert.True(SuperchainRegistry.TryGet("op-sepolia", out _, out ReadOnlyMemory<byte> rules));
+        JsonObject rollup = JsonNode.Parse(rules.Span)!.AsObject();
+        rollup.Remove(RollupConfig.KeyOf(Fork.Lagoon));
+        string first = rollup.ToJsonString();
+        Write("rollup.json", first);
+        (PlanSource source, UpPlan started) = Start("""{ "chains": [ { "rollup": "rollup.json", "name": "mine" } ] }""");
+        ChainSpec served = started.Chains[0].Spec;
+        rollup[RollupConfig.KeyOf(Fork.Lagoon)] = Time;
+        Write("rollup.json", rollup.ToJsonString());
+
+        PlanChanges late = At(Time, started);
+        Assert.Equal(["chains[mine].rollup"], late.Restart);
+        Assert.Empty(late.Steps);
+        Assert.Empty(late.Names);
+
+        PlanChanges early = At(Time - 1, late.Plan);
+        Assert.Empty(early.Restart);
+        started.Gateway!.Take(Assert.Single(early.Steps.OfType<PlanChange.Access>()).Now);
+        Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
+
+        // Once it has passed, nobody takes it back; and another change leaves it as it is.
+        Write("rollup.json", first);
+        Write("opsync.json", """{ "chains": [ { "rollup": "rollup.json", "name": "mine", "keep": "30d" } ] }""");
+        PlanChanges back = At(Time, early.Plan);
+        Assert.Equal(["chains[mine].rollup"], back.Restart);
+        started.Gateway.Take(Assert.Single(back.Steps.OfType<PlanChange.Access>()).Now);
+        Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
+        Assert.Equal(Fork.Lagoon, Assert.Single(back.Steps.OfType<PlanChange.Chain>()).Now.Spec.ForkAt(Time));
+
+        PlanChanges At(long time, UpPlan running) =>
+            PlanChanges.Find(started, running, source.Read(out _)!, new FakeTime(DateTimeOffset.FromUnixTimeSeconds(time)));
+    }
+
+    [Fact]
+    public void Rates_and_the_token_of_the_second_service_change_at_once_and_that_service_goes_with_a_restart()
+    {
+        const string pair = """, "pair": { "url": "http://10.0.0.6:8645", "token": "pair.token" }""";
+        Write("pair.token", "one");
+        (PlanSource source, UpPlan started) = Start(Config(more: pair));
+        Write("pair.token", "two\n");
+        Write("opsync.json", Config(more: pair + """, "p2p": { "peerRate": 7, "serveRate": 9 }""")
+            .Replace("\"fetch\": {", "\"fetch\": { \"endpointRate\": 8,", StringComparison.Ordinal));
+        PlanChanges changes = Find(source, started);
+        Assert.Empty(changes.Restart);
+        Assert.True(Assert.Single(changes.Steps.OfType<PlanChange.Chain>()).HasOtherRate);
+        SiloSettings silo = started.Silo;
+        silo.Take(Assert.Single(changes.Steps.OfType<PlanChange.Others>()).Now);
+        Assert.Equal((7, 8, 9, "two"), (silo.Peers.Rate, silo.Endpoints.Rate, silo.Serve.PeerRate, silo.Pair!.Token));
+
+        Write("opsync.json", Config());
+        changes = PlanChanges.Find(started, changes.Plan, source.Read(out _)!);
+        Assert.Equal(["pair.token", "pair.url"], changes.Restart.Order());
+        silo.Take(Assert.Single(changes.Steps.OfType<PlanChange.Others>()).Now);
+        Assert.Equal((20, "two"), (silo.Serve.PeerRate, silo.Pair!.Token));
+    }
+
+    /// <summary>A certificate and its key only fit each other.</summary>
+    [Fact]
+    public void Certificate_is_renewed_with_its_key_also_while_the_configuration_has_a_mistake()
+    {
+        using Certificates certificates = new(_temp["tls"]);
+        const string database = """, "postgres": "Host=db.invalid" """;
+        string config = Config(more: database + """
+            , "cluster": { "tls": { "certificate": "tls/tls.crt", "key": "tls/tls.key", "ca": "tls/ca.crt" } }
+            """);
+        SettingValues values = Values(config);
+        PlanSource source = new(values, Role.Gateway);
+        UpPlan started = new UpPlanner(values, Role.Gateway).Make()!;
+        Write("opsync.json", config[..^5]);
+        Assert.Null(source.Read(out _));
+        certificates.Renew();
+        Assert.True(source.HasNews());
+        Assert.NotEqual(certificates.Current.SerialNumber, started.ClusterTls!.Certificate.SerialNumber);
+        started.ClusterTls.Take(Assert.IsType<PlanChange.Certificate>(Assert.Single(Find(source, started).Steps)).Now);
+        Assert.Equal(certificates.Current.SerialNumber, started.ClusterTls.Certificate.SerialNumber);
+
+        Write("opsync.json", Config(more: database));
+        PlanChanges off = Find(source, started);
+        Assert.Empty(off.Steps);
+        Assert.Equal(TlsFiles.Settings.Order(), off.Restart.Order());
+    }
+
+    [Fact]
+    public void Hash_of_a_token_counts_as_its_file_has_it_unless_a_variable_gives_one()
+    {
+        Write("hash", $"{Convert.ToHexStringLower(Hash("two"))}\n");
+        string config = Config().Replace("\"hash\"", "\"hashFile\": \"hash\", \"hash\"", StringComparison.Ordinal);
+        (PlanSource source, UpPlan running) = Start(config);
+        Assert.Equal(Hash("two"), running.Gateway!.Tokens[0].Hash);
+        Write("hash", $"sha256:{Convert.ToHexStringLower(Hash("three"))}");
+        Assert.True(source.HasNews());
+        Assert.Equal(Hash("three"), Assert.IsType<PlanChange.Access>(Find(source, running).Steps.Single()).Now.Tokens[0].Hash);
+
+        File.Delete(_temp["hash"]);
+        Assert.Null(source.Read(out string mistakes));
+        Assert.EndsWith($"{_temp["hash"]} does not exist.", mistakes, StringComparison.Ordinal);
+        SettingValues values = Values(config);
+        values.AddText("http.tokens[0].hash", Convert.ToHexStringLower(Hash("four")), "variable");
+        Assert.Equal(Hash("four"), new UpPlanner(values, Role.Up).Make()!.Gateway!.Tokens[0].Hash);
     }
 
     private static PlanChanges Find(PlanSource source, UpPlan running) =>

@@ -1,6 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using OpSync.Gateway.Rpc;
+using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
 using Xunit;
 
@@ -66,6 +69,35 @@ public sealed class AbuseTests
             using StreamReader reader = new(client.GetStream());
             Assert.StartsWith("HTTP/1.1 408", await reader.ReadToEndAsync(Token).WaitAsync(TestTime.Max, Token), StringComparison.Ordinal);
             client.Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task Limits_change_while_the_gateway_runs()
+    {
+        await using Door door = await Door.OpenAsync(new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
+        GatewaySettings settings = door.Services.GetRequiredService<GatewaySettings>();
+        CallerBudget blocks = door.Services.GetRequiredService<CallerBudget>();
+        CallerBudget answers = door.Services.GetRequiredService<RpcBudgets>().Answers;
+        string body = new(' ', 2_000);
+        await door.PostAsync("/v1/ranges", body, HttpStatusCode.RequestEntityTooLarge);
+        Assert.Equal((1, 5), (CallersWithRoom(blocks), CallersWithRoom(answers)));
+
+        GatewaySettings first = settings with { };
+        settings.Take(first with { Limits = new GatewayLimits(), RpcLimits = new RpcLimits { AnswersBytesMax = 48 << 20 } });
+        await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
+        Assert.Equal((3, 2), (CallersWithRoom(blocks), CallersWithRoom(answers)));
+
+        settings.Take(first with { Limits = new GatewayLimits { ConnectionsMax = 0 } });
+        using HttpClient late = door.NewClient();
+        await Assert.ThrowsAnyAsync<Exception>(() => late.GetAsync("/healthz", Token));
+
+        static int CallersWithRoom(CallerBudget budget)
+        {
+            Caller[] served =
+                [.. Enumerable.Range(0, 8).Select(static i => new Caller(i)).Where(c => budget.TryTake(c, 16 << 20))];
+            foreach (Caller caller in served) budget.Return(caller, 16 << 20);
+            return served.Length;
         }
     }
 

@@ -13,25 +13,22 @@ using Xunit;
 namespace OpSync.Gateway.Tests;
 
 /// <summary>Two services for one fleet that speak over HTTP.</summary>
-public sealed class PairLinkTests : IDisposable
+public sealed class PairLinkTests
 {
-    private readonly string _token = Path.GetTempFileName();
+    private volatile string _token = Door.Reader.Token;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
-
-    public void Dispose() => File.Delete(_token);
 
     [Fact]
     public async Task What_one_gateway_is_told_holds_at_both_once_the_token_is_right_and_after_the_line_was_cut()
     {
         using Cable there = new(), back = new();
-        await File.WriteAllTextAsync(_token, Door.Reader.Token, Token);
         await using Door one = await OpenAsync(there), other = await OpenAsync(back);
         (there.To, back.To) = (other.Address, one.Address);
         await UntilAsync(one, static problem => problem?.Contains("does not take the token", StringComparison.Ordinal) == true);
 
-        // A new token in the same file counts at once.
-        await File.WriteAllTextAsync(_token, Door.Admin.Token + "\n", Token);
+        // A new token counts at once.
+        _token = Door.Admin.Token;
         await UntilAsync(one, static problem => problem is null);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await one.PostAsync(
@@ -70,10 +67,8 @@ public sealed class PairLinkTests : IDisposable
     {
         Door door = await SharedDoor.GetAsync();
         using NamedServer stranger = new("127.0.0.1", 0, "no OpSync");
-        await File.WriteAllTextAsync(_token, Door.Admin.Token, Token);
-        Assert.Contains("has no pair", await TellAsync(door.Address, _token), StringComparison.Ordinal);
+        Assert.Contains("has no pair", await TellAsync(door.Address, Door.Admin.Token), StringComparison.Ordinal);
         Assert.Contains("does not take the token", await TellAsync(door.Address, null), StringComparison.Ordinal);
-        Assert.Contains("the token cannot be used", await TellAsync(door.Address, _token + ".gone"), StringComparison.Ordinal);
         Assert.Contains(
             "something else than OpSync", await TellAsync(new Uri($"http://127.0.0.1:{stranger.Port}"), null),
             StringComparison.Ordinal);
@@ -82,14 +77,14 @@ public sealed class PairLinkTests : IDisposable
     private static async Task<string?> TellAsync(Uri url, string? token)
     {
         using HttpOutlet outlet = new(TimeProvider.System);
-        using PairLink link = new(new PairSettings(url, token), outlet, TimeProvider.System);
+        using PairLink link = new(() => new PairSettings(url, token), outlet, TimeProvider.System);
         return (await link.TellAsync(new PairNews { Run = "1" })).Problem;
     }
 
     private Task<Door> OpenAsync(Cable to) => Door.OpenAsync(world: new WorldOptions
     {
         Services = services => services.AddSingleton<IPairLink>(s => new PairLink(
-            new PairSettings(to.Near, _token), s.GetRequiredService<HttpOutlet>(), TimeProvider.System)),
+            () => new PairSettings(to.Near, _token), s.GetRequiredService<HttpOutlet>(), TimeProvider.System)),
     });
 
     private static async Task UntilAsync(Door door, Func<string?, bool> isSo)

@@ -65,7 +65,7 @@ internal sealed class ClusterValues(SettingValues values)
 
     private ClusterTls? ReadTls()
     {
-        string[] settings = [TlsFiles.CertificateSetting, TlsFiles.KeySetting, TlsFiles.AuthoritySetting];
+        IReadOnlyList<string> settings = TlsFiles.Settings;
         if (!settings.Any(values.Has)) return null;
         string[] missing = [.. settings.Where(s => values.Text(s) is null)];
         foreach (string setting in missing)

@@ -7,11 +7,14 @@ internal sealed class PairPlanner(SettingValues values)
 {
     public PairSettings? Make()
     {
-        string? token = values.Text("pair.token");
-        if (token is not null && !File.Exists(token)) values.Fault("pair.token", $"{token} does not exist.");
+        string? file = values.Text("pair.token"), token = null;
+        if (file is not null && !TextFile.TryReadWord(file, out token, out string? error))
+            values.Fault("pair.token", $"{file} {error}.");
+        else if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            values.Fault("pair.token", $"{file} holds no token: that is one line of letters, digits and signs.");
         if (values.Text("pair.url") is not { } text)
         {
-            if (token is not null) values.Fault("pair.token", "It is for pair.url, which is missing.");
+            if (file is not null) values.Fault("pair.token", "It is for pair.url, which is missing.");
             return null;
         }
 

@@ -16,13 +16,14 @@ internal sealed class PlanSource
     private readonly Role _role;
     private SettingValues _last;   // names the files that are looked at
     private Dictionary<string, ReadOnlyMemory<byte>> _good = [];   // what the files of the running plan say
+    private string[] _tls;   // its certificate, key and CA, which only fit each other
     private byte[] _seen;
     private volatile TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Made before the plan, so that no change in between is missed.</summary>
     public PlanSource(SettingValues values, Role role)
     {
-        (_first, _last, _role) = (values, values, role);
+        (_first, _last, _role, _tls) = (values, values, role, TlsOf(values));
         _seen = Look(out _good);
     }
 
@@ -63,7 +64,8 @@ internal sealed class PlanSource
             plan = Make(out SettingValues values);
             mistakes = plan is null ? string.Join(' ', values.Tell()) : "";
             if (!values.HasUnreadFile) _last = values;   // it may name other files
-            if (plan is not null) _good = texts.IntersectBy(values.Files, static t => t.Key).ToDictionary();
+            if (plan is not null)
+                (_good, _tls) = (texts.IntersectBy(values.Files, static t => t.Key).ToDictionary(), TlsOf(values));
             if (!Look(out _).AsSpan().SequenceEqual(before)) continue;
             _seen = before;
             break;
@@ -76,20 +78,19 @@ internal sealed class PlanSource
     private UpPlan? ReadRenewed(Dictionary<string, ReadOnlyMemory<byte>> texts)
     {
         UpPlan? plan = null;
-        Dictionary<string, ReadOnlyMemory<byte>> mixed = new(_good);
-        foreach ((string file, ReadOnlyMemory<byte> now) in texts.Where(t => t.Key != _first.ConfigFile))
+        IEnumerable<string> changed = texts.Keys.Where(f => f != _first.ConfigFile
+            && !(_good.TryGetValue(f, out ReadOnlyMemory<byte> former) && texts[f].Span.SequenceEqual(former.Span)));
+        foreach (IGrouping<string, string> together in changed.GroupBy(f => _tls.Contains(f) ? "" : f).ToArray())
         {
-            bool isKnown = _good.TryGetValue(file, out ReadOnlyMemory<byte> former);
-            if (isKnown && now.Span.SequenceEqual(former.Span)) continue;
-            mixed[file] = now;
-            if (TextFile.ReadFormer(mixed, () => Make(out _)) is { } renewed) plan = renewed;
-            else if (isKnown) mixed[file] = former;
-            else mixed.Remove(file);
+            Dictionary<string, ReadOnlyMemory<byte>> mixed = new(_good);
+            foreach (string file in together) mixed[file] = texts[file];
+            if (TextFile.ReadFormer(mixed, () => Make(out _)) is { } renewed) (plan, _good) = (renewed, mixed);
         }
 
-        _good = mixed;
         return plan;
     }
+
+    private static string[] TlsOf(SettingValues values) => [.. TlsFiles.Settings.Select(values.Text).OfType<string>()];
 
     private UpPlan? Make(out SettingValues values)
     {

@@ -30,18 +30,17 @@ internal sealed record Setting(string Path, SettingKind Kind, string Default, st
     /// <summary>Those that count as soon as they change; all others do after a restart.</summary>
     private static readonly string[] s_live =
     [
-        "chains[].peers", "chains[].endpoints", "chains[].anchors", "chains[].source", "chains[].signer", "chains[].l1",
-        "chains[].follow.", "chains[].keep", "chains[].receipts", "chains[].state.", "chains[].trustPosted", "nodes[].",
-        "fetch.prefer", "fetch.headers", "http.hosts", "http.openRead", "http.jwtSecret", "http.tokens[].",
-        "http.limits.anonymousRate", "http.limits.tokenRate", "http.limits.streams", "http.limits.callerStreams",
-        "http.limits.subscribers", "http.limits.callerSubscribers", "alerts.",
+        "chains[].rollup", "chains[].peers", "chains[].endpoints", "chains[].anchors", "chains[].source", "chains[].signer",
+        "chains[].l1", "chains[].follow.", "chains[].keep", "chains[].receipts", "chains[].state.", "chains[].trustPosted",
+        "nodes[].", "fetch.", "p2p.peerRate", "p2p.serveRate", "http.hosts", "http.openRead", "http.jwtSecret", "http.tokens[].",
+        "http.limits.", "cluster.tls.", "alerts.", "pair.",
     ];
 
     /// <summary>True if a change of it counts while the service runs.</summary>
     public bool IsLive => Array.Exists(s_live, l => Path.StartsWith(l, StringComparison.Ordinal));
 
     /// <summary>True if it names a file whose text counts like the setting itself.</summary>
-    public bool HasContent => Kind == SettingKind.Path && (IsLive || Path == "chains[].rollup");
+    public bool HasContent => Kind == SettingKind.Path && IsLive;
 
     /// <summary>True if it belongs to an entry of a list.</summary>
     public bool IsIndexed => Path.Contains("[]", StringComparison.Ordinal);

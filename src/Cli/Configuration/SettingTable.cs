@@ -83,6 +83,7 @@ internal static class SettingTable
         new("http.jwtSecret", SettingKind.Path, "", "File with 32 bytes in hex; an HS256 JWT with iat within 60 s has every scope"),
         new("http.tokens[].name", SettingKind.Text, "", "Name of a token, for logs and limits"),
         new("http.tokens[].hash", SettingKind.Text, "", "SHA-256 of the token in hex, as 'opsync token new' prints it"),
+        new("http.tokens[].hashFile", SettingKind.Path, "", "File with that hash, as of a mounted Secret"),
         new("http.tokens[].scopes", SettingKind.List, "", "read, sync and admin, as far as they are granted"),
         new("http.limits.anonymousRate", SettingKind.Whole, "200", "Requests per second of a caller without a token"),
         new("http.limits.tokenRate", SettingKind.Whole, "20000", "Requests per second of a caller with a token"),

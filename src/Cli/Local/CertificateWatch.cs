@@ -21,7 +21,7 @@ internal sealed class CertificateWatch(
 
     private async Task LookAsync(CancellationToken stop)
     {
-        if (tls is not null) book.Note(Own, tls.Look());
+        if (tls is not null) book.Note(Own, tls.Certificate);
         EndingCertificate[] ending = [.. book.Ending.Select(static e => new EndingCertificate(e.Whose, e.Ends))];
         if (ending.Length > 0) await grains.GetWatch().NoteCertificates(ending).WaitAsync(stop);
     }

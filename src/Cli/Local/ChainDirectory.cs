@@ -76,17 +76,20 @@ internal static class ChainDirectory
         string directory, ChainSpec chain, ReadOnlyMemory<byte>? rollup, string? from = null)
     {
         DataDirectory opened = DataDirectory.OpenWriter(directory, ChainIdentity.Of(chain));
-        string file = Path.Combine(directory, RollupName);
-        if (rollup is not { } json)
-        {
-            File.Delete(file);
-            return opened;
-        }
+        if (rollup is { } json) KeepRollup(directory, json, from);
+        else File.Delete(Path.Combine(directory, RollupName));
+        return opened;
+    }
 
+    /// <summary>Keeps beside the blocks of a chain what its rollup file says.</summary>
+    /// <param name="from">Where that file is, if it will be wanted again.</param>
+    public static void KeepRollup(string directory, ReadOnlyMemory<byte> json, string? from)
+    {
+        if (!DataDirectory.HasBlocks(directory)) throw new IOException($"{directory} holds no blocks yet.");
+        string file = Path.Combine(directory, RollupName);
         Keep(file, json.Span);
         if (from is not null && Path.GetFullPath(from) != Path.GetFullPath(file))
             Keep(Path.Combine(directory, FromName), Encoding.UTF8.GetBytes(Path.GetFullPath(from)));
-        return opened;
     }
 
     private static void Keep(string file, ReadOnlySpan<byte> text)

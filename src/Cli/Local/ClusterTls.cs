@@ -11,7 +11,7 @@ using Orleans.Connections.Security;
 namespace OpSync.Cli.Local;
 
 /// <summary>The certificate by which silos and gateways of a cluster know each other. Each connection between them needs one
-/// on both sides. The files are read anew for each connection, so a renewed certificate needs no restart.</summary>
+/// on both sides.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ClusterTls
 {
@@ -23,34 +23,32 @@ internal sealed class ClusterTls
 
     private const string Ed25519 = "1.3.101.112", Ed448 = "1.3.101.113";
 
-    private readonly TlsFiles _files;
-    private volatile Identity _last;
-    private volatile string? _lastFault;
+    private volatile Identity _now;
 
-    private ClusterTls(TlsFiles files, Identity first) => (_files, _last) = (files, first);
+    private ClusterTls(Identity first) => _now = first;
 
-    /// <summary>Told once of each fault in renewed files. Until they are right, the former certificate stays in use.</summary>
-    public Action<string> Warn { get; set; } = static _ => { };
+    /// <summary>The certificate in use.</summary>
+    public X509Certificate2 Certificate => _now.Context.TargetCertificate;
 
     /// <param name="fault">The setting whose file is wrong, and what is wrong with it.</param>
     public static bool TryOpen(
         TlsFiles files, [NotNullWhen(true)] out ClusterTls? tls, [NotNullWhen(false)] out ConfigProblem? fault)
     {
-        tls = TryRead(files, out Identity? identity, out fault) ? new ClusterTls(files, identity) : null;
+        tls = TryRead(files, out Identity? identity, out fault) ? new ClusterTls(identity) : null;
         return tls is not null;
     }
 
     /// <summary>Has both ends of each connection show a certificate.</summary>
     public void Configure(TlsOptions options)
     {
-        options.LocalCertificate = _last.Context.TargetCertificate;
+        options.LocalCertificate = Certificate;
         options.RemoteCertificateMode = options.ClientCertificateMode = RemoteCertificateMode.RequireCertificate;
         options.SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
         options.RemoteCertificateValidation = static (_, _, errors) =>
             (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
         options.OnAuthenticateAsServer = (_, connection) =>
         {
-            Identity own = Refresh();
+            Identity own = _now;
             var server = (SslServerAuthenticationOptions)connection.SslServerAuthenticationOptions;
             server.ServerCertificate = null;
             server.ServerCertificateSelectionCallback = null;
@@ -59,7 +57,7 @@ internal sealed class ClusterTls
         };
         options.OnAuthenticateAsClient = (_, connection) =>
         {
-            Identity own = Refresh();
+            Identity own = _now;
             var client = (SslClientAuthenticationOptions)connection.SslClientAuthenticationOptions;
             client.TargetHost = Name;
             client.ClientCertificates = null;
@@ -69,22 +67,8 @@ internal sealed class ClusterTls
         };
     }
 
-    /// <summary>Reads the files again.</summary>
-    /// <returns>The certificate in use.</returns>
-    public X509Certificate2 Look() => Refresh().Context.TargetCertificate;
-
-    private Identity Refresh()
-    {
-        if (TryRead(_files, out Identity? identity, out ConfigProblem? fault))
-        {
-            _lastFault = null;
-            return _last = identity;
-        }
-
-        if (_lastFault != fault.Text) Warn($"{fault.Path}: {fault.Text} The former certificate stays in use.");
-        _lastFault = fault.Text;
-        return _last;
-    }
+    /// <summary>Goes on with renewed files for each new connection. Those that are open stay.</summary>
+    public void Take(ClusterTls renewed) => _now = renewed._now;
 
     private static bool TryRead(
         TlsFiles files, [NotNullWhen(true)] out Identity? identity, [NotNullWhen(false)] out ConfigProblem? fault)
@@ -196,4 +180,7 @@ internal sealed record TlsFiles(string Certificate, string Key, string Authority
     public const string KeySetting = "cluster.tls.key";
 
     public const string AuthoritySetting = "cluster.tls.ca";
+
+    /// <summary>The settings of all three.</summary>
+    public static IReadOnlyList<string> Settings { get; } = [CertificateSetting, KeySetting, AuthoritySetting];
 }

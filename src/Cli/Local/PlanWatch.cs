@@ -34,11 +34,14 @@ internal sealed class PlanWatch(
     /// <summary>Whoever writes a file is done by then.</summary>
     private static readonly TimeSpan Settled = TimeSpan.FromMilliseconds(300);
 
+    /// <summary>The disk of one chain may hang.</summary>
+    private static readonly TimeSpan DiskPatience = TimeSpan.FromSeconds(5);
+
     private readonly List<PlanChange> _steps = [];   // until each is done
     private UpPlan? _running;                        // null for what the process was started with
     private ConfigurationNews _news = new("", null, [], [.. started.Missing]);
     private ConfigurationNews? _told;
-    private long _toldAt;
+    private long _toldAt, _readAt;
     private string? _fault;
     private bool _hasFailed;   // since the last look began
 
@@ -67,6 +70,10 @@ internal sealed class PlanWatch(
             }
 
             Read();
+        }
+        else if (_news.Mistake is not null && time.GetElapsedTime(_readAt) >= TellPeriod)
+        {
+            Read(isAgain: true);   // a mistake may pass by itself: a certificate that was not valid yet
         }
 
         // Nodes are set up together, once those that leave have left: one of these may have the same client. A group comes later,
@@ -118,10 +125,11 @@ internal sealed class PlanWatch(
         return false;   // others are started later
     }
 
-    private void Read()
+    private void Read(bool isAgain = false)
     {
+        _readAt = time.GetTimestamp();
         UpPlan? read = Source.Read(out string mistakes);
-        if (mistakes.Length > 0)
+        if (mistakes.Length > 0 && !(isAgain && mistakes == _news.Mistake))
         {
             LogMessages.Warning(log, $"{Source.Name} has a mistake. The former configuration stays in use. {mistakes}");
             _news = _news with { Mistake = mistakes };
@@ -129,7 +137,7 @@ internal sealed class PlanWatch(
 
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
-        PlanChanges changes = PlanChanges.Find(started, _running ?? started, wanted);
+        PlanChanges changes = PlanChanges.Find(started, _running ?? started, wanted, time);
         _running = changes.Plan;
         foreach (PlanChange step in changes.Steps)
         {
@@ -152,6 +160,12 @@ internal sealed class PlanWatch(
     {
         switch (change)
         {
+            case PlanChange.Certificate(var renewed):
+                started.ClusterTls!.Take(renewed);
+                break;
+            case PlanChange.Others(var others):
+                services.GetService<SiloSettings>()?.Take(others);
+                break;
             case PlanChange.Keys(var keys):
                 services.GetService<SiloSettings>()?.Keys.Take(keys);
                 break;
@@ -161,8 +175,8 @@ internal sealed class PlanWatch(
             case PlanChange.Access(var access):
                 services.GetRequiredService<GatewaySettings>().Take(access);
                 break;
-            case PlanChange.Chain(var former, var now) when started.Role != Role.Gateway:
-                await ApplyAsync(former, now, services.GetRequiredService<PlanGrains>());
+            case PlanChange.Chain chain when started.Role != Role.Gateway:
+                await ApplyAsync(chain, services.GetRequiredService<PlanGrains>());
                 break;
             case PlanChange.Node(var name, null):
                 await services.GetRequiredService<PlanGrains>().RemoveAsync(name);
@@ -181,11 +195,13 @@ internal sealed class PlanWatch(
         }
     }
 
-    private async Task ApplyAsync(ChainPlan former, ChainPlan now, PlanGrains hands)
+    private async Task ApplyAsync(PlanChange.Chain change, PlanGrains hands)
     {
-        // An endpoint with another key is left and connected anew.
+        (ChainPlan former, ChainPlan now) = change;
+
+        // An endpoint with another key or rate is left and connected anew.
         BlockEndpoint[] renewed = [.. now.Endpoints.Where(e => former.Endpoints.Any(f => f.Key == e.Key
-            && (f.Order != e.Order || !f.Headers.SequenceEqual(e.Headers))))];
+            && (change.HasOtherRate || f.Order != e.Order || !f.Headers.SequenceEqual(e.Headers))))];
         ServedChain served = services.GetRequiredService<ChainRegistry>().Get(now.Spec.ChainId);
         ServedChain less = (now with { Endpoints = [.. now.Endpoints.Except(renewed)] }).On(served.Store);
         served.Take(less);
@@ -193,6 +209,11 @@ internal sealed class PlanWatch(
         served.Take(now.On(served.Store));
         await hands.ConfigureAsync(now);
         await grains.GetHeads(now.Spec.ChainId).Poke();
+        if (started.Postgres is not null || now.Rollup is not { } rules) return;
+
+        // Commands go by the copy beside the blocks, and so does a start without the file.
+        string directory = started.Chains.First(c => c.Name == now.Name).DataDir;
+        await Task.Run(() => ChainDirectory.KeepRollup(directory, rules, now.RollupFile)).WaitAsync(DiskPatience, time);
     }
 
     /// <summary>Says in the status what does not count, and once when it is over.</summary>

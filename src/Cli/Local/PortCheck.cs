@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using OpSync.Cli.Configuration;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Storage;
+using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Local;
 
@@ -11,15 +12,28 @@ internal static class PortCheck
 {
     /// <exception cref="IOException">Names the first that cannot be had, and what to do; or says that the service runs
     /// already.</exception>
+    public static async Task CheckAsync(UpPlan plan, CancellationToken cancellationToken)
+    {
+        try
+        {
+            Check(plan);
+        }
+        catch (IOException) when (plan is { Role: Role.Up, Postgres: { } database })
+        {
+            // Only now: the lock of a process that was just killed lasts longer than its ports.
+            if (await PostgresSoleUse.IsTakenAsync(database, cancellationToken)) throw RunsAlready("this database");
+            throw;
+        }
+    }
+
+    private static IOException RunsAlready(string store) => new(
+        $"OpSync runs already with {store}. 'opsync status' shows how it stands. It takes a change of its configuration over "
+            + "by itself.");
+
+    /// <summary>The same without a question to the database.</summary>
     public static void Check(UpPlan plan)
     {
-        if (plan is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(plan.DataDir))
-        {
-            throw new IOException(
-                $"OpSync runs already with {plan.DataDir}. 'opsync status' shows how it stands. It takes a change of its "
-                    + "configuration over by itself.");
-        }
-
+        if (plan is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(plan.DataDir)) throw RunsAlready(plan.DataDir);
         foreach (IPEndPoint endpoint in plan.Gateway?.Listen ?? []) Check(endpoint, "http.listen");
         if (plan.HealthListen is { } health) Check(health, "health.listen");
         foreach (Multiaddr address in plan.Silo.Listen) Check(address, "p2p.listen");

@@ -46,7 +46,7 @@ internal static class UpHost
         UpPlan plan, Action<WebApplication>? begun, TaskCompletionSource<string> failed, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();   // told to stop before it began
-        PortCheck.Check(plan);
+        await PortCheck.CheckAsync(plan, cancellationToken);
         if (plan.Silo.Cluster is not null) await ClusterEntry.CheckAsync(plan, cancellationToken);
         await using UpStores? stores = plan.Role == Role.Gateway ? null : await UpStores.OpenAsync(plan, cancellationToken);
         using FileStream? hold = plan.Role == Role.Silo && !plan.HasKeyDir ? HoldIdentity(plan) : null;
@@ -55,12 +55,6 @@ internal static class UpHost
         app.Services.GetService<SiloPorts>()?.Check();
         foreach (string notice in stores?.Notices ?? [])
             LogMessages.Warning(app.Services.GetRequiredService<ILogger<UpPlan>>(), notice);
-        if (plan.ClusterTls is { } tls)
-        {
-            ILogger log = app.Services.GetRequiredService<ILogger<ClusterTls>>();
-            tls.Warn = text => LogMessages.Warning(log, text);
-        }
-
         if (plan is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
         {
             LogMessages.Warning(

@@ -5,8 +5,17 @@ namespace OpSync.Devp2p.Eth;
 
 /// <summary>The chain that a node follows: any one, not only of the OP Stack.</summary>
 /// <param name="NetworkId">The chain id, on OP Stack chains.</param>
-public sealed record EthChain(ulong NetworkId, ForkList Forks)
+/// <param name="ForksNow">Its forks. Those that are still to come may change.</param>
+public sealed record EthChain(ulong NetworkId, Func<ForkList> ForksNow)
 {
+    /// <summary>One whose forks stay as they are.</summary>
+    public EthChain(ulong networkId, ForkList forks)
+        : this(networkId, () => forks)
+    {
+    }
+
+    public ForkList Forks => ForksNow();
+
     internal EthStatus StatusOf(HeldBlocks held) => new(
         EthProtocol.Version, NetworkId, Forks.Genesis, Forks.At(held.Last, held.LastTimestamp), held.Range);
 

@@ -75,7 +75,7 @@ public static class GatewayHosting
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockStream>();
         services.AddSingleton<BlockLoads>();
-        services.AddSingleton(new CallerBudget(settings.Limits.BlockBytesMax, settings.Limits.CallerBlockBytesMax));
+        services.AddSingleton(new CallerBudget(() => (settings.Limits.BlockBytesMax, settings.Limits.CallerBlockBytesMax)));
         services.AddSingleton(s => new TokenBook(
             () => settings.Tokens, () => settings.JwtSecret, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton<PrometheusScrape>();
@@ -211,15 +211,16 @@ public static class GatewayHosting
         kestrel.Limits.MinResponseDataRate = new MinDataRate(bytesPerSecond: 240, gracePeriod: TimeSpan.FromSeconds(15));
         IServiceProvider services = kestrel.ApplicationServices;
         ILogger log = services.GetRequiredService<ILogger<GatewaySettings>>();
-        int max = limits.ConnectionsMax;
-        if (FileLimit.Read() is { } files && FileLimit.ConnectionsOf(files) < max)
+        int most = int.MaxValue;
+        if (FileLimit.Read() is { } files)
         {
-            max = FileLimit.ConnectionsOf(files);
-            Log.FewFiles(log, files, max, limits.ConnectionsMax);
+            most = FileLimit.ConnectionsOf(files);
+            if (most < limits.ConnectionsMax) Log.FewFiles(log, files, most, limits.ConnectionsMax);
         }
 
         ConnectionGate gate = new(
-            max, services.GetRequiredService<CallerMetrics>(), services.GetRequiredService<TimeProvider>(), log);
+            () => Math.Min(most, settings.Limits.ConnectionsMax), services.GetRequiredService<CallerMetrics>(),
+            services.GetRequiredService<TimeProvider>(), log);
         foreach (IPEndPoint endpoint in settings.Listen)
         {
             kestrel.Listen(endpoint, o =>

@@ -5,16 +5,19 @@ namespace OpSync.Gateway.Rpc;
 /// <summary>Threads for work that keeps a core busy: on the pool's own few threads each step of every other request would wait for it,
 /// here the system shares the cores out.</summary>
 /// <remarks>Thread-safe. Threads start with the first piece of work and end with this.</remarks>
-/// <param name="count">Threads, and as many pieces of work at a time as may wait for one.</param>
-internal sealed class BlockThreads(int count) : TaskScheduler, IDisposable
+/// <param name="count">Threads that there are to be now, 1 or more.</param>
+internal sealed class BlockThreads(Func<int> count) : TaskScheduler, IDisposable
 {
+    /// <summary>Pieces of work that run or wait for a thread: twice as many as there can be threads.</summary>
+    private const int WorkMax = 2_048;
+
     // Whoever finds no room waits for it without a thread: to put work in never blocks.
-    private readonly SemaphoreSlim _room = new(2 * count);
-    private readonly BlockingCollection<Task> _work = new(2 * count);
+    private readonly SemaphoreSlim _room = new(WorkMax);
+    private readonly BlockingCollection<Task> _work = new(WorkMax);
     private readonly Lock _lock = new();
     private int _started;
 
-    public override int MaximumConcurrencyLevel => count;
+    public override int MaximumConcurrencyLevel => count();
 
     public async Task<T> RunAsync<T>(Func<T> work)
     {
@@ -35,7 +38,7 @@ internal sealed class BlockThreads(int count) : TaskScheduler, IDisposable
     {
         lock (_lock)
         {
-            if (_started < count)
+            if (_started < count())
             {
                 _started++;
                 new Thread(Run) { IsBackground = true, Name = "opsync blocks" }.Start();
@@ -51,6 +54,15 @@ internal sealed class BlockThreads(int count) : TaskScheduler, IDisposable
 
     private void Run()
     {
-        foreach (Task task in _work.GetConsumingEnumerable()) TryExecuteTask(task);
+        foreach (Task task in _work.GetConsumingEnumerable())
+        {
+            TryExecuteTask(task);
+            lock (_lock)
+            {
+                if (_started <= count()) continue;
+                _started--;
+                return;
+            }
+        }
     }
 }

@@ -25,9 +25,9 @@ internal sealed class NamedBlocks(
     /// <summary>A smaller block is unpacked in less time than another thread takes to begin.</summary>
     private const int SmallBytes = 64 << 10;
 
-    private readonly BlockThreads _threads = new(settings.RpcLimits.BlocksMax);
+    private readonly BlockThreads _threads = new(() => settings.RpcLimits.BlocksMax);
     private readonly RecentMemory<StoredPayload> _read = new(ReadBytes, static block => block.Wire.Length);
-    private readonly CallerBudget _places = new(settings.RpcLimits.BlocksMax, settings.RpcLimits.CallerBlocksMax);
+    private readonly CallerBudget _places = new(() => (settings.RpcLimits.BlocksMax, settings.RpcLimits.CallerBlocksMax));
 
     public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
 

@@ -11,12 +11,12 @@ internal sealed class RpcBudgets
     {
         RpcLimits limits = settings.RpcLimits;
         Bodies = new CallerBudget(limits.BodiesBytesMax, limits.CallerBodiesBytesMax);
-        Answers = new CallerBudget(limits.AnswersBytesMax, limits.CallerAnswersBytesMax);
+        Answers = new CallerBudget(() => (settings.RpcLimits.AnswersBytesMax, limits.CallerAnswersBytesMax));
         Sockets = new LastingPlaces(
             "WebSockets", nameof(RpcLimits.SocketsMax), limits.SocketsMax, limits.CallerSocketsMax, metrics);
-        metrics.Watch(nameof(RpcLimits.BodiesBytesMax), () => Bodies.Used, limits.BodiesBytesMax);
-        metrics.Watch(nameof(RpcLimits.AnswersBytesMax), () => Answers.Used, limits.AnswersBytesMax);
-        metrics.Watch(nameof(RpcLimits.SocketsMax), () => Sockets.Used, limits.SocketsMax);
+        metrics.Watch(nameof(RpcLimits.BodiesBytesMax), () => Bodies.Used, () => limits.BodiesBytesMax);
+        metrics.Watch(nameof(RpcLimits.AnswersBytesMax), () => Answers.Used, () => settings.RpcLimits.AnswersBytesMax);
+        metrics.Watch(nameof(RpcLimits.SocketsMax), () => Sockets.Used, () => limits.SocketsMax);
     }
 
     public CallerBudget Bodies { get; }

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Telemetry;
@@ -7,9 +8,9 @@ namespace OpSync.Gateway.Security;
 
 /// <summary>Has the body of a request here before anything is done with it, or ends the request: the server's own limit on slow
 /// senders forgives one who sent much at first. JSON-RPC reads its bodies itself.</summary>
-internal sealed class BodyGuard(RequestDelegate next, GatewayLimits limits, TimeProvider time, CallerMetrics metrics)
+internal sealed class BodyGuard(RequestDelegate next, GatewaySettings settings, TimeProvider time, CallerMetrics metrics)
 {
-    private readonly CallerBudget _bodies = new(limits.BodiesBytesMax, limits.CallerBodiesBytesMax);
+    private readonly CallerBudget _bodies = new(settings.Limits.BodiesBytesMax, settings.Limits.CallerBodiesBytesMax);
 
     public async Task InvokeAsync(HttpContext context)
     {
@@ -21,6 +22,10 @@ internal sealed class BodyGuard(RequestDelegate next, GatewayLimits limits, Time
             return;
         }
 
+        // The server's own limit is that of the start.
+        GatewayLimits limits = settings.Limits;
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)
+            server.MaxRequestBodySize = limits.BodyBytesMax;
         using RequestBody body = new(_bodies, Caller.Of(context), limits.BodyBytesMax);
         RequestBody.Outcome outcome = await body.ReadAsync(request.BodyReader, limits.BodyTimeout, time);
         if (outcome != RequestBody.Outcome.Read)

@@ -4,7 +4,7 @@ namespace OpSync.Gateway.Security;
 /// Callers take turns: however much one of them waits for, another's next wish is met once there is room for it.</summary>
 /// <remarks>Thread-safe. Who waits is a request under way, so that waiters are bounded by the connections there may be.</remarks>
 /// <param name="limits">All there is, and the part of one caller: where that is less, some is kept for the others. They may
-/// change where nobody waits.</param>
+/// change: whoever waits then is looked at when the next one gives something back.</param>
 internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
 {
 

@@ -6,7 +6,7 @@ namespace OpSync.Gateway.Security;
 
 /// <summary>Closes connections beyond a limit, over all addresses that are listened on, counts them, and says so now and then. The
 /// server's own limit is one of each address.</summary>
-internal sealed class ConnectionGate(int max, CallerMetrics metrics, TimeProvider time, ILogger log)
+internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan s_toldAgainAfter = TimeSpan.FromMinutes(1);
 
@@ -21,7 +21,7 @@ internal sealed class ConnectionGate(int max, CallerMetrics metrics, TimeProvide
     {
         try
         {
-            if (Interlocked.Increment(ref _open) <= max)
+            if (Interlocked.Increment(ref _open) <= max())
             {
                 await next(connection);
                 return;
@@ -45,6 +45,6 @@ internal sealed class ConnectionGate(int max, CallerMetrics metrics, TimeProvide
             _toldAt = time.GetTimestamp();
         }
 
-        Log.ConnectionsFull(log, max);
+        Log.ConnectionsFull(log, max());
     }
 }

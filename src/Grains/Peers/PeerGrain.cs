@@ -85,10 +85,12 @@ internal sealed partial class PeerGrain(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
+    private PeerPolicyOptions OptionsNow => EndpointKey.Is(Key.Value) ? endpointOptions.Value.Over(peerOptions.Value)
+        : ExecutionKey.Is(Key.Value) ? peerOptions.Value.OfClients() : peerOptions.Value;
+
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        _options = EndpointKey.Is(Key.Value) ? endpointOptions.Value.Over(peerOptions.Value)
-            : ExecutionKey.Is(Key.Value) ? peerOptions.Value.OfClients() : peerOptions.Value;
+        _options = OptionsNow;
         _policy = new PeerPolicy(_options with { Configured = Document.Configured }, Document.Policy, time.GetUtcNow(), Now);
         NoteRules();
         StartTimer();
@@ -118,9 +120,7 @@ internal sealed partial class PeerGrain(
         if (setup.Configured && !Document.Configured)
         {
             Document.Configured = true;
-            _policy = new PeerPolicy(_options with { Configured = true }, _policy.Persist(), time.GetUtcNow(), Now);
-            _policy.SetMayGrantMore(_link.MayGrantMore);
-            _policy.SetLimit(_link.Limit, Now);
+            RenewPolicy();
             StartTimer();
         }
 
@@ -282,10 +282,19 @@ internal sealed partial class PeerGrain(
     {
         if (Epoch.Value > 0 && !Epoch.IsHeld && !await CommandsAsync()) return;
         Epoch.Awake();
+        if (_options != OptionsNow) RenewPolicy();
         if (_away || (Epoch.Value == 0 && Document.Addresses.Count > 0)) await ConnectAsync();
         if (_policy.Held.Count > 0 && (Now >= _decideAt || _policy.Held[^1] != _decidedLast)) await DecideAsync();
         TellChains(force: Now - _toldAt >= NoticePeriod);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
+    }
+
+    private void RenewPolicy()
+    {
+        _options = OptionsNow;
+        _policy = new PeerPolicy(_options with { Configured = Document.Configured }, _policy.Persist(), time.GetUtcNow(), Now);
+        _policy.SetMayGrantMore(_link.MayGrantMore);
+        _policy.SetLimit(_link.Limit, Now);
     }
 
     private void StartTimer()

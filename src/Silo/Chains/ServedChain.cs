@@ -38,7 +38,7 @@ public sealed record ServedChain
     public ChainSpec Spec { get; }
 
     /// <summary>Fingerprint of <see cref="Spec"/>. If it differs from an earlier one, the configuration has changed.</summary>
-    public string Rules { get; }
+    public string Rules { get => _now?.Rules ?? field; private init; }
 
     public IBlockStore Store { get; }
 
@@ -69,6 +69,10 @@ public sealed record ServedChain
     /// <summary>Both spellings of the protocol id, the one op-node registers first.</summary>
     public IReadOnlyList<string> Protocols { get; }
 
-    /// <summary>Goes on with other settings of how it is followed and kept, and of whom is asked.</summary>
-    public void Take(ServedChain now) => _now = now;
+    /// <summary>Goes on with other fork times, and other settings of how it is followed and kept and of whom is asked.</summary>
+    public void Take(ServedChain now)
+    {
+        Spec.Take(now.Spec);
+        _now = now;
+    }
 }

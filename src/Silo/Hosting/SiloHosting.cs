@@ -23,6 +23,7 @@ using OpSync.Sync.Accounts;
 using OpSync.Sync.Asking;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
+using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Hosting;
@@ -46,8 +47,9 @@ public static class SiloHosting
         IServiceCollection services = builder.Services;
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(settings);
-        services.AddSingleton(Options.Create(settings.Peers));
-        services.AddSingleton(Options.Create(settings.Endpoints));
+        services.AddSingleton<IOptions<PeerPolicyOptions>>(new PresentOptions<PeerPolicyOptions>(() => settings.Peers));
+        services.AddSingleton<IOptions<EndpointPolicyOptions>>(
+            new PresentOptions<EndpointPolicyOptions>(() => settings.Endpoints));
         services.AddSingleton(Options.Create(settings.Ranges));
         services.AddSingleton(Options.Create(settings.Writer));
         services.AddSingleton(Options.Create(settings.Serve));
@@ -120,7 +122,7 @@ public static class SiloHosting
             s.GetRequiredService<HttpOutlet>()));
         services.AddSingleton<IIncidentOutlet>(s => s.GetRequiredService<Webhooks>());
         services.AddSingleton<IPairLink>(s => new PairLink(
-            settings.Pair, s.GetRequiredService<HttpOutlet>(), s.GetRequiredService<TimeProvider>()));
+            () => settings.Pair, s.GetRequiredService<HttpOutlet>(), s.GetRequiredService<TimeProvider>()));
 
         // Hosted services stop in reverse: first the swarm, then the grains. What they handed over becomes durable last.
         services.AddHostedService(s => s.GetRequiredService<StoreWriter>());

@@ -20,6 +20,8 @@ namespace OpSync.Silo.Hosting;
 /// <summary>Everything a silo needs to know. The composition root of the process fills it; nothing below reads configuration.</summary>
 public sealed record SiloSettings
 {
+    private volatile SiloSettings? _now;   // what was taken since
+
     /// <summary>Chains with their open stores. The caller closes the stores after the silo has stopped.</summary>
     public required IReadOnlyList<ServedChain> Chains { get; init; }
 
@@ -50,10 +52,10 @@ public sealed record SiloSettings
     public int WindowBlocksMax { get; init; } = WindowShares.BlocksDefault;
 
     /// <summary>Limits for each peer that is asked.</summary>
-    public PeerPolicyOptions Peers { get; init; } = new();
+    public PeerPolicyOptions Peers { get => _now?.Peers ?? field; init; } = new();
 
     /// <summary>Limits for each RPC endpoint that is asked.</summary>
-    public EndpointPolicyOptions Endpoints { get; init; } = new();
+    public EndpointPolicyOptions Endpoints { get => _now?.Endpoints ?? field; init; } = new();
 
     /// <summary>Headers for endpoints, sources, L1 and nodes that want a key there.</summary>
     public ServerHeaders Keys { get; init; } = ServerHeaders.None;
@@ -97,8 +99,15 @@ public sealed record SiloSettings
     public WebhookSettings Webhooks { get; init; } = new();
 
     /// <summary>The second service for the same fleet; null for none.</summary>
-    public PairSettings? Pair { get; init; }
+    public PairSettings? Pair { get => _now?.Pair ?? field; init; }
 
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
+
+    /// <summary>Goes on with other rates towards peers and endpoints, and with another way to the second service.</summary>
+    public void Take(SiloSettings now)
+    {
+        _now = now;
+        Serve.Take(now.Serve);
+    }
 }

@@ -8,9 +8,9 @@ using OpSync.Silo.Asking;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Calls the gateway of the second service. The token is read for each call: a new one in the same file counts at
-/// once.</summary>
-internal sealed class PairLink(PairSettings? settings, HttpMessageHandler outlet, TimeProvider time) : IPairLink, IDisposable
+/// <summary>Calls the gateway of the second service.</summary>
+/// <param name="pair">Where it is now; null all the time if there is none.</param>
+internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler outlet, TimeProvider time) : IPairLink, IDisposable
 {
     private const int AnswerBytesMax = 1 << 20;
 
@@ -18,25 +18,21 @@ internal sealed class PairLink(PairSettings? settings, HttpMessageHandler outlet
 
     private readonly HttpMessageInvoker _http = new(outlet, disposeHandler: false);
 
-    public string? Address => settings?.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+    public string? Address => pair()?.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
     public async Task<(PairNews? Answer, string? Problem)> TellAsync(PairNews news)
     {
         using CancellationTokenSource deadline = new(AnswerMax, time);
         try
         {
-            string path = settings!.Url.AbsoluteUri.TrimEnd('/') + "/v1/fleet/pair";
+            PairSettings settings = pair()!;
+            string path = settings.Url.AbsoluteUri.TrimEnd('/') + "/v1/fleet/pair";
             using HttpRequestMessage request = new(HttpMethod.Post, path)
             {
                 Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(news, PairJson.Default.PairNews)),
             };
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-            if (settings.TokenFile is { } file)
-            {
-                string token = await File.ReadAllTextAsync(file, deadline.Token).ConfigureAwait(false);
-                request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
-            }
-
+            if (settings.Token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
             using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode) return (null, ProblemOf(response.StatusCode));
             await response.Content.LoadIntoBufferAsync(AnswerBytesMax, deadline.Token).ConfigureAwait(false);
@@ -51,9 +47,9 @@ internal sealed class PairLink(PairSettings? settings, HttpMessageHandler outlet
         {
             return (null, $"no answer within {AnswerMax.TotalSeconds:F0} s");
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or UnauthorizedAccessException or FormatException)
+        catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return (null, e is HttpRequestException ? ConnectionWords.Of(e) : $"the token cannot be used: {e.Message}");
+            return (null, ConnectionWords.Of(e));
         }
     }
 

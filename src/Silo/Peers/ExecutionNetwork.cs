@@ -36,8 +36,8 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
             if (!ForkList.TryCreate(chain.Spec, out ForkList? forks)) return null;
             StoredEthBlocks blocks = new(chain, time, _stopping.Token);
             EthNodeOptions options = new() { ClientName = new SwarmOptions().AgentVersion };
-            return new Member(chain, blocks, forks,
-                new EthNode(options, Key, new EthChain(chain.Spec.ChainId, forks), blocks, this, log, Time));
+            EthChain eth = new(chain.Spec.ChainId, () => ForkList.TryCreate(chain.Spec, out ForkList? now) ? now : forks);
+            return new Member(chain, blocks, eth, new EthNode(options, Key, eth, blocks, this, log, Time));
         }
     }
 
@@ -46,8 +46,10 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
 
     /// <summary>A chain in this network.</summary>
     /// <param name="Blocks">What is served of it.</param>
-    public sealed record Member(ServedChain Chain, StoredEthBlocks Blocks, ForkList Forks, EthNode Node)
+    public sealed record Member(ServedChain Chain, StoredEthBlocks Blocks, EthChain Eth, EthNode Node)
     {
+        public ForkList Forks => Eth.Forks;
+
         public ulong ChainId => Chain.Spec.ChainId;
 
         /// <summary>The fork id of the newest block.</summary>

@@ -22,8 +22,8 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
     private readonly RecentTable<PeerId, Held> _held = new(options.PeersMax);
-    private readonly BucketTable<PeerId> _local = new(
-        Math.Max(options.PeerRate / LocalPart, 0.1), Math.Max(options.PeerBurst / LocalPart, 1), options.PeersMax);
+    private BucketTable<PeerId>? _local;
+    private (double Rate, int Burst) _localLimits;
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
@@ -51,7 +51,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
             lock (_lock)
             {
                 TimeSpan now = Now;
-                TokenBucket bucket = _local.Get(peer, now);
+                TokenBucket bucket = LocalOf(peer, now);
                 int local = Math.Min(bucket.Available(now), max - taken);
                 bucket.TryTake(local, now);
                 lease = new ServeLease(local, bucket.WaitFor(1, now));
@@ -90,12 +90,21 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         }
     }
 
+    private TokenBucket LocalOf(PeerId peer, TimeSpan now)
+    {
+        (double Rate, int Burst) limits =
+            (Math.Max(options.PeerRate / LocalPart, 0.1), Math.Max(options.PeerBurst / LocalPart, 1));
+        if (_local is null || limits != _localLimits)
+            (_local, _localLimits) = (new BucketTable<PeerId>(limits.Rate, limits.Burst, options.PeersMax), limits);
+        return _local.Get(peer, now);
+    }
+
     private ServeAdmission TakeLocal(PeerId peer)
     {
         lock (_lock)
         {
             TimeSpan now = Now;
-            return _local.Get(peer, now).TryReserve(1, now, options.ThrottleMax, out TimeSpan wait)
+            return LocalOf(peer, now).TryReserve(1, now, options.ThrottleMax, out TimeSpan wait)
                 ? new ServeAdmission(null, wait)
                 : new ServeAdmission(nameof(options.PeerRate), TimeSpan.Zero);
         }

@@ -20,14 +20,9 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
-    private readonly TokenBucket _all = new(options.TotalRate, options.TotalBurst, TimeSpan.Zero);
-    private readonly BucketTable<IPAddress> _subnets =
-        new(options.PeerRate * options.SubnetFactor, options.PeerBurst * options.SubnetFactor, options.PeersMax);
-    private readonly BucketTable<IPAddress> _hosts =
-        new(options.PeerRate * options.HostFactor, options.PeerBurst * options.HostFactor, options.PeersMax);
-    private readonly BucketTable<PeerId> _peers = new(options.PeerRate, options.PeerBurst, options.PeersMax);
     private readonly Dictionary<PeerId, int> _open = [];            // bounded by the streams that are open
     private readonly Dictionary<IPAddress, int> _waitingBySubnet = [];   // bounded by what waits
+    private Tables _tables = new(options, TimeSpan.Zero);
     private int _waiting;
 
     /// <summary>Requests waiting for a token.</summary>
@@ -38,7 +33,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
     {
         get
         {
-            lock (_lock) return _peers.Count;
+            lock (_lock) return _tables.Peers.Count;
         }
     }
 
@@ -133,15 +128,38 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
     }
 
     /// <summary>The four buckets of a request, from the narrowest to the common one.</summary>
-    private TokenBucket[] Buckets(PeerId peer, IPAddress address, TimeSpan now) =>
-    [
-        _peers.Get(peer, now), _hosts.Get(AddressScope.Host(address), now), _subnets.Get(AddressScope.Subnet(address), now), _all,
-    ];
+    private TokenBucket[] Buckets(PeerId peer, IPAddress address, TimeSpan now)
+    {
+        if (_tables.Rates != RatesOf(options)) _tables = new Tables(options, now);
+        return
+        [
+            _tables.Peers.Get(peer, now), _tables.Hosts.Get(AddressScope.Host(address), now),
+            _tables.Subnets.Get(AddressScope.Subnet(address), now), _tables.All,
+        ];
+    }
+
+    private static (double, int, double, int) RatesOf(ServeOptions o) => (o.PeerRate, o.PeerBurst, o.TotalRate, o.TotalBurst);
 
     /// <summary>Refuses a request without cost: the buckets before the one that refused get their token back.</summary>
     private static ServeAdmission Refuse(TokenBucket[] buckets, int taken, string limit, TimeSpan now)
     {
         for (int i = 0; i < taken; i++) buckets[i].GiveBack(1, now);
         return new ServeAdmission(limit, TimeSpan.Zero);
+    }
+
+    /// <summary>All buckets at one setting of the rates. With another setting everybody begins with full ones.</summary>
+    private sealed class Tables(ServeOptions options, TimeSpan now)
+    {
+        public (double, int, double, int) Rates { get; } = RatesOf(options);
+
+        public TokenBucket All { get; } = new(options.TotalRate, options.TotalBurst, now);
+
+        public BucketTable<IPAddress> Subnets { get; } =
+            new(options.PeerRate * options.SubnetFactor, options.PeerBurst * options.SubnetFactor, options.PeersMax);
+
+        public BucketTable<IPAddress> Hosts { get; } =
+            new(options.PeerRate * options.HostFactor, options.PeerBurst * options.HostFactor, options.PeersMax);
+
+        public BucketTable<PeerId> Peers { get; } = new(options.PeerRate, options.PeerBurst, options.PeersMax);
     }
 }

@@ -8,6 +8,8 @@ namespace OpSync.Storage.Postgres;
 /// again, and if somebody else has it by then, <see cref="Lost"/> completes.</remarks>
 public sealed class PostgresSoleUse : IAsyncDisposable
 {
+    private const string Key = "hashtextextended('opsync sole use ' || current_schema(), 0)";
+
     /// <summary>How long a predecessor that was just killed may take to vanish.</summary>
     private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(10);
 
@@ -54,6 +56,22 @@ public sealed class PostgresSoleUse : IAsyncDisposable
         return use;
     }
 
+    /// <summary>True if a process has a schema for itself alone. False also where that cannot be asked.</summary>
+    public static async Task<bool> IsTakenAsync(PostgresOptions options, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        try
+        {
+            await using NpgsqlDataSource source = NpgsqlDataSource.Create(options.CompleteConnectionString());
+            await using NpgsqlCommand command = source.CreateCommand($"SELECT pg_try_advisory_xact_lock_shared({Key})");
+            return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is false;
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return false;   // whoever opens the database says why
+        }
+    }
+
     /// <summary>Lets others in.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -96,7 +114,7 @@ public sealed class PostgresSoleUse : IAsyncDisposable
             // Should this machine vanish without a word, the server finds out within half a minute.
             await using NpgsqlCommand command = new($"""
                 SELECT CASE WHEN NOT pg_is_in_recovery()
-                    THEN {_lock}(hashtextextended('opsync sole use ' || current_schema(), 0)) END,
+                    THEN {_lock}({Key}) END,
                   set_config('tcp_keepalives_idle', '10', false), set_config('tcp_keepalives_interval', '5', false),
                   set_config('tcp_keepalives_count', '4', false)
                 """, connection);

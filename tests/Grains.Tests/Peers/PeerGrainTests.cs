@@ -1,6 +1,8 @@
+using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Tests.Kit;
+using OpSync.Silo.Hosting;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
 using Xunit;
@@ -79,6 +81,21 @@ public sealed class PeerGrainTests
             new FetchAnswer(1, TimeSpan.Zero, RefusalReason.None), await world.Peer("peer").Fetch(PeerMessages.Order(30)));
         await World.UntilAsync(() => Task.FromResult(world.Crowd.Log.Length == 16), "Not all that was taken was asked.");
         Assert.Equal([.. Enumerable.Range(1, 15).Select(n => (ulong)n), 30UL], world.Crowd.Log.Select(a => a.Number).Order());
+    }
+
+    [Fact]
+    public async Task Peer_is_asked_at_the_rate_that_the_silo_has_now()
+    {
+        await using World world = await World.StartAsync();
+        await world.AddAsync(ScriptedPeer.Honest("peer"));
+
+        foreach (IServiceProvider silo in world.Silos.Services)
+        {
+            SiloSettings settings = silo.GetRequiredService<SiloSettings>();
+            settings.Take(settings with { Peers = new PeerPolicyOptions { Rate = 7, LearnsRate = false } });
+        }
+
+        await World.UntilAsync(async () => (await world.Peer("peer").GetReport()).Rate == 7, "The peer keeps its former rate.");
     }
 
     [Fact]

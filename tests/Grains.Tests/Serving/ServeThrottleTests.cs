@@ -26,6 +26,17 @@ public sealed class ServeThrottleTests
     }
 
     [Fact]
+    public void Other_rate_counts_at_once_also_for_a_peer_that_is_known()
+    {
+        ServeOptions options = new() { PeerRate = 1, PeerBurst = 1 };
+        ServeThrottle throttle = new(options, _time);
+        Assert.Equal([0, 1_000], Ask(throttle, _peers[0], 2));
+
+        options.Take(new ServeOptions { PeerRate = 4, PeerBurst = 2 });
+        Assert.Equal([0, 0, 250], Ask(throttle, _peers[0], 3));
+    }
+
+    [Fact]
     public void Throttling_of_one_peer_does_not_touch_another()
     {
         ServeThrottle throttle = new(new ServeOptions { PeerRate = 1, PeerBurst = 2 }, _time);
