@@ -50,6 +50,33 @@ public sealed class NodeTests : IDisposable
 
         string refused = (await Opsync.RunAsync([.. add, "--gateway", service.Address])).ExpectExit(2).Error;
         Assert.Contains("--save needs the configuration file", refused, StringComparison.Ordinal);
+        (await Opsync.RunBehindAsync(here, ["nodes", "remove", "replica"])).ExpectExit(0);
+        Assert.Empty(await ListAsync(service));
+
+        // Unasked, it names a copy of the secret, and a second command says all of the node anew.
+        string[] plain = [.. add.Where(static a => a != "--save")];
+        JsonNode added = (await Opsync.RunBehindAsync(here, [.. plain, "--sync-mode", "execution-layer"])).ExpectExit(0).Json;
+        Assert.True((bool)added["configured"]!);
+        Assert.Equal("consensus-layer", (string?)(await Opsync.RunBehindAsync(here, plain)).ExpectExit(0).Json["syncMode"]);
+        Assert.DoesNotContain("jwt.hex", await File.ReadAllTextAsync(config, Token), StringComparison.Ordinal);
+        await UntilAsync(service, "replica", "atTip");
+
+        // A container may lack the copy: the service has the secret all the same.
+        File.Move(config + ".replica.jwt", config + ".away");
+        Assert.Equal(0, await service.StopAsync());
+        await using Service again = await Service.StartAsAsync("up", "--p2p-listen", "none", "--config", config);
+        await UntilAsync(again, "replica", "atTip");
+        File.Move(config + ".away", config + ".replica.jwt");
+        (await Opsync.RunBehindAsync(here, ["nodes", "remove", "replica"])).ExpectExit(0);
+        Assert.Empty(await ListAsync(again));
+        Assert.False(File.Exists(config + ".replica.jwt"));
+
+        // A flag names the first node: an entry in the file would be mixed up with it.
+        Assert.Equal(0, await again.StopAsync());
+        await using Service flagged = await Service.StartAsAsync(
+            "up", "--p2p-listen", "none", "--config", config, "--engine", $"http://127.0.0.1:{FreePort.Find()}");
+        Assert.False((bool)(await Opsync.RunBehindAsync(here, plain)).ExpectExit(0).Json["configured"]!);
+        Assert.DoesNotContain("replica", await File.ReadAllTextAsync(config, Token), StringComparison.Ordinal);
     }
 
     [Fact]

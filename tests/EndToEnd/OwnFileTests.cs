@@ -58,6 +58,33 @@ public sealed class OwnFileTests : IDisposable
         Assert.Equal(8, Values().Entries("nodes").Count);
     }
 
+    [Theory]
+    [InlineData("[ A, B ]", "[  B ]")]
+    [InlineData("[ B, A ]", "[ B  ]")]
+    [InlineData("[ A ]", "[  ]")]
+    [InlineData("[\n  B, // b, too\n  A\n]", "[\n  B // b, too\n]")]
+    [InlineData("[\r\n  A,\r\n  B\r\n]", "[\r\n  B\r\n]")]
+    [InlineData("[ A /* a, */\n, B, ]", "[  /* a, */\n B, ]")]
+    public async Task Node_is_taken_out_and_all_else_stays(string before, string after)
+    {
+        await File.WriteAllTextAsync(Config, Whole(before), Token);
+        await FormerConfig.RemoveNodeAsync(Config, "n1", Token);
+        Assert.Equal(Whole(after), await File.ReadAllTextAsync(Config, Token));
+
+        static string Whole(string nodes) => $$"""{ "chains": [ { "network": "op-mainnet" } ], "nodes": {{nodes}} }"""
+            .Replace("A", Node(1).ToJsonString(), StringComparison.Ordinal)
+            .Replace("B", Node(2).ToJsonString(), StringComparison.Ordinal);
+    }
+
+    /// <summary>One without a name is called after its place in the list.</summary>
+    [Fact]
+    public async Task Node_stays_if_another_one_would_change_its_name()
+    {
+        await File.WriteAllTextAsync(Config, Written.Replace("\"name\": \"two\", ", "", StringComparison.Ordinal), Token);
+        await Assert.ThrowsAsync<UsageException>(() => FormerConfig.RemoveNodeAsync(Config, "one", Token));
+        Assert.Equal("one", Values().Text("nodes[0].name"));
+    }
+
     [Fact]
     public async Task Full_disk_leaves_the_file_as_it_was()
     {

@@ -107,7 +107,7 @@ internal static class InitCommand
         Console.Out.WriteLine($"\n{name} is written. With it, OpSync");
         foreach (string sentence in sentences) Window.Tell($"  - {sentence}.", indent: 4);
         string flag = name == Surroundings.DefaultFile ? "" : $" --config {name}";
-        Console.Out.WriteLine(FormerConfig.WhatHappens(target) is { } running
+        Console.Out.WriteLine(await FormerConfig.WhatHappensAsync(target, cancellationToken) is { } running
             ? $"\n{running}\nNext:  opsync status --watch" : $"\nNext:  opsync up --config {name}\nThen:  opsync status --watch");
         Console.Out.WriteLine($"If something is wrong:  opsync doctor{flag}");
         return ExitCode.Done;

@@ -1,10 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using OpSync.Cli.Configuration;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
-using OpSync.Cli.Trials;
 using OpSync.Codec.Json;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
@@ -16,9 +14,6 @@ internal static class NodesCommand
 {
     private static readonly TimeSpan FirstAnswer = TimeSpan.FromSeconds(3);
 
-    /// <summary>A service looks at its configuration every few seconds.</summary>
-    private static readonly TimeSpan TakeOver = TimeSpan.FromSeconds(15);
-
     public static Command Create()
     {
         RemoteOptions remote = new();
@@ -27,7 +22,9 @@ internal static class NodesCommand
             "nodes", "Execution clients and op-nodes that a running service keeps at the tip.",
             nodes.List("List nodes with their heads and what they wait for."),
             Add(remote, nodes),
-            nodes.Remove("Forget nodes. They keep what they have."),
+            nodes.Remove("Forget nodes. They keep what they have.", static async (client, name, cancellationToken) =>
+                await SavedNodes.FindAsync(client, cancellationToken) is { } saved
+                && await saved.RemoveAsync(name, cancellationToken)),
             nodes.One("show", "Show a node.", HttpMethod.Get, ""),
             Pause(remote, nodes),
             Resume(remote, nodes),
@@ -104,7 +101,7 @@ internal static class NodesCommand
             "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for instance http://10.0.0.22:9545");
         Option<bool> save = new("--save")
         {
-            Description = "Write it into the configuration file of the service here. From then on, the file says how it is kept",
+            Description = "Fail unless the configuration file here takes it. That names the secret's own file then, not a copy",
         };
         Command command = new("add", "Keep a node at the tip from now on, or change how.")
         {
@@ -133,21 +130,12 @@ internal static class NodesCommand
                 SyncMode = mode.Mode(parsed),
                 SkipSyncStartCheck = mode.Skips(parsed) ?? false,
             };
-            NodeReport? added = config is null ? null : (await AllAsync(client, cancellationToken)).FirstOrDefault(
-                n => n.Name == post.Name && n.IsConfigured);   // then only the file changes it
-            added ??= await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken);
-            if (config is not null)
-            {
-                JsonObject entry = EntryOf(post, parsed.GetValue(chain), parsed.GetValue(secret));
-                await FormerConfig.AddNodeAsync(config, entry, cancellationToken);
-                for (int tries = 0; tries < 30 && !added.IsConfigured; tries++)
-                {
-                    await Task.Delay(TakeOver / 30, cancellationToken);
-                    added = await client.GetAsync<NodeReport>($"/v1/nodes/{post.Name}", cancellationToken);
-                }
-
-                if (!added.IsConfigured) Window.Say($"The service does not go by {config} yet: 'opsync status' says why.");
-            }
+            SavedNodes? saved = config is null
+                ? await SavedNodes.FindAsync(client, cancellationToken) : new SavedNodes(client, config);
+            NodeReport added = saved is null
+                ? await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken)
+                : await saved.AddAsync(
+                    post, parsed.GetValue(chain), parsed.GetValue(secret), config is not null, cancellationToken);
 
             // Whether its URL and its secret are right, its first answer shows.
             for (int tries = 0; tries < 6 && added.State == NodeState.Starting; tries++)
@@ -159,24 +147,6 @@ internal static class NodesCommand
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
             else Print([added]);
         });
-    }
-
-    /// <summary>A node as the configuration has it.</summary>
-    private static JsonObject EntryOf(NodePostJson post, string? chain, string? secret)
-    {
-        JsonObject entry = new() { ["name"] = post.Name };
-        (string, string?)[] texts =
-        [
-            ("chain", chain), ("engine", post.Engine), ("jwtSecret", secret is null ? null : Path.GetFullPath(secret)),
-            ("rpc", post.Rpc), ("opNode", post.OpNode), ("driver", post.Driver), ("syncMode", post.SyncMode),
-        ];
-        foreach ((string setting, string? text) in texts)
-        {
-            if (text is not null) entry[setting] = text;
-        }
-
-        if (post.SkipSyncStartCheck) entry["skipSyncStartCheck"] = true;
-        return entry;
     }
 
     /// <summary>All nodes of a service.</summary>

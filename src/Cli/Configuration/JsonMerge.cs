@@ -53,6 +53,45 @@ internal sealed class JsonMerge
         }
     }
 
+    /// <summary>Takes a member or an entry out of a JSON object.</summary>
+    /// <param name="path">The names and indices that lead to it. If they lead to nothing, the text stays as it is.</param>
+    /// <exception cref="JsonException">The text is no JSON.</exception>
+    public static string Remove(ReadOnlyMemory<byte> text, params object[] path)
+    {
+        JsonMerge merge = new(text.ToArray(), static (_, _) => false);
+        Part above = merge.Read(), part = above;
+        foreach (object step in path)
+        {
+            Part? next =
+                step is int index ? part.Children.ElementAtOrDefault(index) : part.Children.Find(c => step.Equals(c.Name));
+            if (next is null) return merge.Write();
+            (above, part) = (part, next);
+        }
+
+        merge.Cut(above, above.Children.IndexOf(part));
+        return merge.Write();
+    }
+
+    /// <summary>Takes out a child with one comma, and its line if nothing else stands there.</summary>
+    private void Cut(Part above, int index)
+    {
+        Part part = above.Children[index];
+        int comma = CommaAfter(index), begin = part.Begin, end = comma == part.End ? comma + 1 : part.End;
+        if (comma < 0 && index > 0) comma = CommaAfter(index - 1);
+        if (comma >= 0 && comma != part.End) _edits.Add((comma, comma + 1, ""));
+        int before = _text.AsSpan(0, begin).LastIndexOfAnyExcept(" \t"u8);
+        bool isAlone = _text[before] == '\n' && _text.AsSpan(end).TrimStart(" \t\r"u8) is [(byte)'\n', ..];
+        _edits.Add(isAlone ? (before + 1, Array.IndexOf(_text, (byte)'\n', end) + 1, "") : (begin, end, ""));
+
+        int CommaAfter(int child)
+        {
+            int close = child + 1 < above.Children.Count ? above.Children[child + 1].Begin : above.End - 1;
+            (int found, int line) = FindEnd(above.Children[child].End, close);
+            while (found < 0 && line >= 0) (found, line) = FindEnd(line + 1, close);
+            return found;
+        }
+    }
+
     private Part Read()
     {
         Utf8JsonReader reader = new(_text, new JsonReaderOptions

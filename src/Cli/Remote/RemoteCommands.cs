@@ -52,7 +52,8 @@ internal sealed class RemoteCommands<T>(
     }
 
     /// <summary><c>remove</c>: forgets some of them, one after the other.</summary>
-    public Command Remove(string description)
+    /// <param name="first">May remove one in another way; true if it has.</param>
+    public Command Remove(string description, Func<GatewayClient, string, CancellationToken, Task<bool>>? first = null)
     {
         Argument<string[]> ids = Names();
         ids.Arity = ArgumentArity.OneOrMore;
@@ -60,6 +61,12 @@ internal sealed class RemoteCommands<T>(
         {
             foreach (string id in parsed.GetValue(ids)!.Distinct())
             {
+                if (first is not null && await first(client, id, cancellationToken))
+                {
+                    await SayGoneAsync(id, "Forgotten", isJson);
+                    continue;
+                }
+
                 await FindAsync(client, id, async found =>
                 {
                     await DeleteAsync(client, "/" + Uri.EscapeDataString(found), found, "Forgotten", isJson, cancellationToken);
@@ -161,6 +168,11 @@ internal sealed class RemoteCommands<T>(
         GatewayClient client, string suffix, string id, string done, bool isJson, CancellationToken cancellationToken)
     {
         await client.SendAsync(HttpMethod.Delete, path + suffix, null, cancellationToken);
+        await SayGoneAsync(id, done, isJson);
+    }
+
+    private async Task SayGoneAsync(string id, string done, bool isJson)
+    {
         GoneJson gone = new() { Kind = thing, Id = id };
         await Console.Out.WriteLineAsync(isJson ? GatewayClient.ToJson(gone) : $"{done}: {id}");
     }

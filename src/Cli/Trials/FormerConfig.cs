@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using OpSync.Cli.Commands;
 using OpSync.Cli.Configuration;
 using OpSync.Storage;
+using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Trials;
 
@@ -77,20 +78,61 @@ internal static class FormerConfig
             ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
     }
 
+    /// <summary>The names of the nodes and groups in a configuration, by their places; null for one without a name.</summary>
+    public static string?[] NodesOf(string file)
+    {
+        try
+        {
+            return TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out _) ? NodesOf(text) : [];
+        }
+        catch (JsonException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Puts a node into a configuration, or changes the one of its name.</summary>
     /// <param name="node">Its settings. Those that it does not have stay as they are.</param>
+    /// <param name="dropped">Settings that go all the same.</param>
     /// <exception cref="UsageException">The file stays as it was.</exception>
-    public static async Task AddNodeAsync(string file, JsonObject node, CancellationToken cancellationToken)
+    public static Task AddNodeAsync(
+        string file, JsonObject node, CancellationToken cancellationToken, params string[] dropped) => ChangeAsync(
+        file, text =>
+        {
+            int at = Array.IndexOf(NodesOf(text), Text(node, "name"));
+            foreach (string setting in dropped) text = Encoding.UTF8.GetBytes(JsonMerge.Remove(text, "nodes", at, setting));
+            return JsonMerge.Apply(text, new JsonObject { ["nodes"] = new JsonArray(node) },
+                static (known, entry) => Text(known, "name") == Text(entry, "name"));
+        }, cancellationToken);
+
+    /// <summary>Takes a node out of a configuration.</summary>
+    /// <exception cref="UsageException">The file stays as it was.</exception>
+    public static Task RemoveNodeAsync(string file, string name, CancellationToken cancellationToken) => ChangeAsync(
+        file, text =>
+        {
+            string?[] names = NodesOf(text);
+            int at = Array.IndexOf(names, name);
+            return at >= 0 && names[at..].Contains(null)
+                ? throw new IOException("a node behind this one has no name, and would be called otherwise. Give it one.")
+                : JsonMerge.Remove(text, "nodes", at);
+        }, cancellationToken);
+
+    private static string?[] NodesOf(ReadOnlyMemory<byte> text) =>
+        JsonMerge.Parse(text.Span) is JsonObject all && all["nodes"] is JsonArray nodes
+            ? [.. nodes.Select(static n => n is JsonObject node ? Text(node, "name") : null)] : [];
+
+    private static async Task ChangeAsync(
+        string file, Func<ReadOnlyMemory<byte>, string> change, CancellationToken cancellationToken)
     {
         try
         {
             await using FileStream turn = await TakeTurnAsync(file, cancellationToken);
             if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) throw new IOException($"it {error}");
-            string changed = JsonMerge.Apply(text, new JsonObject { ["nodes"] = new JsonArray(node) },
-                static (known, entry) => Text(known, "name") == Text(entry, "name"));
+            string changed = change(text);
 
-            // With a mistake the service would go on, and then refuse its next start.
-            ConfigProblem[] added = [.. FindMistakes(file, Encoding.UTF8.GetBytes(changed)).Except(FindMistakes(file, text))];
+            // With a mistake the service would go on, and then refuse its next start. Entries may have moved in their list.
+            ConfigProblem[] added = [.. FindMistakes(file, Encoding.UTF8.GetBytes(changed)).ExceptBy(
+                FindMistakes(file, text).Select(KindOf), KindOf)];
             if (added.Length > 0) throw new IOException($"it would have a mistake. {string.Join<ConfigProblem>(' ', added)}");
             await ReplaceAsync(file, changed, cancellationToken);
         }
@@ -98,6 +140,8 @@ internal static class FormerConfig
         {
             throw new UsageException($"The service has the node, but {file} stays as it was: {e.Message}");
         }
+
+        static (string, string) KindOf(ConfigProblem problem) => (Setting.Generic(problem.Path), problem.Text);
     }
 
     /// <summary>Replaces a configuration, and leaves the former one beside it. The file itself stays: the user of the service may
@@ -119,9 +163,12 @@ internal static class FormerConfig
     }
 
     /// <summary>What becomes of a new configuration where a service runs with the former one; null where none does.</summary>
-    public static string? WhatHappens(string file)
+    public static async Task<string?> WhatHappensAsync(string file, CancellationToken cancellationToken)
     {
-        if (!File.Exists(BackupOf(file)) || Plan(file) is not { } now || !StateDirectory.IsInUse(now.DataDir)) return null;
+        if (!File.Exists(BackupOf(file)) || Plan(file) is not { } now) return null;
+        bool isRunning = now.Postgres is { } database
+            ? await PostgresSoleUse.IsTakenAsync(database, cancellationToken) : StateDirectory.IsInUse(now.DataDir);
+        if (!isRunning) return null;
         IReadOnlyList<string> restart = Plan(BackupOf(file)) is { } former ? PlanChanges.Find(former, former, now).Restart : [];
         return "The service that runs here takes it over within seconds"
             + (restart.Count == 0 ? "." : $", but for {string.Join(", ", restart)}: that counts after a restart.");

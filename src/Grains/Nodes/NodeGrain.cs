@@ -89,12 +89,16 @@ internal sealed class NodeGrain(
         NodeDocument Change(NodeDocument former)
         {
             bool isSameNode = (former.ChainId, former.Kind, former.Url) == (setup.ChainId, setup.Kind, setup.Url);
+
+            // While its file is missing, the former secret is as good as any.
+            bool keepsSecret =
+                (isSameNode && setup.Lacks is not null) || former.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
             return former with
             {
                 ChainId = setup.ChainId,
                 Kind = setup.Kind,
                 Url = setup.Url,
-                JwtSecret = former.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret) ? former.JwtSecret : setup.JwtSecret,
+                JwtSecret = keepsSecret ? former.JwtSecret : setup.JwtSecret,
                 SyncMode = setup.SyncMode,
                 SkipsStartCheck = setup.SkipsStartCheck,
                 IsConfigured = setup.IsConfigured,
