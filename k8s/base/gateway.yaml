@@ -29,6 +29,7 @@ spec:
         runAsNonRoot: true
         runAsUser: 1654
         runAsGroup: 1654
+        fsGroup: 1654
         seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
@@ -45,10 +46,9 @@ spec:
           env:
             - name: OPSYNC_POSTGRES
               valueFrom: { secretKeyRef: { name: opsync-postgres, key: connection-string } }
-            - name: OPSYNC_HTTP_TOKENS_0_HASH
-              valueFrom: { secretKeyRef: { name: opsync-tokens, key: operator-hash } }
-            - name: OPSYNC_HTTP_TOKENS_1_HASH
-              valueFrom: { secretKeyRef: { name: opsync-tokens, key: metrics-hash } }
+            # Files, since a variable never changes in a pod that runs.
+            - { name: OPSYNC_HTTP_TOKENS_0_HASH_FILE, value: /etc/opsync-tokens/operator-hash }
+            - { name: OPSYNC_HTTP_TOKENS_1_HASH_FILE, value: /etc/opsync-tokens/metrics-hash }
           ports:
             - { name: http, containerPort: 8645 }
           # Alive means that it answers.
@@ -82,10 +82,20 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: config, mountPath: /etc/opsync, readOnly: true }
+            - { name: tokens, mountPath: /etc/opsync-tokens, readOnly: true }
             - { name: tmp, mountPath: /tmp }
       volumes:
         - name: config
           configMap: { name: opsync-config }
+        - name: tokens
+          secret:
+            secretName: opsync-tokens
+            defaultMode: 0440
+            # An overlay may give the hashes in variables instead.
+            optional: true
+            items:
+              - { key: operator-hash, path: operator-hash }
+              - { key: metrics-hash, path: metrics-hash }
         - name: tmp
           emptyDir: { sizeLimit: 64Mi }
 ---

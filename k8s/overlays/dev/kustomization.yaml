@@ -11,8 +11,9 @@ images:
   - { name: opsync-silo, newName: opsync, newTag: 0.1.0 }
   - { name: opsync-gateway, newName: opsync, newTag: 0.1.0 }
 configMapGenerator:
-  # The name gets a hash of the content, so a change of the settings rolls the pods.
+  # The name stays, so pods that run get a change of the settings and are not replaced.
   - name: opsync-config
     files: [opsync.json]
+    options: { disableNameSuffixHash: true }
 patches:
   - path: silo.yaml

@@ -12,9 +12,10 @@ images:
   - { name: opsync-silo, newName: registry.example/opsync, newTag: 0.1.0 }
   - { name: opsync-gateway, newName: registry.example/opsync, newTag: 0.1.0 }
 configMapGenerator:
-  # The name gets a hash of the content, so a change of the settings rolls the pods.
+  # The name stays, so pods that run get a change of the settings and are not replaced.
   - name: opsync-config
     files: [opsync.json]
+    options: { disableNameSuffixHash: true }
 patches:
   - path: silo.yaml
   - path: gateway.yaml

@@ -22,7 +22,6 @@ internal static class Kustomization
     {
         List<JsonObject> objects = [];
         Accumulate(objects, directory);
-        NameConfigMaps(objects);
         return [.. objects.Select(o => new Manifest(o))];
     }
 
@@ -71,7 +70,8 @@ internal static class Kustomization
 
         foreach (JsonObject added in Yaml.ReadAll(File.ReadAllText(path), path).Cast<JsonObject>())
         {
-            if (added["kind"]!.ToString() == "ConfigMap") throw new InvalidDataException($"{path}: a ConfigMap is to be generated, so that its change rolls the pods.");
+            if (added["kind"]!.ToString() == "ConfigMap")
+                throw new InvalidDataException($"{path}: a ConfigMap is to be generated from files that can be checked.");
             Add(objects, path, added);
         }
     }
@@ -84,7 +84,7 @@ internal static class Kustomization
 
     private static void Generate(List<JsonObject> objects, JsonObject generator, string directory)
     {
-        Refuse(generator, "configMapGenerator", "name", "files");
+        Refuse(generator, "configMapGenerator", "name", "files", "options");
         Add(objects, directory, new JsonObject
         {
             ["apiVersion"] = "v1",
@@ -93,6 +93,8 @@ internal static class Kustomization
             ["data"] = new JsonObject(Texts(generator, "files")
                 .Select(f => KeyValuePair.Create(Path.GetFileName(f), (JsonNode?)File.ReadAllText(Path.Combine(directory, f))))),
         });
+        if (generator["options"]?.ToJsonString() != """{"disableNameSuffixHash":true}""")
+            throw new InvalidDataException("A ConfigMap keeps its name: with another one, each change replaces the pods.");
     }
 
     private static void Patch(List<JsonObject> objects, JsonObject patch, string directory)
@@ -134,21 +136,6 @@ internal static class Kustomization
         foreach (JsonObject container in new Manifest(o).Containers.Where(c => c["image"]!.ToString() == image["name"]!.ToString()))
         {
             container["image"] = $"{image["newName"] ?? image["name"]}:{image["newTag"]}";
-        }
-    }
-
-    /// <summary>Gives the maps, all of them generated, the names with their hashes, and those to the volumes that refer to them.</summary>
-    private static void NameConfigMaps(List<JsonObject> objects)
-    {
-        foreach (JsonObject map in objects.Where(o => o["kind"]!.ToString() == "ConfigMap"))
-        {
-            string name = map["metadata"]!["name"]!.ToString();
-            string full = GeneratedName.Of(name, map["data"]!.AsObject());
-            map["metadata"]!["name"] = full;
-            foreach (JsonObject volume in objects.SelectMany(o => new Manifest(o).Volumes).Where(v => v["configMap"]?["name"]?.ToString() == name))
-            {
-                volume["configMap"]!["name"] = full;
-            }
         }
     }
 

@@ -26,7 +26,7 @@ public sealed class RenderingTests
     [Theory]
     [InlineData("resources: []\nnamePrefix: x-\n", "'namePrefix' is not known here")]
     [InlineData("configMapGenerator: [{ name: a, literals: [x=y] }]\n", "'literals' of configMapGenerator is not known here")]
-    [InlineData("configMapGenerator: [{ name: a }, { name: a }]\n", "is there twice")]
+    [InlineData("configMapGenerator: [{ name: a }]\n", "keeps its name")]
     [InlineData("patches: [{ path: account.yaml }]\n", "there is no ServiceAccount one")]
     [InlineData("resources: [account.yaml, account.yaml]\n", "is there twice")]
     [InlineData("resources: [map.yaml]\n", "is to be generated")]

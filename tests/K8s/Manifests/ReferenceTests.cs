@@ -80,7 +80,9 @@ public sealed partial class ReferenceTests
         (string Name, string Key)[] secrets =
         [
             .. objects.SelectMany(o => Manifest.Within(o.Node)).Select(n => n["secretKeyRef"] ?? n["credentials"]).OfType<JsonObject>().Select(r => (r["name"]!.ToString(), r["key"]!.ToString())),
-            .. objects.SelectMany(o => o.Volumes).Select(v => v["secret"]).OfType<JsonObject>().Select(s => (s["secretName"]!.ToString(), "opsync-silo-N.key")),
+            .. objects.SelectMany(o => o.Volumes).Select(v => v["secret"]).OfType<JsonObject>().SelectMany(s =>
+                Manifest.Items(s["items"]).Select(i => i["key"]!.ToString()).DefaultIfEmpty("opsync-silo-N.key")
+                    .Select(key => (s["secretName"]!.ToString(), key))),
         ];
 
         Assert.Subset(there, referred);

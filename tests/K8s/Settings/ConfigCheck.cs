@@ -15,12 +15,17 @@ internal static partial class ConfigCheck
     /// <param name="arguments">Arguments of the container, the role first.</param>
     /// <param name="variables">Environment of the container.</param>
     /// <param name="settings">Content of opsync.json.</param>
-    public static async Task<string> RunAsync(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> variables, string settings)
+    /// <param name="files">Mounted files that variables may name, with their contents.</param>
+    public static async Task<string> RunAsync(
+        IReadOnlyList<string> arguments, Dictionary<string, string> variables, string settings,
+        IReadOnlyDictionary<string, string>? files = null)
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("opsync-k8s-");
         try
         {
             await File.WriteAllTextAsync(Path.Combine(directory.FullName, "opsync.json"), settings);
+            foreach ((string name, string path) in variables.Where(v => files?.ContainsKey(v.Value) == true).ToArray())
+                await File.WriteAllTextAsync(variables[name] = Path.Combine(directory.FullName, name), files![path]);
             string[] mapped = [.. arguments.Skip(1).Select(a => a.Replace(ConfigDirectory, directory.FullName + "/", StringComparison.Ordinal))];
             (int exitCode, string output, string error) = await OpsyncAsync(["config", "check", "--role", arguments[0], .. mapped], variables, directory.FullName);
             // Network policies, or the compose file's own network, keep others away from the silos' ports.

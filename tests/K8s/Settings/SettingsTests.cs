@@ -24,7 +24,15 @@ public sealed partial class SettingsTests
         JsonObject container = Assert.Single(objects.Single(o => o.ToString() == workload).Containers);
         string settings = Assert.Single(Assert.Single(objects, o => o.Kind == "ConfigMap").Node["data"]!.AsObject()).Value!.ToString();
 
-        string output = await ConfigCheck.RunAsync(Arguments(container["args"]), Variables(container), settings);
+        // Only files change in a pod that runs.
+        Assert.DoesNotContain(Manifest.Within(container), n => n["secretKeyRef"]?["name"]?.ToString() == "opsync-tokens");
+        Dictionary<string, string> files = objects.Single(o => o.ToString() == workload).Volumes.SelectMany(v =>
+            from mount in Manifest.Items(container["volumeMounts"])
+            where mount["name"]!.ToString() == v["name"]!.ToString()
+            from item in Manifest.Items(v["secret"]?["items"])
+            select $"{mount["mountPath"]}/{item["path"]}").ToDictionary(f => f, _ => Hash);
+
+        string output = await ConfigCheck.RunAsync(Arguments(container["args"]), Variables(container), settings, files);
 
         HashSet<long> ports = [.. Manifest.Items(container["ports"]).Select(p => p["containerPort"]!.GetValue<long>())];
         if (workload.StartsWith("StatefulSet", StringComparison.Ordinal))
@@ -85,7 +93,7 @@ public sealed partial class SettingsTests
             {
                 "metadata.name" => "opsync-silo-0",
                 "status.podIP" => "10.1.2.3",
-                _ => variable["valueFrom"]!["secretKeyRef"]!["name"]!.ToString() == "opsync-postgres" ? Connection : Hash,
+                _ => Connection,
             });
             variables[variable["name"]!.ToString()] = Reference().Replace(value, m => variables[m.Groups[1].Value]);
         }
