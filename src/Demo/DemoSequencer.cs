@@ -86,7 +86,7 @@ public static class DemoSequencer
         }
     }
 
-    private static AppendItem Sign(SampleBlock block, SampleSequencer sequencer)
+    internal static AppendItem Sign(SampleBlock block, SampleSequencer sequencer)
     {
         BlockFacts facts = block.Facts;
         StoredBlock stored = new(
@@ -95,7 +95,7 @@ public static class DemoSequencer
     }
 
     /// <summary>Takes every message for good: the sequencer knows best.</summary>
-    private sealed class Believer(ChainSpec chain) : IGossipHandler
+    internal sealed class Believer(ChainSpec chain) : IGossipHandler
     {
         public GossipId IdOf(string topic, ReadOnlySpan<byte> data)
         {

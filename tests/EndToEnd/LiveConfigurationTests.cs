@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Http.Json;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -70,6 +70,57 @@ public sealed class LiveConfigurationTests : IDisposable
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 
+    [Long]
+    [Fact]
+    public async Task Fork_time_in_a_rollup_file_counts_without_a_restart()
+    {
+        const ulong Time = 4_000_000_000;
+        await using LeashedSequencer sequencer = await LeashedSequencer.StartAsync(_temp.Path, Token);
+        await MakeEnginesAsync(sequencer.Rollup, sequencer.Address, sequencer.Signer, 1);
+        Write([0], "one");
+        await using Service service = await StartAsync();
+        await UntilAsync(service, "one", 0);
+
+        JsonNode rollup = JsonNode.Parse(await File.ReadAllTextAsync(sequencer.Rollup, Token))!;
+        rollup[RollupConfig.KeyOf(Fork.Jovian)] = Time;
+        await File.WriteAllTextAsync(sequencer.Rollup, rollup.ToJsonString(), Token);
+        string kept = _temp[$"data/{rollup["l2_chain_id"]}/chain.json"];
+        await TestTime.UntilAsync(() => File.ReadAllTextAsync(kept, Token), HasTime);
+        service.Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", "one");
+        await TestTime.UntilAsync(
+            async () => await (await service.Http.PostAsJsonAsync(
+                $"/rpc/{rollup["l2_chain_id"]}", new { jsonrpc = "2.0", id = 1, method = "optimism_rollupConfig" }, Token))
+                .Content.ReadAsStringAsync(Token),
+            HasTime, static text => text);
+        await UntilTroubleAsync(service, "one", null);
+        sequencer.Leash = () => _engines[0].Head + 2;
+        await sequencer.GrowAsync(4);
+        await _engines[0].DisposeAsync();
+
+        static bool HasTime(string text) => text.Contains($"{Time}", StringComparison.Ordinal);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Second_service_with_a_database_is_told_from_another_program_at_its_port()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer postgres = await PostgresServer.StartAsync();
+        string database = await postgres.CreateDatabaseAsync();
+        string[] settings = ["--rollup", DevnetBlocks.Rollup, "--data-dir", _temp["data"], "--postgres"];
+        await using Service service = await Service.StartAsync([.. settings, database]);
+        Assert.Contains("OpSync runs already", await StartAgainAsync(database), StringComparison.Ordinal);
+        Assert.Contains("another program", await StartAgainAsync(await postgres.CreateDatabaseAsync()), StringComparison.Ordinal);
+
+        // So 'opsync init' knows it, too.
+        Save($$"""{ "postgres": "{{database}}", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ] }""");
+        File.Copy(_temp["opsync.json"], _temp["opsync.json.bak"]);
+        Assert.NotNull(await Cli.Trials.FormerConfig.WhatHappensAsync(_temp["opsync.json"], Token));
+
+        async Task<string> StartAgainAsync(string at) =>
+            (await Opsync.RunAsync(["up", "--http-listen", service.EndPoint, .. settings, at])).ExpectExit(1).Error;
+    }
+
     /// <summary>A client reads its secret when it is started: until then it wants the former one.</summary>
     [Long]
     [Fact]
@@ -104,8 +155,8 @@ public sealed class LiveConfigurationTests : IDisposable
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();
         using Certificates certificates = new(_temp["tls"]);
-        await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
-        await MakeEnginesAsync(sequencer, 40);
+        await using LeashedSequencer sequencer = await LeashedSequencer.StartAsync(_temp.Path, Token);
+        await MakeEnginesAsync(sequencer.Rollup, sequencer.Address, sequencer.Signer, 40);
         int siloPort = FreePort.Find(), gatewayPort = FreePort.Find();
         _template = $$"""
             { "postgres": "{{await postgres.CreateDatabaseAsync()}}", "health": { "listen": "127.0.0.1:{{FreePort.Find()}}" },
@@ -118,39 +169,33 @@ public sealed class LiveConfigurationTests : IDisposable
         await using Service service = await Service.StartAsAsync("gateway", "--config", _temp["opsync.json"]);
         await UntilAsync(service, "one", all);
 
-        // What a process does for the first time takes longer, whatever happens to its configuration.
-        ulong warm = _engines[0].Head + 20;
-        await TestTime.UntilAsync(() => Task.FromResult(_engines[0].Head), h => h >= warm);
-
-        ConcurrentBag<ulong> behind = [];
-        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        Task watching = Task.Run(
-            async () =>
-            {
-                while (!end.IsCancellationRequested)
-                {
-                    ulong[] heads = [.. half.Select(i => _engines[i].Head)];
-                    behind.Add(heads.Max() - heads.Min());
-                    await Task.Delay(50, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                }
-            }, Token);
+        // From here on, the chain goes on only while no client that stays is more than two blocks behind it.
+        await sequencer.GrowAsync(5);
+        sequencer.Leash = () => half.Min(i => _engines[i].Head) + 2;
         for (int round = 0; round < 3; round++)
         {
-            Write(half, $"round-{round}");
-            await UntilAsync(service, $"round-{round}", half);
+            string token = $"round-{round}";
+            Write(half, token);
+            await UntilAsync(service, token, half);
+            await sequencer.GrowAsync(3);
             await File.WriteAllTextAsync(_temp["headers"], $"http://127.0.0.1:1\nX-Api-Key: {round}\n", Token);
             certificates.Renew();
             Save(_config[..^10]);
-            await UntilTroubleAsync(service, $"round-{round}", "configurationMistake");
-            Write(all, $"round-{round}");
-            await UntilAsync(service, $"round-{round}", all);
-            Assert.Equal(certificates.Current.SerialNumber, await certificates.ShownAtAsync(gatewayPort));
+            await UntilTroubleAsync(service, token, "configurationMistake");
+            await TestTime.UntilAsync(() => certificates.ShownAtAsync(gatewayPort), s => s == certificates.Current.SerialNumber);
+            await sequencer.GrowAsync(3);
+
+            // The others must not wait for those that come back: these hang until the chain has grown, and are restarted.
+            ScriptedEngine[] hanging = round == 0 ? [.. all.Except(half).Select(i => _engines[i])] : [];
+            foreach (ScriptedEngine engine in hanging) engine.IsStuck = true;
+            Write(all, token);
+            await TestTime.UntilAsync(
+                async () => (await AskAsync(service, token, "/v1/nodes/n39")).StatusCode, static s => s == HttpStatusCode.OK);
+            await sequencer.GrowAsync(5);
+            foreach (ScriptedEngine engine in hanging) (engine.IsStuck, engine.IsUp, engine.IsUp) = (false, false, true);
+            await UntilAsync(service, token, all);
         }
 
-        await end.CancelAsync();
-        await watching;
-        TestContext.Current.TestOutputHelper!.WriteLine($"at most {behind.Max()} blocks behind");
-        Assert.True(behind.Max() <= 2, $"A client that stayed was {behind.Max()} blocks behind.");
         Assert.All(_engines, static e => Assert.Empty(e.Model.Mistakes));
 
         // No command removes a node of the file, so the last ones have to leave with it, too.
@@ -186,15 +231,18 @@ public sealed class LiveConfigurationTests : IDisposable
         foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
     }
 
-    private async Task MakeEnginesAsync(Sequencer sequencer, int count)
+    private Task MakeEnginesAsync(Sequencer sequencer, int count) =>
+        MakeEnginesAsync(sequencer.Rollup, sequencer.Address, sequencer.Signer, count);
+
+    private async Task MakeEnginesAsync(string rollup, string peer, string signer, int count)
     {
-        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _));
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(rollup, Token), out ChainSpec? chain, out _));
         for (int i = 0; i < count; i++) _engines.Add(new ScriptedEngine(chain));
         await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(_engines[0].JwtSecret), Token);
         await File.WriteAllTextAsync(_temp["headers"], "", Token);
         _config = $$"""
             { "dataDir": "data", "fetch": { "headers": "headers" }, "p2p": { "listen": "none" }, "nodes": [ NODES ],
-              "chains": [ { "rollup": "{{sequencer.Rollup}}", "peers": "{{sequencer.Address}}", "signer": "{{sequencer.Signer}}",
+              "chains": [ { "rollup": "{{rollup}}", "peers": "{{peer}}", "signer": "{{signer}}",
                             "follow": { "depth": "all" } } ],
               "http": { "listen": "127.0.0.1:{{FreePort.Find()}}",
                         "tokens": [ { "name": "t", "hash": "HASH", "scopes": "read,admin" } ] } }
