@@ -114,8 +114,10 @@ public sealed class ReceiptTests
         hasTime.Set();
     }
 
-    [Fact]
-    public async Task Request_that_has_no_time_left_for_a_nonce_is_told_to_come_again()
+    [Theory]
+    [InlineData(3)]
+    [InlineData(60)]
+    public async Task Request_that_has_no_time_left_for_a_nonce_is_told_to_come_again(int waited)
     {
         using ManualResetEventSlim hasTime = new();
         await using Client client = new(Chain, static _ => null)
@@ -127,7 +129,7 @@ public sealed class ReceiptTests
             },
         };
         await using RpcHost host = await StartAsync(client);
-        RpcCaller caller = new(default, null!, null!, 0, Token) { Waited = TimeSpan.FromMinutes(1) };
+        RpcCaller caller = new(default, null!, null!, 0, Token) { Waited = TimeSpan.FromSeconds(waited) };
         await using Utf8JsonWriter nowhere = new(Stream.Null);
         RpcCall call = new(RpcHost.Chain(s_chain.Spec), "eth_getBlockByNumber", default, nowhere, 1 << 20, caller);
         Exception? refused = await Record.ExceptionAsync(() => host.Services.GetRequiredService<DepositReceipts>().WriteAsync(

@@ -158,6 +158,8 @@ internal sealed class StoreSimulation : IDisposable
             while (Writer.PruneBelow(below, 50).More)
             {
             }
+
+            if (_disk.HasCrashed) throw new IOException("The process died where a failure is not told.");
         }
         catch (IOException)
         {
@@ -195,6 +197,7 @@ internal sealed class StoreSimulation : IDisposable
             Count("no room to move");
         }
 
+        if (_disk.HasFailed) return;   // a file that did not go is deleted next time
         long used = Used;
         long needed = _acknowledged.Sum(static n => (long)Blocks[n].Wire.Length + PayloadRecord.PrefixSize(Blocks[n]));
         Require(used <= (2 * needed) + FileBytes + GroupBytesMax, $"{used} bytes are in use for {needed}");

@@ -38,15 +38,16 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
     /// <param name="only">Place of the only transaction that is written; null for all.</param>
     public async Task WriteAsync(RpcCall call, BlockName? name, int? only, Writer write)
     {
-        bool mayAsk = call.Caller.Waited < 2 * WaitMax || !IsSlow(call.Chain.ChainId);
+        bool hasTime = call.Caller.Waited < 2 * WaitMax, isLeftOut = !hasTime && IsSlow(call.Chain.ChainId);
         ReceiptsPlace? missing = null;
         await blocks.WriteAsync(call, name, (result, payload) =>
         {
             Receipt[]? kept = logs.FindKept(payload.BlockHash);
-            if (kept is not null || !mayAsk || !NeedsReceipt(payload, only)) write(result, payload, kept);
+            if (kept is not null || isLeftOut || !NeedsReceipt(payload, only)) write(result, payload, kept);
             else missing = BlockLogs.PlaceOf(payload);
         });
         if (missing is not { } place) return;
+        if (!hasTime) throw NoTimeLeft();
 
         // Nobody holds the block while a client is asked.
         Receipt[]? receipts = await AskAsync(call, place);
@@ -63,6 +64,8 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
         return false;
     }
 
+    private static RpcException NoTimeLeft() => new(RpcError.NotNow("the request has no time left for the nonces of deposits"));
+
     private bool IsSlow(ulong chainId) => _slow.TryGetValue(chainId, out long at) && time.GetElapsedTime(at) < Rest;
 
     private async Task<Receipt[]?> AskAsync(RpcCall call, ReceiptsPlace place)
@@ -77,7 +80,7 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
         }
         catch (TimeoutException) when (patience < WaitMax / 2 && !IsSlow(call.Chain.ChainId))
         {
-            throw new RpcException(RpcError.NotNow("the nonces of its deposits are being fetched"));
+            throw NoTimeLeft();
         }
         catch (TimeoutException)
         {

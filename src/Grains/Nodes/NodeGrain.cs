@@ -392,7 +392,8 @@ internal sealed class NodeGrain(
         }
 
         // The chain hears of it too: if others agree, a block is wrong for everybody. What any node has executed is right.
-        if (feed.Client is not { } client) return;
+        // Who is paused and away is forgotten: so a person silences a client that takes what it should not.
+        if (feed.Client is not { } client || (Document.IsHalted && feed.Word.Executed is null)) return;
         bool isJudge = feed is EngineQueue;
         ClientStanding standing = new(
             Name, client, feed.Server?.Address, feed.Word.Executed, isJudge ? feed.Word.Refused : null,
@@ -401,7 +402,14 @@ internal sealed class NodeGrain(
         TimeSpan pause = standing == _said ? SayAgainPeriod : SayPeriod;
         if (_said?.Refused == standing.Refused && _said is not null && time.GetElapsedTime(_saidAt) < pause) return;
         (_said, _saidAt) = (standing, time.GetTimestamp());
-        await GrainFactory.GetHeads(Document.ChainId).ClientStands(standing);
+        try
+        {
+            await GrainFactory.GetHeads(Document.ChainId).ClientStands(standing);
+        }
+        catch (Exception e) when (Outage.Is(e))
+        {
+            // It is said again soon. The node gets its blocks meanwhile.
+        }
     }
 
     private NodeReport Locked() => new()

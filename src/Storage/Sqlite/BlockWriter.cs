@@ -214,17 +214,27 @@ internal sealed class BlockWriter : IDisposable
         }
 
         HashSet<int> wanted = [.. known.Select(static k => k.File)];
-        Delete(_files.List().Where(f => f < newest && !wanted.Contains(f)));
+        Delete([.. _files.List().Where(f => f < newest && !wanted.Contains(f))]);
     }
 
-    private void Delete(IEnumerable<int> files)
+    /// <summary>Deletes these, and those that could not be deleted before. Only a first failure is told: a file that never goes
+    /// must not stop each later prune.</summary>
+    private void Delete(List<int> files)
     {
+        int[] before = [.. _unwanted];
         _unwanted.UnionWith(files);
-        foreach (int file in _unwanted.ToArray())
+        foreach (int file in files.Concat(before))
         {
-            _beforeStep?.Invoke(DiskStep.Delete, file);
-            _files.Delete(file);
-            _unwanted.Remove(file);
+            try
+            {
+                _beforeStep?.Invoke(DiskStep.Delete, file);
+                _files.Delete(file);
+                _unwanted.Remove(file);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException && before.Contains(file))
+            {
+                // The next call tries it again.
+            }
         }
     }
 

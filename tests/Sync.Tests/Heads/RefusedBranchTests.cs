@@ -175,14 +175,17 @@ public sealed class RefusedBranchTests
         Assert.Equal(world.Block(expected).Id, world.Record.Solid);
     }
 
-    [Fact]
-    public void Client_that_refuses_what_it_once_executed_does_not_vouch_for_it_any_more()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Client_that_refuses_what_it_once_executed_or_is_paused_below_it_does_not_vouch_for_it(bool isPaused)
     {
         FollowWorld world = Signed(100, 110);
         BlockId bad = world.Block(108).Id;
         world.Say("faulty", "reth", null, executed: world.Block(110).Id);
         world.Say("sound", "Geth", bad);
-        world.Say("faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
+        world.Say(isPaused ? "other" : "faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
+        if (isPaused) world.Say("faulty", "reth", null, executed: world.Block(107).Id, isWitness: true);
         world.At(120, () => world.Tick());
         Assert.Equal(world.Block(107).Id, world.Record.Solid);
     }

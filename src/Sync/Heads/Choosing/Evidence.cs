@@ -128,9 +128,10 @@ public sealed record Evidence
         ClientWait? waits = said.IsWitness || said.Executed is not { } head ? null
             : before?.Said.Run == said.Run && before.Waits?.On == head ? before.Waits : new ClientWait(head, now);
 
-        // A client that goes back has executed its blocks all the same, unless it refuses one of them now.
+        // A client that goes back has executed its blocks all the same, unless it refuses one of them now. A witness cannot say
+        // that, so only what it has counts.
         if (before?.Said.Executed is { } had && had.Number > (said.Executed?.Number ?? 0)
-            && !(said.Refused?.Number <= had.Number))
+            && !(said.Refused?.Number <= had.Number) && (!said.IsWitness || said.Executed is null))
             said = said with { Executed = had };
         ImmutableList<InvalidWord> invalid = before?.Said.Run == said.Run ? before.Invalid : [];
         if (said.Refused is { } block && !invalid.Exists(i => i.Block == block))
