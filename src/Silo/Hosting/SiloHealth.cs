@@ -44,7 +44,8 @@ public sealed class SiloHealth
     /// listens, and every store answers and takes changes.</summary>
     public Task<IReadOnlyList<string>> CheckReadyAsync() => CheckAsync(mustTakeChanges: true);
 
-    /// <summary>The same, except that a store which is full or read-only is no reason: peers are served from it.</summary>
+    /// <summary>The same, except that a store which is full or read-only is no reason: peers are served from it. Nor is
+    /// a store that is silent or broken, while another one answers: that would take the silo from all chains.</summary>
     public Task<IReadOnlyList<string>> CheckReadsAsync() => CheckAsync(mustTakeChanges: false);
 
     private async Task<IReadOnlyList<string>> CheckAsync(bool mustTakeChanges)
@@ -54,9 +55,14 @@ public sealed class SiloHealth
         if (SiloOrleans.MembershipProblem(_services) is { } outside) problems.Add(outside);
         if (!_swarm.IsReady) problems.Add("the swarm has not started");
         else if (_swarm.Value.ListenAddresses.Count() < _settings.Listen.Count) problems.Add("the swarm does not listen");
-        string?[] stores = await Task.WhenAll(_chains.Chains.Select(c => CheckStoreAsync(c, mustTakeChanges))).ConfigureAwait(
-            false);
-        return [.. problems, .. stores.OfType<string>()];
+        Task<string?>[] stores = [.. _chains.Chains.Select(c => CheckStoreAsync(c, mustTakeChanges))];
+        await foreach (Task<string?> store in Task.WhenEach(stores).ConfigureAwait(false))
+        {
+            // Without waiting for the others: whoever probes may give up before they do.
+            if (await store.ConfigureAwait(false) is null && !mustTakeChanges) return problems;
+        }
+
+        return [.. problems, .. (await Task.WhenAll(stores).ConfigureAwait(false)).OfType<string>()];
     }
 
     private async Task<string?> CheckStoreAsync(ServedChain chain, bool mustTakeChanges)

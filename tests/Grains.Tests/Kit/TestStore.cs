@@ -132,8 +132,14 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     public ValueTask<IReadOnlyList<Island>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         FailIslands?.Invoke(range) is { } failure ? throw failure : Alive().GetIslandsAsync(range, rankMin, cancellationToken);
 
-    public async ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken) =>
-        await Alive().GetRoomAsync(cancellationToken) with { Problem = Full };
+    /// <summary>Whoever asks for the room waits for this first, and fails with it.</summary>
+    public Task BeforeRoom { get; set; } = Task.CompletedTask;
+
+    public async ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken)
+    {
+        await BeforeRoom;
+        return await Alive().GetRoomAsync(cancellationToken) with { Problem = Full };
+    }
 
     /// <summary>Measures in place of the store where the newest bytes begin; null to leave it to the store.</summary>
     public Func<Task<ulong>>? FindCut { get; set; }
