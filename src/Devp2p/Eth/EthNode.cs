@@ -105,7 +105,7 @@ public sealed class EthNode(
     }
 
     /// <summary>Dials a node over any stream.</summary>
-    internal async ValueTask<ConnectResult> DialAsync(
+    public async ValueTask<ConnectResult> DialAsync(
         NodePublicKey node, Func<CancellationToken, ValueTask<Stream?>> open, CancellationToken cancellationToken)
     {
         Place place = new(node.Id, isInbound: false);

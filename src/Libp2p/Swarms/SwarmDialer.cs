@@ -1,11 +1,12 @@
 using System.Net;
+using System.Net.Sockets;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Dials peers over their addresses, one after the other within one deadline. Two dials of one peer become one.</summary>
+/// <summary>Dials peers over their addresses, which race within one deadline. Two dials of one peer become one.</summary>
 internal sealed class SwarmDialer(
     Swarm swarm, SwarmOptions options, Upgrader upgrader, DnsAddrExpansion names, TimeProvider time, WorkTracker work, CancellationToken stop)
 {
@@ -75,53 +76,67 @@ internal sealed class SwarmDialer(
     private async ValueTask<DialResult> TryAllAsync(PeerId? expected, IReadOnlyList<Multiaddr> addresses, Deadline whole)
     {
         long started = time.GetTimestamp();
-        DialResult worst = new(DialOutcome.Unreachable, null, "no address to dial");
-        int tried = 0;
-        for (int i = 0; i < addresses.Count && tried < options.DialAddressesMax; i++)
+        Multiaddr[] own = [.. addresses.Where(IsOwn).Take(options.DialAddressesMax)];
+        DialResult worst = addresses.FirstOrDefault(a => !IsOwn(a)) is { } other
+            ? new DialResult(DialOutcome.WrongPeer, null, $"{other} names another peer")
+            : new DialResult(DialOutcome.Unreachable, null, "no address to dial");
+        var leftOut = new DialResult?[own.Length];   // each lookup writes its own
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(whole.Token);
+        TcpRace race = new([.. own.Select(LookUpAsync)], options.DialAddressesMax, time);
+        try
         {
-            Multiaddr address = addresses[i];
-            if (expected is not null && address.PeerId is not null && address.PeerId != expected)
+            while (await race.ConnectAsync(whole.Token) is { } won)
             {
-                worst = Worse(worst, new DialResult(DialOutcome.WrongPeer, null, $"{address} names another peer"));
-                continue;
-            }
-            IReadOnlyList<IPEndPoint> endPoints = await TcpTransport.ResolveAsync(address, whole.Token);
-            if (endPoints.Count == 0)
-                worst = Worse(worst, new DialResult(DialOutcome.Unreachable, null, $"{address}: no socket address"));
-            for (int k = 0; k < endPoints.Count && tried < options.DialAddressesMax; k++, tried++)
-            {
-                // An address that swallows packets must leave time for the others.
-                int left = endPoints.Count - k + addresses.Count - i - 1;
-                TimeSpan share = (options.DialTimeout - time.GetElapsedTime(started)) / left;
+                // An address that takes the connection and says nothing must leave time for the others.
+                TimeSpan share = (options.DialTimeout - time.GetElapsedTime(started)) / (race.Left + 1);
                 using Deadline attempt = new(share > TimeSpan.Zero ? share : TimeSpan.Zero, time, whole.Token);
-                DialResult result;
-                try
-                {
-                    result = await TryOneAsync(expected ?? address.PeerId, address, endPoints[k], attempt.Token);
-                }
-                catch (OperationCanceledException) when (attempt.HasPassed)
-                {
-                    result = new DialResult(DialOutcome.Timeout, null, $"{endPoints[k]}: no answer in time");
-                }
+                DialResult result = await UpgradeAsync(expected, own[won.Lookup], won, attempt);
                 if (result.Outcome is DialOutcome.Connected or DialOutcome.LimitReached or DialOutcome.SelfDial)
                     return result;
                 worst = Worse(worst, result);
             }
         }
-        return worst;
+        catch (OperationCanceledException) when (whole.HasPassed)
+        {
+            LimitMetrics.Refused(nameof(options.DialTimeout));
+            worst = Worse(new DialResult(DialOutcome.Timeout, null, $"{string.Join(", ", own)}: no answer in time"), worst);
+        }
+        finally
+        {
+            await end.CancelAsync();
+        }
+        worst = leftOut.OfType<DialResult>().Aggregate(worst, Worse);
+        return race.Fault is { } fault
+            ? Worse(worst, new DialResult(DialOutcome.Unreachable, null, $"{fault.Address}: nobody answers")) : worst;
+
+        bool IsOwn(Multiaddr address) => expected is null || address.PeerId is null || address.PeerId == expected;
+
+        async Task<IReadOnlyList<IPEndPoint>> LookUpAsync(Multiaddr address, int index)
+        {
+            IReadOnlyList<IPEndPoint> found = await TcpTransport.ResolveAsync(address, end.Token);
+            IPEndPoint[] allowed = [.. found.Where(e => swarm.Access.IsAllowed(expected ?? address.PeerId, e.Address))];
+            if (found.Count == 0)
+                leftOut[index] = new DialResult(DialOutcome.Unreachable, null, $"{address}: no socket address");
+            else if (found.Except(allowed).FirstOrDefault() is { } forbidden)
+                leftOut[index] = new DialResult(DialOutcome.Forbidden, null, $"{forbidden}: not allowed");
+            return allowed;
+        }
     }
 
-    private async ValueTask<DialResult> TryOneAsync(
-        PeerId? expected, Multiaddr address, IPEndPoint endPoint, CancellationToken cancellationToken)
+    private async ValueTask<DialResult> UpgradeAsync(PeerId? expected, Multiaddr address, TcpWinner won, Deadline attempt)
     {
-        if (!swarm.Access.IsAllowed(expected, endPoint.Address))
-            return new DialResult(DialOutcome.Forbidden, null, $"{endPoint}: not allowed");
-        if (await TcpTransport.ConnectAsync(endPoint, cancellationToken) is not { } transport)
-            return new DialResult(DialOutcome.Unreachable, null, $"{endPoint}: nobody answers");
-        Upgraded upgraded = await upgrader.RunAsync(transport, isDialer: true, expected, cancellationToken);
-        if (upgraded.Session is null)
-            return new DialResult(upgraded.Outcome, null, $"{endPoint}: {upgraded.Detail}");
-        return await swarm.AttachAsync(upgraded, address.WithoutPeerId(), endPoint.Address, isInbound: false);
+        try
+        {
+            NetworkStream transport = new(won.Socket, ownsSocket: true);
+            Upgraded upgraded = await upgrader.RunAsync(transport, isDialer: true, expected ?? address.PeerId, attempt.Token);
+            if (upgraded.Session is null)
+                return new DialResult(upgraded.Outcome, null, $"{won.Address}: {upgraded.Detail}");
+            return await swarm.AttachAsync(upgraded, address.WithoutPeerId(), won.Address.Address, isInbound: false);
+        }
+        catch (OperationCanceledException) when (attempt.HasPassed)
+        {
+            return new DialResult(DialOutcome.Timeout, null, $"{won.Address}: no answer in time");
+        }
     }
 
     private static DialResult Worse(DialResult a, DialResult b) => b.Outcome >= a.Outcome ? b : a;

@@ -1,16 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
+using OpSync.Libp2p.Transport;
 
 namespace OpSync.Silo.Asking;
 
-/// <summary>Connects to a name that may have several addresses, of both families. Some of them may lead nowhere, without a word:
-/// so the next one is tried beside it after a moment, and the first connection counts (RFC 8305).</summary>
+/// <summary>Connects to a name for HTTP: looks it up, and has its addresses race (<see cref="TcpRace"/>).</summary>
 internal static class AddressRace
 {
     /// <summary>Whom a connection takes longer for is not there: a lost packet is sent again after 1 and after 3 s.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
-
-    private static readonly TimeSpan NextAfter = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Looks a name up, as the system does.</summary>
     public static Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken) =>
@@ -30,74 +28,13 @@ internal static class AddressRace
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         try
         {
-            return await ConnectAsync(Mix(addresses), port, time, end).ConfigureAwait(false);
+            TcpRace race = new([.. addresses.Select(a => new IPEndPoint(a, port))], time);
+            return (await race.ConnectAsync(end.Token).ConfigureAwait(false))?.Socket
+                ?? throw race.Fault?.Why ?? new SocketException((int)SocketError.HostNotFound);
         }
         catch (OperationCanceledException) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new SocketException((int)SocketError.TimedOut);
         }
-    }
-
-    /// <summary>Both families in turn, beginning with the one that the system prefers.</summary>
-    private static Queue<IPAddress> Mix(IPAddress[] addresses)
-    {
-        ILookup<bool, IPAddress> families = addresses.ToLookup(a => a.AddressFamily == addresses[0].AddressFamily);
-        return new(families.SelectMany(static f => f.Index()).OrderBy(static a => a.Index).Select(static a => a.Item));
-    }
-
-    private static async Task<Socket> ConnectAsync(
-        Queue<IPAddress> next, int port, TimeProvider time, CancellationTokenSource end)
-    {
-        List<Task<Socket>> tried = [];
-        Exception fault = new SocketException((int)SocketError.HostNotFound);
-        try
-        {
-            while (next.Count > 0 || tried.Count > 0)
-            {
-                if (next.TryDequeue(out IPAddress? address)) tried.Add(ConnectAsync(address, port, end.Token));
-                Task pause = Task.Delay(next.Count > 0 ? NextAfter : Timeout.InfiniteTimeSpan, time, end.Token);
-                if (await Task.WhenAny([.. tried, pause]).ConfigureAwait(false) is not Task<Socket> done)
-                {
-                    end.Token.ThrowIfCancellationRequested();
-                    continue;
-                }
-
-                tried.Remove(done);
-                if (done.IsCompletedSuccessfully) return await done.ConfigureAwait(false);
-                end.Token.ThrowIfCancellationRequested();
-
-                // A machine without IPv6 says "no way" to such an address, which tells nothing of the other end.
-                SocketException failed = (SocketException)done.Exception!.InnerException!;
-                if (fault is not SocketException { SocketErrorCode: SocketError.ConnectionRefused }) fault = failed;
-            }
-
-            throw fault;
-        }
-        finally
-        {
-            await end.CancelAsync().ConfigureAwait(false);
-            foreach (Task<Socket> late in tried) _ = CloseAsync(late);
-        }
-    }
-
-    private static async Task<Socket> ConnectAsync(IPAddress address, int port, CancellationToken cancellationToken)
-    {
-        Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(address, port, cancellationToken).ConfigureAwait(false);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
-
-    private static async Task CloseAsync(Task<Socket> late)
-    {
-        await ((Task)late).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (late.IsCompletedSuccessfully) (await late.ConfigureAwait(false)).Dispose();
     }
 }

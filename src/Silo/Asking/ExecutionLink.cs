@@ -9,7 +9,6 @@ using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Transport;
 using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Asking;
@@ -174,44 +173,29 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork nodes, LinkCon
         return null;
     }
 
-    /// <summary>Dials the client at its addresses until it is met at one.</summary>
+    /// <summary>Dials the client at each address of each name: one of a family that it does not listen on leads
+    /// nowhere.</summary>
     private async Task<Connected?> DialAsync()
     {
         _rest = TimeSpan.Zero;
-        await foreach ((EnodeUrl url, IPEndPoint address) in ResolveAsync().ConfigureAwait(false))
+        EnodeUrl[] urls = nodes.Members.Count > 0 ? _addresses : [];
+        IPEndPoint[][] found = await Task.WhenAll(urls.Select(u => nodes.ResolveAsync(u, Stopped))).ConfigureAwait(false);
+        IPEndPoint[] addresses = [.. found.SelectMany(static f => f)];
+        if (addresses is [])
         {
-            ExecutionNetwork.Member member = nodes.Members[_guess % nodes.Members.Count];
-            ConnectResult? result = await nodes.DialAsync(member, url.PublicKey, address, Stopped).ConfigureAwait(false);
-            _rest = nodes.RestOf(address);
-            if (result is null) return null;
-            if (result.Peer is not null) return Find();
-            _problem = Describe(result.End!);
-            Log.DialFailed(Logger, Key.Value, _problem);
-            if (result.End!.Cause == EndCause.OtherChain) _guess++;
-            if (result.End.Cause != EndCause.Unreachable) return null;   // at its other addresses is the same client
+            if (urls is [.., var last]) _problem = $"{last.Host} has no address";
+            return null;
         }
 
+        ExecutionNetwork.Member member = nodes.Members[_guess % nodes.Members.Count];
+        ConnectResult? result = await nodes.DialAsync(member, urls[0].PublicKey, addresses, Stopped).ConfigureAwait(false);
+        _rest = addresses.Max(nodes.RestOf);
+        if (result is null) return null;
+        if (result.Peer is not null) return Find();
+        _problem = Describe(result.End!);
+        Log.DialFailed(Logger, Key.Value, _problem);
+        if (result.End!.Cause == EndCause.OtherChain) _guess++;
         return null;
-    }
-
-    /// <summary>Each address of each name: one of a family that the client does not listen on leads nowhere.</summary>
-    private async IAsyncEnumerable<(EnodeUrl, IPEndPoint)> ResolveAsync()
-    {
-        foreach (EnodeUrl url in nodes.Members.Count > 0 ? _addresses : [])
-        {
-            IPAddress[] found;
-            try
-            {
-                found = await Dns.GetHostAddressesAsync(url.Host, Stopped).ConfigureAwait(false);
-            }
-            catch (System.Net.Sockets.SocketException)
-            {
-                found = [];
-            }
-
-            if (found.Length == 0) _problem = $"{url.Host} has no address";
-            foreach (IPAddress ip in found.Take(TcpTransport.ResolvedMax)) yield return (url, new IPEndPoint(ip, url.TcpPort));
-        }
     }
 
     private static string Describe(ConnectionEnd end) => end switch

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Secp256k1;
@@ -8,6 +9,7 @@ using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
+using OpSync.Libp2p.Transport;
 using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Serving;
@@ -23,9 +25,14 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
     private readonly Dictionary<IPEndPoint, long> _dialledAt = [];   // under its own lock
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<PeerKey, ExecutionLink> _links = new();
+    private readonly Func<string, CancellationToken, Task<IPAddress[]>> _resolve;
 
-    public ExecutionNetwork(ChainRegistry chains, PeerIdentity identity, TimeProvider time, ILogger log)
+    /// <param name="resolve">Looks a name up; null for the system's way.</param>
+    public ExecutionNetwork(
+        ChainRegistry chains, PeerIdentity identity, TimeProvider time, ILogger log,
+        Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
     {
+        _resolve = resolve ?? AddressRace.ResolveAsync;
         Key = KeyOf(identity);
         Time = new SteadyTimeProvider(time);
         Members = Key is null ? [] : [.. chains.Chains.Select(Join).OfType<Member>()];
@@ -97,21 +104,44 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
 
     /// <summary>Dials a client, which becomes a peer of the chain that it names.</summary>
     /// <param name="member">The chain to name if the client waits for us to speak first.</param>
-    /// <returns>What came of it; null if the address has to rest.</returns>
+    /// <returns>What came of it; null if an address has to rest.</returns>
     public async ValueTask<ConnectResult?> DialAsync(
-        Member member, NodePublicKey client, IPEndPoint address, CancellationToken cancellationToken)
+        Member member, NodePublicKey client, IReadOnlyList<IPEndPoint> addresses, CancellationToken cancellationToken)
     {
         lock (_dialledAt)
         {
             foreach (IPEndPoint rested in _dialledAt.Keys.Where(a => RestOf(a) == TimeSpan.Zero).ToArray())
                 _dialledAt.Remove(rested);
-            if (!_dialledAt.TryAdd(address, Time.GetTimestamp())) return null;
+            if (addresses.Any(_dialledAt.ContainsKey)) return null;   // at its other addresses is the same client
+            foreach (IPEndPoint address in addresses) _dialledAt[address] = Time.GetTimestamp();
         }
 
-        ConnectResult result = await member.Node.DialAsync(client, address, cancellationToken).ConfigureAwait(false);
+        ConnectResult result = await member.Node.DialAsync(client, OpenAsync, cancellationToken).ConfigureAwait(false);
         if (result.End?.Cause != EndCause.Unreachable) return result;
-        lock (_dialledAt) _dialledAt.Remove(address);   // nobody has seen the connection
+        lock (_dialledAt)
+        {
+            foreach (IPEndPoint address in addresses) _dialledAt.Remove(address);   // nobody has seen the connection
+        }
+
         return result;
+
+        async ValueTask<Stream?> OpenAsync(CancellationToken end) =>
+            await new TcpRace(addresses, Time).ConnectAsync(end).ConfigureAwait(false) is { } won
+                ? new NetworkStream(won.Socket, ownsSocket: true) : null;
+    }
+
+    /// <summary>The addresses of a client's name; none if it has none.</summary>
+    public async Task<IPEndPoint[]> ResolveAsync(EnodeUrl url, CancellationToken cancellationToken)
+    {
+        try
+        {
+            IPAddress[] found = await _resolve(url.Host, cancellationToken).ConfigureAwait(false);
+            return [.. found.Take(TcpTransport.ResolvedMax).Select(ip => new IPEndPoint(ip, url.TcpPort))];
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
     }
 
     /// <summary>Never true: a client is named by the configuration as a peer is, and its grain remembers where it is.</summary>

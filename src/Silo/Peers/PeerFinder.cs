@@ -182,7 +182,7 @@ internal sealed class PeerFinder(
         if (executionNetwork.Find(chainId) is not { Blocks.HasBlocks: true } member) return null;
         if (member.Node.FindNote(record.Id) is { } note && note.DialAfter > executionNetwork.Time.GetUtcNow()) return null;
         ConnectResult? result = await executionNetwork.DialAsync(
-            member, record.PublicKey, TcpOf(record)!, cancellationToken).ConfigureAwait(false);
+            member, record.PublicKey, [TcpOf(record)!], cancellationToken).ConfigureAwait(false);
         return result?.Peer is null ? null : (ExecutionKey.Of(record.Id).Value, EnodeUrl.Of(record)!.ToString());
     }
 

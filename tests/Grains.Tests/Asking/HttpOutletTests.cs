@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using OpSync.Grains.Tests.Kit;
@@ -163,42 +162,5 @@ public sealed class HttpOutletTests
         await time.WhenArmedAsync(2, Token);   // the time for the answer, and that for the connection
         time.Advance(AddressRace.Patience);
         return (await call).Problem!;
-    }
-
-    /// <summary>Takes no connection and refuses none, as a firewall does.</summary>
-    private sealed class DeafPort : IDisposable
-    {
-        private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        private readonly List<Socket> _waiting = [];
-
-        public DeafPort(string address, int port)
-        {
-            _listener.Bind(new IPEndPoint(IPAddress.Parse(address), port));
-            _listener.Listen(0);
-
-            // Nobody accepts these, and the system lets no more wait.
-            for (int i = 0; i < 4; i++)
-            {
-                Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
-                try
-                {
-                    socket.Connect(_listener.LocalEndPoint!);
-                }
-                catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
-                {
-                    // It is on its way.
-                }
-
-                _waiting.Add(socket);
-            }
-        }
-
-        public int Port => ((IPEndPoint)_listener.LocalEndPoint!).Port;
-
-        public void Dispose()
-        {
-            foreach (Socket socket in _waiting) socket.Dispose();
-            _listener.Dispose();
-        }
     }
 }

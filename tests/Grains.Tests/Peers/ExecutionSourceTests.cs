@@ -14,12 +14,14 @@ using OpSync.Devp2p.Records;
 using OpSync.Grains.Tests.Kit;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
+using OpSync.Libp2p.Transport;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
@@ -183,13 +185,47 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         Assert.True(EnodeUrl.TryParse(client.Url, out EnodeUrl? url));
         IPEndPoint address = new(IPAddress.Loopback, url.TcpPort);
 
-        Assert.NotNull((await nodes.DialAsync(nodes.Members[0], url.PublicKey, address, Token))?.Peer);
+        Assert.NotNull((await nodes.DialAsync(nodes.Members[0], url.PublicKey, [address], Token))?.Peer);
         Assert.Single(nodes.Find(77)!.Node.Peers);
         Assert.Empty(nodes.Members[0].Node.Peers);
 
-        Assert.Null(await nodes.DialAsync(nodes.Members[0], url.PublicKey, address, Token));
+        Assert.Null(await nodes.DialAsync(nodes.Members[0], url.PublicKey, [address], Token));
         Assert.InRange(nodes.RestOf(address), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(35));
         Assert.Equal(0, client.Refused);
+    }
+
+    /// <summary>The first address of its name leads nowhere, without a word.</summary>
+    [Fact]
+    public async Task Client_is_met_at_the_last_address_of_its_name_without_waiting_for_the_others()
+    {
+        await using ExecutionClient client = Client();
+        Assert.True(EnodeUrl.TryParse(client.Url, out EnodeUrl? url));
+        using DeafPort deaf = new("127.0.0.2", url.TcpPort);
+        FakeTime time = new();
+        ChainRegistry chains = new([new(TestChain.Right.Spec, _right.Blocks)]);
+        await using ExecutionNetwork nodes = new(
+            chains, _identity, time, NullLogger.Instance,
+            static (_, _) => Task.FromResult<IPAddress[]>([IPAddress.Parse("127.0.0.2"), IPAddress.Loopback]));
+        IPEndPoint[] addresses = await nodes.ResolveAsync(new EnodeUrl(url.PublicKey, "client.test", url.TcpPort, 0), Token);
+
+        Task<ConnectResult?> dial = nodes.DialAsync(nodes.Members[0], url.PublicKey, addresses, Token).AsTask();
+        time.Advance(TcpRace.NextAfter);
+        Assert.NotNull((await dial.WaitAsync(TestTime.Max, Token))?.Peer);
+        Assert.Null(await nodes.DialAsync(nodes.Members[0], url.PublicKey, addresses, Token));
+        Assert.Equal(0, client.Refused);
+    }
+
+    [Fact]
+    public async Task Client_that_is_named_with_two_addresses_is_met_at_the_second()
+    {
+        await using ExecutionClient client = Client();
+        using IHost host = Build();
+        await host.StartAsync(Token);
+        IChainGrain chain = host.Services.GetRequiredService<IGrainFactory>().GetChain(TestChain.Id);
+        await chain.AddPeer(
+            client.Id, [client.Url.Replace("127.0.0.1", "127.0.0.2", StringComparison.Ordinal), client.Url], configured: true);
+        await World.UntilAsync(async () => (await chain.GetReport()).UsablePeerIds.Contains(client.Id), "It is not met.");
+        await host.StopAsync(Token);
     }
 
     [Fact]

@@ -105,8 +105,24 @@ public sealed class SwarmDialTests
 
         Task<DialResult> either = a.Swarm.DialAsync(b.Id, [nobody, b.Address], Ct).AsTask();
         using Socket second = await silent.AcceptAsync(Ct);
+        await second.ReceiveAsync(new byte[1], Ct);   // its time runs from the handshake on
         time.Advance(options.DialTimeout / 2);
-        Assert.True((await either).IsConnected);
+        Assert.True((await either.WaitAsync(TestTime.Max, Ct)).IsConnected);
+    }
+
+    [Fact]
+    public async Task Dial_goes_on_beside_an_address_that_leads_nowhere()
+    {
+        FakeTime time = new();
+        await using Node a = await Node.StartAsync(new SwarmOptions(), time: time);
+        await using Node b = await Node.StartAsync();
+        using DeafPort deaf = new("127.0.0.1", 0);
+        int armed = time.TimersArmed;
+        Task<DialResult> dial = a.Swarm.DialAsync(
+            b.Id, [Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Loopback, deaf.Port)), b.Address], Ct).AsTask();
+        await time.WhenArmedAsync(armed + 3, Ct);   // the time of the dial, that of its lookups, and the pause
+        time.Advance(TcpRace.NextAfter);
+        Assert.True((await dial.WaitAsync(TestTime.Max, Ct)).IsConnected);
     }
 
     [Fact]
