@@ -140,8 +140,8 @@ public sealed class RangeShell : IRangeWorld
         });
     }
 
-    WindowShare IRangeWorld.Claim(int priority, WindowShare wanted) =>
-        _world.Shares.Claimed(Key, priority, wanted, _world.Agenda.Now);
+    WindowShare IRangeWorld.Claim(int priority, WindowShare wanted, long held) =>
+        _world.Shares.Claimed(Key, priority, wanted, _world.Agenda.Now, held);
 
     void IRangeWorld.OnStepped(RangeCommands done)
     {

@@ -30,8 +30,8 @@ internal sealed partial class SyncRangeGrain
         _ = TellAsync("peer", () => requestIds is null ? grain.Cancel(_key) : grain.CancelRequests(_key, requestIds));
     }
 
-    WindowShare IRangeWorld.Claim(int priority, WindowShare wanted) =>
-        shares.Claimed(_key, priority, wanted, time.GetElapsedTime(0));
+    WindowShare IRangeWorld.Claim(int priority, WindowShare wanted, long held) =>
+        shares.Claimed(_key, priority, wanted, time.GetElapsedTime(0), held);
 
     void IRangeWorld.OnStepped(RangeCommands done)
     {

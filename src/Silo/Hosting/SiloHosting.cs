@@ -70,7 +70,7 @@ public static class SiloHosting
         services.AddSingleton<SiloSelf>();
         services.AddSingleton<ClusterAccess>();
         services.AddSingleton(new WindowShares(
-            settings.MemoryBudget - ByteBudget.Reserve, settings.WindowBlocksMax, hasOthers: settings.Chains.Count > 1));
+            settings.MemoryBudget - ByteBudget.Reserve, settings.WindowBlocksMax, settings.Chains.Count));
         services.AddSingleton<SwarmHolder>();
         services.AddSingleton<SwarmNews>();
         services.AddSingleton(s => new ExecutionNetwork(

@@ -32,8 +32,8 @@ internal sealed class StoreWriter(
     ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options, IByteBudget budget,
     StoreWriterFigures figures, TimeProvider time, ILogger<StoreWriter> log) : BackgroundService, IStoreQueue
 {
-    /// <summary>Blocks of one chain that no range asked for hold an eighth of the budget at most: half of what its ranges leave
-    /// to the other chains.</summary>
+    /// <summary>Blocks that no range asked for hold an eighth of the budget at most, in all chains but one together: half of
+    /// what their ranges leave to that one.</summary>
     private const int UnaskedPart = 8;
 
     private static readonly ActivitySource Spans = new("OpSync.Silo");
@@ -71,7 +71,10 @@ internal sealed class StoreWriter(
     }
 
     private bool HasRoomFor(StoreJob job) => job.Range is not null || chains.Chains.Count == 1
-        || _lanes[(job.ChainId, true)].UnaskedBytes + _lanes[(job.ChainId, false)].UnaskedBytes < budget.Capacity / UnaskedPart;
+        || UnaskedOf(job.ChainId) < ChainRoom.Of(
+            budget.Capacity / UnaskedPart, [.. chains.ChainIds.Where(id => id != job.ChainId).Select(UnaskedOf)]);
+
+    private long UnaskedOf(ulong chainId) => _lanes[(chainId, true)].UnaskedBytes + _lanes[(chainId, false)].UnaskedBytes;
 
     public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
 

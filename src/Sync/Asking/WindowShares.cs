@@ -8,9 +8,9 @@ namespace OpSync.Sync.Asking;
 /// </remarks>
 /// <param name="bytes">Bytes to divide, 1 or more.</param>
 /// <param name="blocks">Heights to divide, 1 or more.</param>
-/// <param name="hasOthers">True if the silo serves several chains. Then the ranges of one chain get at most
-/// <see cref="ChainMax"/> of everything: if its store takes nothing, the others need memory all the same.</param>
-public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
+/// <param name="chains">How many the silo serves. Of several, all but one get at most <see cref="ChainMax"/> of everything
+/// together (<see cref="ChainRoom"/>): if their stores take nothing, the last one needs memory all the same.</param>
+public sealed class WindowShares(long bytes, int blocks, int chains = 1)
 {
     /// <summary>Heights of all windows of a silo together, unless set otherwise: each may be an active grain with its
     /// payload.</summary>
@@ -25,7 +25,7 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
     /// <summary>A range that says nothing for so long has ended or moved to another silo.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(5);
 
-    /// <summary>What one chain may have of the memory, however little the others ask for now.</summary>
+    /// <summary>What all chains but one may have of the memory, however little that one asks for now.</summary>
     public const double ChainMax = 0.75;
 
     public long Bytes => bytes;
@@ -39,7 +39,8 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
     /// <param name="priority">Greater is more urgent.</param>
     /// <param name="wanted">Bytes and heights it could use, at most.</param>
     /// <param name="now">Monotonic time, of one clock for all ranges.</param>
-    public WindowShare Claimed(RangeKey range, int priority, WindowShare wanted, TimeSpan now)
+    /// <param name="held">Bytes that it has asked for or holds. They may be more than its share.</param>
+    public WindowShare Claimed(RangeKey range, int priority, WindowShare wanted, TimeSpan now, long held = 0)
     {
         lock (_lock)
         {
@@ -51,11 +52,11 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
 
             Claim mine = _claims[range];
             long share = Divide(_claims.Values, mine, bytes, BytesMin, static c => c.Bytes);
-            if (hasOthers)
+            if (chains > 1)
             {
                 Claim[] ofChain = [.. _claims.Where(c => c.Key.ChainId == range.ChainId).Select(static c => c.Value)];
-                share = Math.Min(
-                    share, Divide(ofChain, mine, Math.Max(1, (long)(bytes * ChainMax)), BytesMin, static c => c.Bytes));
+                share = Math.Min(share, Divide(ofChain, mine, RoomOf(range.ChainId), BytesMin, static c => c.Bytes));
+                _claims[range] = mine with { Taken = Math.Max(held, share) };
             }
 
             return new WindowShare(share, (int)Divide(_claims.Values, mine, blocks, BlocksMin, static c => c.Blocks));
@@ -66,6 +67,13 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
     public void Leave(RangeKey range)
     {
         lock (_lock) _claims.Remove(range);
+    }
+
+    private long RoomOf(ulong chainId)
+    {
+        IEnumerable<long> taken = _claims.Where(c => c.Key.ChainId != chainId)
+            .GroupBy(static c => c.Key.ChainId, static (_, ranges) => ranges.Sum(static r => r.Value.Taken));
+        return ChainRoom.Of((long)(bytes * ChainMax), [.. taken.Concat(Enumerable.Repeat(0L, chains)).Take(chains - 1)]);
     }
 
     /// <summary>Each range gets the least share. The rest goes to the more urgent first, and is divided equally among equals.
@@ -96,5 +104,6 @@ public sealed class WindowShares(long bytes, int blocks, bool hasOthers = false)
         return least + Math.Min(Math.Max(0, part(mine) - least), fair);
     }
 
-    private readonly record struct Claim(int Priority, long Bytes, int Blocks, TimeSpan Said);
+    /// <param name="Taken">Bytes that the range holds, or may hold by its last share.</param>
+    private readonly record struct Claim(int Priority, long Bytes, int Blocks, TimeSpan Said, long Taken = 0);
 }

@@ -29,8 +29,9 @@ public interface IRangeWorld
     void Ask(PeerKey peer, AskItem[] items, int priority);
 
     /// <summary>Claims a share of the silo's memory.</summary>
+    /// <param name="held">Bytes that the range has asked for or holds.</param>
     /// <returns>How much the range has got.</returns>
-    WindowShare Claim(int priority, WindowShare wanted);
+    WindowShare Claim(int priority, WindowShare wanted, long held);
 
     /// <summary>Whatever else follows from a step, before <see cref="Finish"/>.</summary>
     void OnStepped(RangeCommands done);

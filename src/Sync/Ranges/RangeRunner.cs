@@ -61,7 +61,7 @@ public sealed class RangeRunner(RangeSync core, IRangeWorld world)
     public void Tick()
     {
         if (core.Result != RangeResult.None) return;
-        WindowShare share = world.Claim(core.PriorityOf(Priority), core.RoomWanted);
+        WindowShare share = world.Claim(core.PriorityOf(Priority), core.RoomWanted, core.BytesHeld);
         if (share != _share) Step(new RangeEvent.Room(_share = share));
         if (world.Now >= _wakeAt) Step(new RangeEvent.Tick());
         if (world.Now - _provenToldAt >= ProvenPeriod) TellProven();

@@ -79,6 +79,9 @@ public sealed class RangeSync
     /// <summary>What this range could use of the silo's memory: enough for what is left of it, within its options.</summary>
     public WindowShare RoomWanted => _requests.RoomWanted(_range.End - _requests.Window.Base);
 
+    /// <summary>Bytes that it has asked for or holds.</summary>
+    public long BytesHeld => _requests.Bytes.Quarantined + _requests.Bytes.Asked;
+
     /// <summary>How urgent this range is beside others: less than all of them while it gets no blocks.</summary>
     /// <param name="priority">As urgent as it would be otherwise.</param>
     public int PriorityOf(int priority) => _requests.PriorityOf(priority);

@@ -91,6 +91,34 @@ public sealed class StoreLanesTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public void New_blocks_that_wait_for_many_stores_leave_memory_to_the_last_chain()
+    {
+        const int size = 1 << 16, chains = 12;
+        ChainSpec own = TestChain.Right.Spec;
+
+        // It is not started, so no store takes anything.
+        using StoreWriter writer = new(
+            new ChainRegistry([.. Enumerable.Range(1, chains).Select(id => new ServedChain(
+                new ChainSpec((ulong)id, own.Genesis, own.GenesisTime, own.L1Genesis, own.Forks, own.BlockTimes), _broken))]),
+            SilentGrains.Create(), Options.Create(new StoreWriterOptions()), _budget, new StoreWriterFigures(),
+            TimeProvider.System, NullLogger<StoreWriter>.Instance);
+        byte[] wire = new byte[size];
+        for (int id = 1; id < chains; id++) Assert.InRange(Enumerable.Range(1, 200).Count(n => TryHandOver(id, n)), 1, 199);
+        Assert.InRange(_budget.Used, 0, (_budget.Capacity / 8) + (chains * size));   // each may pass its part by one block
+        Assert.True(TryHandOver(chains, 1));
+
+        bool TryHandOver(int chainId, int number)
+        {
+            if (PaidBytes.TryTake(_budget, size, urgent: true) is not { } paid) return false;
+            var facts = TestChain.Right[(ulong)number];
+            AppendItem item = new(new StoredBlock(facts.Number, facts.Hash, facts.ParentHash, 0, wire), TrustRank.Signed);
+            if (writer.TryEnqueue(new StoreJob((ulong)chainId, item, null, paid))) return true;
+            paid.Dispose();
+            return false;
+        }
+    }
+
     /// <summary>Its range fetches them again, and other blocks of the chain may be stored meanwhile.</summary>
     [Fact]
     public async Task Blocks_that_a_store_cannot_take_give_their_memory_back()

@@ -17,7 +17,7 @@ public sealed class WindowSharesTests
     [Fact]
     public void Chain_alone_leaves_memory_to_the_others()
     {
-        WindowShares shares = new(100 * MiB, 10_000, hasOthers: true);
+        WindowShares shares = new(100 * MiB, 10_000, chains: 2);
         Assert.Equal(75 * MiB, Claim(10).Bytes);
         Assert.Equal(50 * MiB, Claim(20).Bytes);
         Assert.Equal(50 * MiB, Claim(10).Bytes);
@@ -33,13 +33,50 @@ public sealed class WindowSharesTests
     [InlineData(1, 100)]
     public void Chain_leaves_memory_to_the_others_while_they_have_ranges_too(int priority, long otherMib)
     {
-        WindowShares shares = new(100 * MiB, 10_000, hasOthers: true);
+        WindowShares shares = new(100 * MiB, 10_000, chains: 2);
         Claim(20, "a", 0, otherMib);
         Assert.Equal(75 * MiB, Claim(10, "a", priority, 100));
         Assert.Equal(75 * MiB, Claim(10, "b", priority, 100) + Claim(10, "a", priority, 100));
 
         long Claim(ulong chain, string id, int urgency, long mib) =>
             shares.Claimed(new RangeKey(chain, id, 1), urgency, new WindowShare(mib * MiB, 100), TimeSpan.Zero).Bytes;
+    }
+
+    /// <summary>One after the other fetches all that it may, and its store takes nothing.</summary>
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    [InlineData(30)]
+    public void Chains_that_stall_leave_memory_to_the_last_one(int chains)
+    {
+        WindowShares shares = new(100 * MiB, 10_000, chains);
+        long[] held = new long[chains];
+        for (int stalled = 1; stalled < chains; stalled++)
+        {
+            for (int round = 0; round < 3; round++)
+            {
+                for (int chain = 1; chain <= stalled; chain++) held[chain] = Math.Max(held[chain], Claim(chain));
+            }
+        }
+
+        Assert.InRange(held[1], 50 * MiB, 75 * MiB);   // alone, a chain has most of it, however many there are
+        Assert.InRange(held.Sum(), 0, 75 * MiB);
+        Assert.InRange(Claim(0), 25 * MiB / (chains - 1), 25 * MiB);
+
+        long Claim(int chain) => shares.Claimed(
+            new RangeKey((ulong)chain, "a", 1), 0, new WindowShare(100 * MiB, 100), TimeSpan.Zero, held[chain]).Bytes;
+    }
+
+    [Fact]
+    public void Chains_whose_stores_take_blocks_share_all_of_the_memory()
+    {
+        WindowShares shares = new(90 * MiB, 10_000, chains: 3);
+        long[] given = [];
+        for (int round = 0; round < 3; round++) given = [Claim(1), Claim(2), Claim(3)];
+        Assert.Equal([30 * MiB, 30 * MiB, 30 * MiB], given);
+
+        long Claim(ulong chain) =>
+            shares.Claimed(new RangeKey(chain, "a", 1), 0, new WindowShare(100 * MiB, 100), TimeSpan.Zero).Bytes;
     }
 
     [Fact]

@@ -54,7 +54,7 @@ public sealed class RangeRunnerTests
 
         public void Ask(PeerKey peer, AskItem[] items, int priority) => Asked.AddRange(items.Select(i => (peer, i)));
 
-        public WindowShare Claim(int priority, WindowShare wanted) => wanted;
+        public WindowShare Claim(int priority, WindowShare wanted, long held) => wanted;
 
         public void Reject(BlockId block)
         {
