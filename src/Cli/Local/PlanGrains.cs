@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using OpSync.Cli.Configuration;
@@ -12,8 +13,15 @@ namespace OpSync.Cli.Local;
 /// <summary>Tells grains what the configuration names, by the calls that commands make too. Each may be made twice.</summary>
 internal sealed class PlanGrains(IGrainFactory grains, ILogger<PlanGrains> log)
 {
+    private readonly ConcurrentDictionary<ulong, ChainPlan> _wanted = new();
+
+    /// <summary>Tries again what was wanted last for a chain: the configuration may have changed since a try failed.</summary>
+    public Task ConfigureAgainAsync(ulong chainId) => TellAsync(_wanted[chainId]);
+
     /// <summary>Anchors, and peers and endpoints, which are never forgotten.</summary>
-    public async Task ConfigureAsync(ChainPlan chain)
+    public Task ConfigureAsync(ChainPlan chain) => TellAsync(_wanted[chain.Spec.ChainId] = chain);
+
+    private async Task TellAsync(ChainPlan chain)
     {
         foreach (BlockId anchor in chain.Anchors)
         {

@@ -46,7 +46,7 @@ internal sealed class PlanService(
             async stop =>
             {
                 await Task.Delay(LatePause, time, stop);
-                await hands.ConfigureAsync(chain);
+                await hands.ConfigureAgainAsync(chain.Spec.ChainId);
                 await done.CancelAsync();
                 LogMessages.Note(log, $"Chain {chain.Name} is served, too.");
             },
