@@ -3,7 +3,6 @@ using OpSync.Demo;
 using OpSync.Demo.Samples;
 using OpSync.Silo.Serving;
 using OpSync.Storage;
-using OpSync.TestKit;
 
 namespace OpSync.EndToEnd;
 

@@ -16,10 +16,11 @@ public sealed class FollowersTests
     }
 
     /// <summary>Forgotten clients kept the block of an upgrade from one that knows it: it had come later, or stood on another
-    /// branch.</summary>
+    /// branch. In the last one, a client needs blocks where an older version has left two branches side by side.</summary>
     [Theory]
     [InlineData(87)]
     [InlineData(681)]
+    [InlineData(6871)]
     public void Followers_that_did_not_hold_once_do(int seed) => Assert.Null(FollowRun.Fault(seed));
 
     [Fact]

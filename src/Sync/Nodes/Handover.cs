@@ -9,6 +9,7 @@ internal sealed class Handover(EngineQueueOptions options)
     private bool _isAssumed;     // nobody has seen that it shares the block where it goes on
     private int _first;          // blocks of another branch that it gets before it hears of a head there
     private bool _isOver;        // its head is on the stored branch
+    private BlockId? _brokenAt;  // the last block on which the next stored one did not hang
     private ulong? _missing;     // the lowest block that it needs and that is not stored here
 
     /// <summary>The highest stored block that the client has; null if nobody knows.</summary>
@@ -88,7 +89,15 @@ internal sealed class Handover(EngineQueueOptions options)
     public bool TryLower(bool isFirst)
     {
         int before = Detached++;
-        if (!isFirst || !_isAssumed) return false;
+        if (!isFirst || !_isAssumed)
+        {
+            // Twice at one block is no reorganisation. An older version has left two branches side by side, and a range down to
+            // there has the chain mend that.
+            bool isBroken = _brokenAt == Taken;
+            _brokenAt = Taken;
+            if (isBroken) _missing = Taken!.Value.Number + 1;
+            return isBroken;
+        }
 
         // Its own is not stored here: each time, more of the stored chain is needed.
         ulong at = Taken!.Value.Number;

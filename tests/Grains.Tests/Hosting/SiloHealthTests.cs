@@ -3,7 +3,6 @@ using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
 using OpSync.Grains.Tests.Kit;
 using OpSync.Libp2p.Identity;
-using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Storage;
 using Xunit;
