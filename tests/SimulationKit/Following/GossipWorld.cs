@@ -32,6 +32,7 @@ public sealed class GossipWorld
     private L2BlockRef? _ghost;   // newest block of a branch that the sequencer should have left
     private int _ghostBlocks;
     private L2BlockRef? _lost;   // newest block of those who missed an upgrade
+    private ulong _lostFrom;   // the last block that they had in common with the sequencer
     private ulong _final;   // the highest finalized block that a source told
     private DateTimeOffset _rotatedAt = DateTimeOffset.MaxValue;
     private ulong _lastAt = ulong.MaxValue;
@@ -145,13 +146,19 @@ public sealed class GossipWorld
         bool isSilent = _tip.Id.Number == _lastAt;
         L2BlockRef safe = At(isSilent ? 0 : plan.SafeLag), finalized = At(Math.Max(plan.SafeLag, Plan.ReorganisedMax + 1));
         if (!isElsewhere) _final = Math.Max(_final, finalized.Id.Number);
-        return (head, new SourceAgreement(Roll(0.1) ? null : head, Roll(0.1) ? null : safe, Roll(0.1) ? null : finalized));
+
+        // Below the upgrade all derive the same blocks from L1. So L1 has not finalized one there that the sequencer has left.
+        ulong shared = Math.Min(finalized.Id.Number, _lostFrom);
+        bool isFinal = !isElsewhere || (shared <= _tip.Id.Number && Tree.Ancestor(_tip, shared) == Tree.Ancestor(head, shared));
+        return (head, new SourceAgreement(
+            Roll(0.1) ? null : head, Roll(0.1) ? null : safe, Roll(0.1) || !isFinal ? null : finalized));
     }
 
     /// <summary>The branch of those who missed an upgrade: it is as long as the sequencer's, which never signs it.</summary>
     private L2BlockRef ExtendLost()
     {
-        _lost ??= Tree.Ancestor(_tip, Math.Max(_final, _tip.Id.Number - Math.Min(_tip.Id.Number, (ulong)Random.Next(60))));
+        if (_lost is null) _lostFrom = Math.Max(_final, _tip.Id.Number - Math.Min(_tip.Id.Number, (ulong)Random.Next(60)));
+        _lost ??= Tree.Ancestor(_tip, _lostFrom);
         while (_lost.Value.Id.Number < _tip.Id.Number) _lost = Tree.Extend(_lost.Value.Id);
         return _lost.Value;
     }
