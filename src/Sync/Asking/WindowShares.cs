@@ -55,6 +55,10 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
             if (chains > 1)
             {
                 Claim[] ofChain = [.. _claims.Where(c => c.Key.ChainId == range.ChainId).Select(static c => c.Value)];
+
+                // More urgent ranges of other chains may want everything, and get their chains' room only.
+                long left = (long)(bytes * (1 - ChainMax)) / chains;
+                share = Math.Max(share, Divide(ofChain, mine, left, BytesMin, static c => c.Bytes));
                 share = Math.Min(share, Divide(ofChain, mine, RoomOf(range.ChainId), BytesMin, static c => c.Bytes));
                 _claims[range] = mine with { Taken = Math.Max(held, share) };
             }

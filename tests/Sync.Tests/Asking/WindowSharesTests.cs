@@ -42,6 +42,15 @@ public sealed class WindowSharesTests
             shares.Claimed(new RangeKey(chain, id, 1), urgency, new WindowShare(mib * MiB, 100), TimeSpan.Zero).Bytes;
     }
 
+    [Fact]
+    public void Chain_has_memory_beside_one_that_is_more_urgent_and_wants_everything()
+    {
+        WindowShares shares = new(80 * MiB, 10_000, chains: 2);
+        WindowShare all = new(80 * MiB, 100);
+        shares.Claimed(new RangeKey(10, "a", 1), 1, all, TimeSpan.Zero);
+        Assert.Equal(10 * MiB, shares.Claimed(new RangeKey(20, "a", 1), 0, all, TimeSpan.Zero).Bytes);
+    }
+
     /// <summary>One after the other fetches all that it may, and its store takes nothing.</summary>
     [Theory]
     [InlineData(3)]
