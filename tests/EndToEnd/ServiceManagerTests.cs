@@ -53,7 +53,7 @@ public sealed class ServiceManagerTests(SharedChains chains)
         int silo = FreePort.Find(), gateway = FreePort.Find();
         using HttpListener door = new() { Prefixes = { $"http://127.0.0.1:{silo}/" } };
         door.Start();
-        _ = AnswerAsync(door, HttpStatusCode.OK, times: 3);
+        _ = AnswerAsync(door, HttpStatusCode.OK, times: 4);
         string config = temp["opsync.json"];
         await File.WriteAllTextAsync(config, $$"""
             { "http": { "listen": ["127.0.0.1:{{gateway}}"] }, "health": { "listen": "127.0.0.1:{{silo}}" } }
@@ -71,6 +71,8 @@ public sealed class ServiceManagerTests(SharedChains chains)
         unwell.Start();
         _ = AnswerAsync(unwell, HttpStatusCode.ServiceUnavailable, times: 1);
         (await Opsync.RunAsync("health", "--config", config)).ExpectExit(1);
+        _ = AnswerAsync(unwell, HttpStatusCode.NotFound, times: 1);   // another program
+        (await Opsync.RunAsync("health", "--config", config)).ExpectExit(0);
 
         static async Task AnswerAsync(HttpListener listener, HttpStatusCode status, int times)
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using System.Net.NetworkInformation;
 using OpSync.Cli.Configuration;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
@@ -40,8 +41,11 @@ internal static class HealthCommand
     {
         IPEndPoint[] ofSilo = role is null or Role.Silo ? [OwnService.Reachable(new ClusterValues(values).HealthListen())] : [];
         IReadOnlyList<IPEndPoint> ofGateway = role == Role.Silo ? [] : OwnService.Doors(values);
-        Answer?[] answers = await Task.WhenAll(
-            AskAsync(ofSilo, path, cancellationToken), AskAsync(ofGateway, path, cancellationToken));
+        Answer? silo = await AskAsync(ofSilo, path, cancellationToken);
+
+        // What is wrong on another machine, or with another program, must not have a silo restarted.
+        Answer? gateway = await AskAsync(silo is null ? ofGateway : [.. ofGateway.Where(IsHere)], path, cancellationToken);
+        Answer?[] answers = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
         Answer told = answers.OfType<Answer>().OrderBy(static a => a.IsWell).FirstOrDefault()
             ?? throw new IOException($"No service listens on {string.Join(" or ", ofSilo.Concat(ofGateway))}.");
         await Console.Out.WriteLineAsync(Window.Clean(told.Text));
@@ -66,7 +70,7 @@ internal static class HealthCommand
             try
             {
                 using HttpResponseMessage answer = await http.GetAsync(new Uri($"http://{door}{path}"), cancellationToken);
-                return new Answer(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(cancellationToken));
+                return new Answer(answer.StatusCode, await answer.Content.ReadAsStringAsync(cancellationToken));
             }
             catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
             {
@@ -81,5 +85,12 @@ internal static class HealthCommand
         return null;
     }
 
-    private sealed record Answer(bool IsWell, string Text);
+    private static bool IsHere(IPEndPoint door) => IPAddress.IsLoopback(door.Address) || NetworkInterface
+        .GetAllNetworkInterfaces().SelectMany(static n => n.GetIPProperties().UnicastAddresses)
+        .Any(a => a.Address.Equals(door.Address));
+
+    private sealed record Answer(HttpStatusCode Status, string Text)
+    {
+        public bool IsWell => (int)Status is >= 200 and < 300;
+    }
 }

@@ -39,10 +39,10 @@ internal sealed class ChainFigures(
             {
                 await gateway.RefreshAsync(chains, views);
             }
-            catch (Exception e) when (e is not OperationCanceledException)
+            catch (Exception e)
             {
                 // Whatever it was, the figures must not stand still for it.
-                Log.FeedFailed(log, "the chains", e);
+                if (goesOn || e is not OperationCanceledException) Log.FeedFailed(log, "the chains", e);
             }
 
             try

@@ -28,7 +28,7 @@ public static class TcpTransport
             IPAddress[] found = await Dns.GetHostAddressesAsync(host, family, cancellationToken);
             return [.. found.Take(ResolvedMax).Select(found => new IPEndPoint(found, port))];
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or ArgumentException)   // the latter: 0.0.0.0, or a name that is none
         {
             return [];
         }

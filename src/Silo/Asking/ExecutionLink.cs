@@ -173,14 +173,25 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork nodes, LinkCon
         return null;
     }
 
+    /// <summary>A name service that is silent keeps no address that is known from being dialled.</summary>
+    private async Task<IPEndPoint[]> ResolveAsync(EnodeUrl[] urls)
+    {
+        Task<IPEndPoint[]>[] lookups = [.. urls.Select(u => nodes.ResolveAsync(u, Stopped))];
+        Task all = Task.WhenAll(lookups);
+        await all.WaitAsync(TimeSpan.FromSeconds(2), Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (Found() is []) await all.ConfigureAwait(false);
+        return Found();
+
+        IPEndPoint[] Found() => [.. lookups.Where(static l => l.IsCompletedSuccessfully).SelectMany(static l => l.Result)];
+    }
+
     /// <summary>Dials the client at each address of each name: one of a family that it does not listen on leads
     /// nowhere.</summary>
     private async Task<Connected?> DialAsync()
     {
         _rest = TimeSpan.Zero;
         EnodeUrl[] urls = nodes.Members.Count > 0 ? _addresses : [];
-        IPEndPoint[][] found = await Task.WhenAll(urls.Select(u => nodes.ResolveAsync(u, Stopped))).ConfigureAwait(false);
-        IPEndPoint[] addresses = [.. found.SelectMany(static f => f)];
+        IPEndPoint[] addresses = await ResolveAsync(urls).ConfigureAwait(false);
         if (addresses is [])
         {
             if (urls is [.., var last]) _problem = $"{last.Host} has no address";

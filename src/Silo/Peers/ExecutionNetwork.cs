@@ -138,7 +138,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
             IPAddress[] found = await _resolve(url.Host, cancellationToken).ConfigureAwait(false);
             return [.. found.Take(TcpTransport.ResolvedMax).Select(ip => new IPEndPoint(ip, url.TcpPort))];
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or ArgumentException)   // the latter: 0.0.0.0, or a name that is none
         {
             return [];
         }
