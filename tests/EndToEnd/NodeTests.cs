@@ -71,6 +71,10 @@ public sealed class NodeTests : IDisposable
         Assert.Empty(await ListAsync(again));
         Assert.False(File.Exists(config + ".replica.jwt"));
 
+        // Others may read the file.
+        string[] guarded = ["nodes", "add", "guarded", "--op-node", $"http://user:pw@127.0.0.1:{FreePort.Find()}", "--json"];
+        Assert.False((bool)(await Opsync.RunBehindAsync(here, guarded)).ExpectExit(0).Json["configured"]!);
+
         // A flag names the first node: an entry in the file would be mixed up with it.
         Assert.Equal(0, await again.StopAsync());
         await using Service flagged = await Service.StartAsAsync(

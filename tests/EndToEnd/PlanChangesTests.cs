@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using OpSync.Cli.Configuration;
 using OpSync.Cli.Local;
 using OpSync.Cluster.Kit;
@@ -371,7 +372,7 @@ public sealed class PlanChangesTests : IDisposable
     public void Hash_of_a_token_counts_as_its_file_has_it_unless_a_variable_gives_one()
     {
         Write("hash", $"{Convert.ToHexStringLower(Hash("two"))}\n");
-        string config = Config().Replace("\"hash\"", "\"hashFile\": \"hash\", \"hash\"", StringComparison.Ordinal);
+        string config = Regex.Replace(Config(), "\"hash\": *\"[^\"]*\"", "\"hashFile\": \"hash\"");
         (PlanSource source, UpPlan running) = Start(config);
         Assert.Equal(Hash("two"), running.Gateway!.Tokens[0].Hash);
         Write("hash", $"sha256:{Convert.ToHexStringLower(Hash("three"))}");
@@ -379,8 +380,9 @@ public sealed class PlanChangesTests : IDisposable
         Assert.Equal(Hash("three"), Assert.IsType<PlanChange.Access>(Find(source, running).Steps.Single()).Now.Tokens[0].Hash);
 
         File.Delete(_temp["hash"]);
-        Assert.Null(source.Read(out string mistakes));
-        Assert.EndsWith($"{_temp["hash"]} does not exist.", mistakes, StringComparison.Ordinal);
+        UpPlan without = source.Read(out _)!;
+        Assert.Equal(new byte[32], without.Gateway!.Tokens[0].Hash);
+        Assert.Contains(without.Warnings, w => w.Contains($"{_temp["hash"]} does not exist", StringComparison.Ordinal));
         SettingValues values = Values(config);
         values.AddText("http.tokens[0].hash", Convert.ToHexStringLower(Hash("four")), "variable");
         Assert.Equal(Hash("four"), new UpPlanner(values, Role.Up).Make()!.Gateway!.Tokens[0].Hash);

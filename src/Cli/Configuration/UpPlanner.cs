@@ -380,17 +380,17 @@ internal sealed class UpPlanner(SettingValues values, Role role)
         return tokens;
     }
 
-    /// <summary>A hash in a variable or a flag counts more than a file with one, and that more than a hash in the
-    /// configuration.</summary>
+    /// <summary>A hash counts more than a file with one. Without its file, no token has the hash: a mistake would keep the
+    /// former one valid.</summary>
     private byte[] TokenHash(string at)
     {
         string path = $"{at}.hash";
         string? text = values.Text(path), error = null;
-        if (values.Text($"{at}.hashFile") is { } file
-            && (text is null || values.SourceOf(path) == Path.GetFileName(values.ConfigFile)))
+        if (text is null && values.Text($"{at}.hashFile") is { } file)
         {
             path = $"{at}.hashFile";
-            if (!TextFile.TryReadWord(file, out text, out error)) values.Fault(path, $"{file} {error}.");
+            if (!TextFile.TryReadWord(file, out text, out error))
+                values.Warnings.Add(new ConfigProblem(path, values.SourceOf(path), $"{file} {error}, so no token fits."));
         }
 
         byte[] hash = new byte[32];

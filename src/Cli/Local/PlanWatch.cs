@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -38,6 +39,7 @@ internal sealed class PlanWatch(
     private static readonly TimeSpan DiskPatience = TimeSpan.FromSeconds(5);
 
     private readonly List<PlanChange> _steps = [];   // until each is done
+    private readonly ConcurrentDictionary<string, Task> _keeping = [];   // by directory: a disk that hangs keeps one thread
     private UpPlan? _running;                        // null for what the process was started with
     private ConfigurationNews _news = new("", null, [], [.. started.Missing]);
     private ConfigurationNews? _told;
@@ -213,7 +215,9 @@ internal sealed class PlanWatch(
 
         // Commands go by the copy beside the blocks, and so does a start without the file.
         string directory = started.Chains.First(c => c.Name == now.Name).DataDir;
-        await Task.Run(() => ChainDirectory.KeepRollup(directory, rules, now.RollupFile)).WaitAsync(DiskPatience, time);
+        if (_keeping.GetValueOrDefault(directory) is { IsCompleted: false } hanging) await hanging.WaitAsync(DiskPatience, time);
+        _keeping[directory] = Task.Run(() => ChainDirectory.KeepRollup(directory, rules, now.RollupFile));
+        await _keeping[directory].WaitAsync(DiskPatience, time);
     }
 
     /// <summary>Says in the status what does not count, and once when it is over.</summary>

@@ -46,15 +46,21 @@ internal sealed class SavedNodes(GatewayClient client, string file)
     {
         NodeReport? former = await LookAsync(post.Name, cancellationToken);
         bool isNamed = FormerConfig.NodesOf(file).Contains(post.Name);
+        if (!isAsked && (!CanKeep(post) || (isNamed && former is not { IsConfigured: true })))   // such as the name of a group
+            return await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken);
         NodeReport node = former is { IsConfigured: true } && isNamed
             ? former : await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken);
         try
         {
+            // The former copy stays until the file has taken the entry.
+            bool isCopied = secretFile is not null && !isAsked, hasCopy = isCopied && File.Exists(SecretOf(post.Name));
+            if (isCopied && !hasCopy) await CopyAsync(post, cancellationToken);
             string? secret = secretFile is null ? null
-                : isAsked ? Path.GetFullPath(secretFile) : await CopyAsync(post, cancellationToken);
+                : isAsked ? Path.GetFullPath(secretFile) : Path.GetFileName(SecretOf(post.Name));
             JsonObject entry = EntryOf(post, chain, secret);
             await FormerConfig.AddNodeAsync(
                 file, entry, cancellationToken, isAsked ? [] : [.. s_flags.Where(s => !entry.ContainsKey(s))]);
+            if (hasCopy) await CopyAsync(post, cancellationToken);
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException && !isAsked && !isNamed)
         {
@@ -105,8 +111,13 @@ internal sealed class SavedNodes(GatewayClient client, string file)
 
     private string SecretOf(string name) => $"{file}.{name}.jwt";
 
-    /// <returns>Its name, as the configuration beside it has it.</returns>
-    private async Task<string> CopyAsync(NodePostJson post, CancellationToken cancellationToken)
+    /// <summary>False if a URL has a password, which others could read in the file, or if nobody knows whose the copy of the
+    /// secret has to be.</summary>
+    private bool CanKeep(NodePostJson post) =>
+        !new[] { post.Engine, post.Rpc, post.OpNode }.Any(static u => u?.Contains('@', StringComparison.Ordinal) == true)
+        && (post.JwtSecret is null || Directory.Exists(Surroundings.Read(file).DataDir));
+
+    private async Task CopyAsync(NodePostJson post, CancellationToken cancellationToken)
     {
         if (!NodeGrainKey.IsName(post.Name)) throw new UsageException($"'{post.Name}' is no name of a node.");
         string copy = SecretOf(post.Name);
@@ -114,7 +125,6 @@ internal sealed class SavedNodes(GatewayClient client, string file)
             copy, isForced: true, (stream, ct) => stream.WriteAsync(Encoding.ASCII.GetBytes(post.JwtSecret!), ct).AsTask(),
             cancellationToken, isPrivate: true);
         SpecialFile.GiveToOwnerOf(Surroundings.Read(file).DataDir, copy);   // root may run this for the user of the service
-        return Path.GetFileName(copy);
     }
 
     private async Task<bool> UntilAsync(string name, Func<NodeReport?, bool> isSo, CancellationToken cancellationToken)
