@@ -179,10 +179,11 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork nodes, LinkCon
         Task<IPEndPoint[]>[] lookups = [.. urls.Select(u => nodes.ResolveAsync(u, Stopped))];
         Task all = Task.WhenAll(lookups);
         await all.WaitAsync(TimeSpan.FromSeconds(2), Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (Found() is []) await all.ConfigureAwait(false);
-        return Found();
+        IPEndPoint[] found = await JoinAsync(lookups.Where(static l => l.IsCompletedSuccessfully)).ConfigureAwait(false);
+        return found is [] ? await JoinAsync(lookups).ConfigureAwait(false) : found;
 
-        IPEndPoint[] Found() => [.. lookups.Where(static l => l.IsCompletedSuccessfully).SelectMany(static l => l.Result)];
+        static async Task<IPEndPoint[]> JoinAsync(IEnumerable<Task<IPEndPoint[]>> some) =>
+            [.. (await Task.WhenAll(some).ConfigureAwait(false)).SelectMany(static a => a)];
     }
 
     /// <summary>Dials the client at each address of each name: one of a family that it does not listen on leads
