@@ -66,6 +66,10 @@ internal sealed class RangeStatusMaker(RangeScope range, BlockWindow blocks, Pro
     public string DescribeMissedDeadline()
     {
         string why = Explain(range.Now).Text;
+
+        // A request that is just under way is no reason to wait, but it is what the range ends on.
+        if (why.Length == 0 && blocks.NextMissing(_window.Base) is >= 0 and var depth)
+            why = $"No peer had given block {range.HeightAt(depth)} yet.";
         return $"The deadline passed with {promotions.Stored} of {range.Target.Range.Count} blocks stored. {why}".TrimEnd();
     }
 

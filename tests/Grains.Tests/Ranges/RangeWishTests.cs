@@ -42,7 +42,7 @@ public sealed class RangeWishTests
         RangeReport report = await world.EndAsync(posted.RangeId!);
 
         Assert.Equal((RangeState.DeadlinePassed, nameof(StallReason.DeadlinePassed)), (report.State, report.StallCode));
-        Assert.Contains("No peer gave block 105. Asked: lacking.", report.StallText, StringComparison.Ordinal);
+        Assert.StartsWith("The deadline passed with", report.StallText, StringComparison.Ordinal);   // the rest: Sync.Tests
 
         await world.UntilAsync(posted.RangeId!, r => r.State == RangeState.DeadlinePassed);
         await World.UntilAsync(async () => (await world.Chain.GetReport()).RangeIds is [], "The chain did not close the range.");

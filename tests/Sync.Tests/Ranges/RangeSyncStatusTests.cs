@@ -136,6 +136,14 @@ public sealed class RangeSyncStatusTests
     }
 
     [Fact]
+    public void Deadline_names_the_missing_block_also_while_a_peer_is_asked_for_it()
+    {
+        Script script = new Script(1, 10).Peers("a").Good(10).Ack(10);
+        script.Step(new RangeEvent.Deadline(script.Now));
+        Assert.Equal("The deadline passed with 1 of 10 blocks stored. No peer had given block 9 yet.", script.Status.StallText);
+    }
+
+    [Fact]
     public void Deadline_that_passed_before_the_start_ends_it_at_once()
     {
         Script script = new Script(1, 10).Step(new RangeEvent.Deadline(TimeSpan.FromSeconds(-5)));
