@@ -21,6 +21,9 @@ public static class SuperchainRegistry
 
     private static readonly Lazy<Dictionary<ulong, Address>> Signers = new(static () => ReadSigners("SuperchainSigners.txt"));
 
+    private static readonly Lazy<ChainSpec[]> Chains = new(
+        static () => [.. Names.Select(static name => TryGet(name, out ChainSpec? chain, out _) ? chain : null).OfType<ChainSpec>()]);
+
     /// <summary>Chains that op-node has left out since v1.21.0. People have data of them, so their names stay.</summary>
     private static readonly string[] Left =
     [
@@ -63,15 +66,7 @@ public static class SuperchainRegistry
         Signers.Value.TryGetValue(chainId, out Address signer) ? signer : null;
 
     /// <summary>The number of the known chain that begins with a block, or null.</summary>
-    internal static ulong? FindId(BlockId genesis)
-    {
-        foreach (string name in Names)
-        {
-            if (TryGet(name, out ChainSpec? chain, out _) && chain.Genesis == genesis) return chain.ChainId;
-        }
-
-        return null;
-    }
+    internal static ulong? FindId(BlockId genesis) => Array.Find(Chains.Value, chain => chain.Genesis == genesis)?.ChainId;
 
     private static byte[] Merge(byte[] copied, byte[] added)
     {
