@@ -245,9 +245,9 @@ public sealed class EngineQueue : NodeFeed
         }
 
         Forget();
-        if (common.IsAhead && _heads.Place == StoredPlace.Canonical && !_isDoubtful)
+        if (common.IsAhead && _heads.Place != StoredPlace.Unknown && !_isDoubtful)
         {
-            // A moment ago its block stood on the chain. If that has left it, another look shows it.
+            // A moment ago the chain was as high as its block. If the chain has gone back since, another look shows it.
             _isDoubtful = true;
             Rest(Status.State, Status.Text, now, Moment);
         }
