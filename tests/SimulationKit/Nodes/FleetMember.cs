@@ -143,6 +143,10 @@ internal sealed class FleetOpNode : FleetMember
         if (Feed.IsUp && World.Random.Next(4) > 0) _model.Take(block.Id, block.Parent);
     }
 
+    /// <summary>A dead block that only it has heard looks like a new one, until the chain is as high again.</summary>
+    public override string? FindLack(DerivedChain chain, ulong late) =>
+        Head.Number > chain.Tip.Number && chain.ParentOf(Head.Hash) is null ? null : base.FindLack(chain, late);
+
     public override void Bury(BlockId[] blocks, bool isDead)
     {
         if (isDead) _model.Dead.UnionWith(blocks.Select(static b => b.Hash));

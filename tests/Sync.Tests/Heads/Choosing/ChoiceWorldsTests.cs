@@ -49,7 +49,7 @@ public sealed class ChoiceWorldsTests
         await world.RunAsync(110);
         string faults = world.Faults();
         if (world.Dead > 0) faults += $" dead blocks for {world.Dead} s";
-        if (world.Swings > (2 * count) + 1) faults += $" nodes lost blocks {world.Swings} times";
+        if (world.Swings > (2 * count) + 1 + events.Taken) faults += $" nodes lost blocks {world.Swings} times";
         return faults.Length == 0 && !isTold ? null
             : $"seed {seed} ({string.Join(", ", happened)}): {faults}{(isTold ? "\n" + string.Join('\n', world.Trace) : "")}";
     }
@@ -72,6 +72,9 @@ internal sealed class WorldEvents
             else world.Hear(block);
         };
     }
+
+    /// <summary>How often another process took blocks from readers.</summary>
+    public int Taken { get; private set; }
 
     /// <summary>Begins an event.</summary>
     /// <returns>Seconds that it lasts.</returns>
@@ -166,6 +169,7 @@ internal sealed class WorldEvents
         {
             case 0:
                 _world.Rows.Lower(new BlockRange(number, ulong.MaxValue), TrustRank.None);
+                Taken++;
                 break;
             case 1:
                 BlockId block = _world.Tree.Ancestor(_world.Tip, number).Id;
