@@ -16,11 +16,13 @@ public sealed class FollowersTests
     }
 
     /// <summary>Forgotten clients kept the block of an upgrade from one that knows it: it had come later, or stood on another
-    /// branch. In the last one, a client needs blocks where an older version has left two branches side by side.</summary>
+    /// branch. In 6871, a client needs blocks where an older version has left two branches side by side. In 9062, an operator
+    /// tears a hole below the head while a look has no steps left.</summary>
     [Theory]
     [InlineData(87)]
     [InlineData(681)]
     [InlineData(6871)]
+    [InlineData(9062)]
     public void Followers_that_did_not_hold_once_do(int seed) => Assert.Null(FollowRun.Fault(seed));
 
     [Fact]

@@ -175,7 +175,7 @@ public sealed class HeadLook(
         if (_stored.IsTired)
         {
             // It has not all that it asks for yet. Until then nobody is sent for blocks that others have taken from readers.
-            if (Heads.Whole is { } was && !await _stored.IsReadAsync(was)) Heads = Heads with { Whole = null, IsUnsure = true };
+            if (Heads.Whole is { } was && !await IsWholeAsync(was)) Heads = Heads with { Whole = null, IsUnsure = true };
             return;
         }
 
@@ -289,6 +289,13 @@ public sealed class HeadLook(
         }
 
         return runs is [var lowest, ..] && lowest.Range.First == Record.From ? lowest : null;
+    }
+
+    /// <summary>True if readers still have a block, and all below it that they had at the last look.</summary>
+    private async ValueTask<bool> IsWholeAsync(BlockId top)
+    {
+        ulong first = Math.Min(top.Number, Math.Max(Record.WholeFrom, Record.From ?? 0));
+        return (await store.FindBelowAsync(top, first, TrustRank.Signed))?.Number < first;
     }
 
     /// <summary>Up to where the chain is whole and right. Where the top of what readers have is not of the safe chain, that is
