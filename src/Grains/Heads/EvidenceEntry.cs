@@ -30,6 +30,8 @@ internal sealed class EvidenceEntry
 
     public ulong? Apart { get; set; }
 
+    public ulong? Disputed { get; set; }
+
     public L2BlockRef? Ordered { get; set; }
 
     public L2BlockRef? Final { get; set; }
@@ -46,6 +48,7 @@ internal sealed class EvidenceEntry
         Clients = [.. evidence.Clients.Values],
         Replaced = [.. evidence.Replaced],
         Apart = evidence.Apart,
+        Disputed = evidence.Disputed,
         Ordered = evidence.Ordered,
         Final = evidence.Final,
     };
@@ -72,6 +75,7 @@ internal sealed class EvidenceEntry
         Clients = Clients.ToImmutableDictionary(static c => c.Said.Node),
         Replaced = [.. Replaced],
         Apart = Apart,
+        Disputed = Disputed,
         Ordered = Ordered,
         Final = Final,
     };

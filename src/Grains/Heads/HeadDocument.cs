@@ -138,6 +138,7 @@ internal sealed class HeadDocument : IDocument
 
             // In a dispute, the safe block was the last one that both had. The sources say theirs again.
             Apart = Dispute?.First,
+            Disputed = Dispute?.First,
             Safe = Dispute is null ? Safe?.ToHead().Block : null,
             Clients = EvidenceEntry.Restore(called),
         };

@@ -166,10 +166,13 @@ public sealed class SourceVotes
 
         IEnumerable<Source> final = side.Where(s => s.Word!.Finalized?.Id.Number <= height)
             .OrderByDescending(static s => s.Word!.Finalized!.Value.Id.Number);
+
+        // A block below the safe one shows where they and the sequencer part, so it needs the votes too.
+        L2BlockRef? at = side.Select(static s => s.Word!.At).Where(a => a?.Id.Number > height).MaxBy(static b => b?.Id.Number)
+            ?? side.GroupBy(static s => s.Word!.At).FirstOrDefault(g => g.Sum(static s => s.Share) >= votes)?.Key;
         return new SourceAgreement(
             side.Select(static s => s.Word!.Unsafe).MaxBy(static b => b?.Id.Number), safe,
-            Enough(final, votes)?.Word!.Finalized,
-            side.Select(static s => s.Word!.At).Where(a => a?.Id.Number > height).MaxBy(static b => b?.Id.Number));
+            Enough(final, votes)?.Word!.Finalized, at);
     }
 
     /// <summary>True if the chain has gone on without it.</summary>

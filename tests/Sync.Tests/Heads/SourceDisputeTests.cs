@@ -89,14 +89,7 @@ public sealed class SourceDisputeTests
     [Fact]
     public void Silence_ends_no_dispute()
     {
-        Begin();
-        for (ulong n = 201; n <= 230; n++)
-        {
-            Tell(n, isLost: true);
-            Hear(n);
-        }
-
-        Settle();
+        Dispute();
         for (ulong n = 6_000; n < 6_003; n++)   // three hours later
         {
             Tell(n, isLost: true);
@@ -106,6 +99,72 @@ public sealed class SourceDisputeTests
         Assert.NotNull(Record.Dispute);
         Assert.True(Record.Finalized?.Id.Number < SplitAt);
         Assert.Equal(Good(230).Id, Record.Solid);
+    }
+
+    /// <summary>op-node begins below its safe block after a restart, and derives the same fork again.</summary>
+    [Fact]
+    public void Source_that_steps_back_below_its_fork_is_in_dispute_as_soon_as_it_is_there_again()
+    {
+        Dispute();
+        Hear(231);
+        _world.Tell(null, Good(125), Good(110));
+        Tell(232, isLost: true);
+        Assert.NotNull(Record.Dispute);
+        Assert.Equal(Good(231).Id, Record.Solid);
+    }
+
+    [Fact]
+    public void Fork_does_not_become_final_where_the_source_steps_back_while_nobody_signs()
+    {
+        Dispute();
+        _world.At(6_000, () => _world.Tell(Lost(6_000), Good(135), Good(110)));   // three hours later
+        Settle();
+        Assert.Equal(Good(230).Id, Record.Solid);
+        _world.Restart();
+        for (ulong n = 6_020; n < 6_023; n++)
+        {
+            Tell(n, isLost: true);
+            Settle();
+        }
+
+        Assert.NotNull(Record.Dispute);
+        Assert.True(Record.Finalized?.Id.Number < SplitAt);
+    }
+
+    [Fact]
+    public void Source_that_is_mended_while_nobody_signs_ends_the_dispute()
+    {
+        Dispute();
+        for (ulong n = 6_000; n < 6_020; n++)
+        {
+            Tell(n, isLost: false);
+            Settle();
+        }
+
+        Assert.Equal((null, Good(6_019 - 90).Id), (Record.Dispute, Record.Finalized?.Id));
+    }
+
+    [Fact]
+    public void Block_of_a_source_that_calls_nothing_safe_ends_no_dispute()
+    {
+        Dispute();
+        _world.At(6_000, () => _world.Tell(null, Lost(5_950), Lost(5_910)));
+        _world.Tell(null, null, null, Good(SplitAt));   // it is syncing anew
+        Assert.Equal(Good(SplitAt - 1).Id, Record.Safe?.Id);
+    }
+
+    [Fact]
+    public void Disputed_block_that_clients_call_invalid_ends_the_dispute()
+    {
+        Dispute();
+        foreach (string client in (string[])["reth", "geth"]) _world.Say(client, client, Good(SplitAt).Id);
+        for (ulong n = 250; n < 253; n++)
+        {
+            Tell(n, isLost: true);
+            Settle();
+        }
+
+        Assert.Equal((null, Lost(202).Id), (Record.Dispute, Record.Solid));
     }
 
     [Fact]
@@ -173,6 +232,19 @@ public sealed class SourceDisputeTests
     {
         for (ulong n = 100; n <= 200; n++) Hear(n);
         _world.Tell(null, Good(130), Good(110));
+    }
+
+    /// <summary>The sequencer goes on up to block 230 without the source.</summary>
+    private void Dispute()
+    {
+        Begin();
+        for (ulong n = 201; n <= 230; n++)
+        {
+            Tell(n, isLost: true);
+            Hear(n);
+        }
+
+        Settle();
     }
 
     private void Hear(ulong number) => _world.At(number, () => _world.Hear(Good(number)));

@@ -14,6 +14,19 @@ public sealed class SourceVotesTests
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(4);
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Block_below_the_safe_one_is_passed_on_if_most_sources_name_it(bool isOneOther)
+    {
+        SourceVotes votes = new(default);
+        votes.Name(["a", "b"]);
+        L2BlockRef safe = Block(2_000, isOther: false), asked = Block(1_500, isOther: false);
+        votes.Take("a", new SourceWord(safe, safe, null, Block(1_500, isOneOther), 7), Period);
+        votes.Take("b", new SourceWord(safe, safe, null, asked, 7), Period);
+        Assert.Equal(isOneOther ? null : asked, votes.Agree(static _ => null, Period).At);
+    }
+
     [Fact]
     public void Most_sources_are_believed_whatever_becomes_of_the_others()
     {

@@ -65,15 +65,17 @@ public sealed record Choice
 
         List<BlockId> wrong = InvalidBlocks.Find(evidence, tree, safe, now);
 
-        // The sequencer's word is its highest block. What lies below a wrong one still counts.
+        // The sequencer's word is its highest block. What lies below a wrong one still counts. So do blocks that the sources have
+        // replaced: only by them can it show that it goes on.
         BlockId[] signed = [.. evidence.Signed.OrderBy(static s => s.HeardAt)
             .Select(s => RightPart(s.Tip.Id, wrong, tree)).OfType<BlockId>().Distinct()
             .OrderByDescending(static b => b.Number)];
         bool hasCeased = now - evidence.SpokeAt >= Finality.Ceased;
-        Parting parting = hasCeased && evidence.Apart is null ? default : Parting.Find(evidence, tree, chain, source, signed);
+        Parting parting = hasCeased && (evidence.Apart ?? evidence.Disputed) is null ? default
+            : Parting.Find(evidence, tree, chain, source, signed);
 
         // After hours of silence it counts for nothing. But silence ends no dispute: the sources' fork would become final.
-        if (hasCeased && !parting.IsDispute) (signed, parting) = ([], default);
+        if (hasCeased && !parting.IsDispute) (signed, parting) = ([], new Parting { Disputed = parting.Disputed });
         BlockId? lead = signed is [var highest, ..] ? highest : null;
 
         if (parting.IsDispute) safe = parting.Shared is { } shared && !(shared.Number <= final?.Number) ? shared : final;
@@ -88,7 +90,7 @@ public sealed record Choice
 
         Candidates candidates = new(tree, safe, wrong, isCareful);
         foreach (SignedBranch branch in evidence.Signed.OrderBy(static s => s.HeardAt)) candidates.Add(branch.Tip.Id);
-        if (!parting.IsDispute) candidates.Add(evidence.Unsafe?.Id);
+        if (!parting.AreSourcesLost) candidates.Add(evidence.Unsafe?.Id);
         candidates.Add(evidence.Ordered?.Id);
         candidates.Add(safe);
         (BlockId? head, List<BlockId> unsure) = candidates.Choose(stands);
@@ -104,7 +106,7 @@ public sealed record Choice
             Replaced = replaced,
             Unsure = unsure,
             IsCareful = isCareful,
-            Ask = parting.IsDispute ? parting.Halfway(safe, source) : null,
+            Ask = parting.Ask(safe, source, lead),
         };
     }
 

@@ -10,7 +10,7 @@ namespace OpSync.Sync.Heads.Choosing;
 /// the sequencer    Signed     the newest block of each branch that it signed
 /// the sources      Word       what they said last, together; Named: blocks of their chain up to their safe one
 /// the clients      Clients    which block each of them executed last, and which one it calls invalid
-/// we ourselves     Final      what clients were told; Replaced and Apart: where sources and sequencer went different ways
+/// we ourselves     Final      what clients were told; Replaced, Apart, Disputed: where sources and sequencer parted
 /// </code>
 /// Never changed in place: whoever keeps an older one can tell whether anything is new.
 /// </remarks>
@@ -60,6 +60,9 @@ public sealed record Evidence
     /// <summary>How high the sequencer was when it and the sources were first seen on different branches; null while they are
     /// on one.</summary>
     public ulong? Apart { get; init; }
+
+    /// <summary>The height at which both had different blocks in a dispute; null once they have the same one there.</summary>
+    public ulong? Disputed { get; init; }
 
     /// <summary>The top of the last range that an administrator ordered.</summary>
     public L2BlockRef? Ordered { get; init; }
@@ -111,7 +114,8 @@ public sealed record Evidence
     {
         L2BlockRef? safe = word.Safe ?? Safe;
         SortedDictionary<ulong, L2BlockRef> named = [];
-        foreach (L2BlockRef? block in (L2BlockRef?[])[.. Named, word.Finalized, word.Safe, word.At])
+        L2BlockRef? at = word.Safe is null ? null : word.At;   // else it may be of another chain than the safe block
+        foreach (L2BlockRef? block in (L2BlockRef?[])[.. Named, word.Finalized, word.Safe, at])
         {
             if (block is { } b && !(b.Id.Number > safe?.Id.Number)) named[b.Id.Number] = b;
         }
@@ -149,7 +153,7 @@ public sealed record Evidence
 
     /// <summary>There is no trusted source any more.</summary>
     public Evidence ForgetSources() => (Word.IsEmpty, Unsafe, Safe, Replaced.Count) is (true, null, null, 0) ? this
-        : this with { Word = default, Unsafe = null, Safe = null, Named = [], Replaced = [], Apart = null };
+        : this with { Word = default, Unsafe = null, Safe = null, Named = [], Replaced = [], Apart = null, Disputed = null };
 
     /// <summary>Keeps what a choice has found, and drops what it has settled.</summary>
     public Evidence Settle(Choice choice, Ancestry tree, Instant now)
@@ -162,6 +166,7 @@ public sealed record Evidence
             Final = final,
             HasCeased = now - SpokeAt >= Finality.Ceased,
             Apart = choice.Parting.Since,
+            Disputed = choice.Parting.Disputed > settled ? choice.Parting.Disputed : null,
             Replaced = [.. choice.Replaced.Where(r => r.Number > settled).TakeLast(ReplacedMax)],
             Signed = Signed.RemoveAll(
                 s => s.Tip.Id != top && (s.Tip.Id.Number <= settled || tree.Descends(top!.Value, s.Tip.Id))),

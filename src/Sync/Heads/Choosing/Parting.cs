@@ -35,6 +35,13 @@ public readonly record struct Parting(
 
     public bool IsApart => Since is not null;
 
+    /// <summary>The height of D in a dispute, until both have one block there. Sources that step back below it, as op-node does
+    /// at each start, have not left their fork.</summary>
+    public ulong? Disputed { get; init; }
+
+    /// <summary>True if the sources' newest block is probably of the disputed fork, whatever they call safe.</summary>
+    public bool AreSourcesLost => IsDispute || (!IsApart && Disputed is not null);
+
     /// <param name="source">The sources' safe block, or null.</param>
     /// <param name="signed">The newest block of each branch that the sequencer signed, the highest first.</param>
     internal static Parting Find(Evidence evidence, Ancestry tree, ChainSpec chain, BlockId? source, BlockId[] signed)
@@ -50,28 +57,38 @@ public readonly record struct Parting(
             else if (isKin == false) differs = named.Id;
         }
 
-        if (source is null) return new Parting(evidence.Apart, false, shared, differs);   // they are where they were
+        // Sources that say nothing are where they were.
+        if (source is null) return new Parting(evidence.Apart, false, shared, differs) { Disputed = evidence.Disputed };
+
+        bool? areKin = signed.Any(b => tree.Descends(b, source.Value)) ? true : tree.AreKin(lead, source.Value);
+        BlockId? agreed = areKin == true ? source : shared;
+        bool isOver = agreed?.Number >= evidence.Disputed;   // both have one block where they differed
+        ulong? disputed = isOver ? null : evidence.Disputed;
 
         // While nobody knows, nothing has changed.
-        bool isApart = !(tree.AreKin(lead, source.Value) ?? evidence.Apart is null)
-            && !signed.Any(b => tree.Descends(b, source.Value));
-        if (!isApart) return new Parting(null, false, shared, differs);
+        bool wereApart = !isOver && (evidence.Apart is not null || disputed is not null);
+        if (areKin ?? !wereApart) return new Parting(null, false, shared, differs) { Disputed = disputed };
+
         ulong since = Math.Min(evidence.Apart ?? lead.Number, lead.Number);
         TimeSpan behind = chain.TimeOf(lead.Number) - chain.TimeOf(source.Value.Number);
-        TimeSpan patience = behind >= LostAfter ? TimeSpan.Zero
+        TimeSpan patience = behind >= LostAfter || disputed <= lead.Number ? TimeSpan.Zero
             : signed.Any(b => tree.AreKin(b, source.Value) is null) ? 2 * Patience : Patience;
         BlockId theirs = differs ?? source.Value;
         BlockId? unread = null;
         bool mayReplace = chain.ForkAt(chain.TimestampOf(theirs.Number)) >= Fork.Lagoon
             && chain.TimeOf(lead.Number) - chain.TimeOf(theirs.Number) < ReplacedPatience;
         if (mayReplace && IsReplacement(tree, theirs, lead, out unread)) patience = ReplacedPatience;
-        TimeSpan gone = chain.TimeOf(lead.Number) - chain.TimeOf(since);
-        return new Parting(since, gone >= patience, shared, differs, unread);
+        bool isDispute = chain.TimeOf(lead.Number) - chain.TimeOf(since) >= patience;
+        if (isDispute) disputed = Math.Min(disputed ?? lead.Number, theirs.Number);
+        return new Parting(since, isDispute, shared, differs, unread) { Disputed = disputed };
     }
 
-    /// <summary>Height halfway between the last common block and the first that differs; null if they are neighbours.</summary>
-    internal ulong? Halfway(BlockId? common, BlockId? source)
+    /// <summary>Where the sources are asked for their block: halfway between the last common one and the first that differs.
+    /// Once they are past a silent sequencer, only the disputed height can show that they have been mended.</summary>
+    internal ulong? Ask(BlockId? common, BlockId? source, BlockId? lead)
     {
+        if (!IsDispute) return null;
+        if (source?.Number > lead?.Number) return Disputed;
         ulong low = common?.Number ?? 0, high = (Differs ?? source)?.Number ?? 0;
         return high > low + 1 ? low + ((high - low) / 2) : null;
     }
