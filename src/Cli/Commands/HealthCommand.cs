@@ -44,14 +44,15 @@ internal static class HealthCommand
         Answer? silo = await AskAsync(ofSilo, path, cancellationToken);
 
         // What is wrong on another machine, or with another program, must not have a silo restarted.
-        Answer? gateway = await AskAsync(silo is null ? ofGateway : [.. ofGateway.Where(IsHere)], path, cancellationToken);
+        if (silo is not null) ofGateway = [.. ofGateway.Where(IsHere)];
+        Answer? gateway = await AskAsync(ofGateway, path, cancellationToken);
         Answer?[] answers = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
         Answer told = answers.OfType<Answer>().OrderBy(static a => a.IsWell).FirstOrDefault()
             ?? throw new IOException($"No service listens on {string.Join(" or ", ofSilo.Concat(ofGateway))}.");
         await Console.Out.WriteLineAsync(Window.Clean(told.Text));
 
         // All roles share one configuration, so it does not tell whether a gateway belongs on the machine of a silo.
-        if (role is null && answers is [not null, null])
+        if (role is null && answers is [not null, null] && ofGateway.Count > 0)
         {
             await Console.Error.WriteLineAsync(
                 $"This is the answer of a silo. No gateway listens on {string.Join(" or ", ofGateway)}: "
