@@ -145,6 +145,32 @@ public sealed class SourceDisputeTests
     }
 
     [Fact]
+    public void One_answer_of_a_mended_node_makes_no_fork_final_that_another_one_behind_the_address_is_on()
+    {
+        Dispute();
+        for (ulong n = 6_000; n < 6_003; n++) Tell(n, isLost: true);
+        Tell(6_003, isLost: false);
+        for (ulong n = 6_004; n < 6_010; n++)
+        {
+            Tell(n, isLost: true);
+            Settle();
+        }
+
+        Assert.NotNull(Record.Dispute);
+        Assert.True(Record.Finalized?.Id.Number < SplitAt);
+    }
+
+    [Fact]
+    public void Fork_is_found_also_when_the_source_is_past_a_silent_sequencer()
+    {
+        Begin();
+        _world.Tell(null, Lost(190), Good(110));
+        for (ulong n = 201; n <= 230; n++) Hear(n);
+        for (ulong n = 400; n < 410; n++) Tell(n, isLost: true);
+        Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute?.First, Record.Safe?.Id));
+    }
+
+    [Fact]
     public void Block_of_a_source_that_calls_nothing_safe_ends_no_dispute()
     {
         Dispute();

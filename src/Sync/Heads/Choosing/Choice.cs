@@ -106,7 +106,7 @@ public sealed record Choice
             Replaced = replaced,
             Unsure = unsure,
             IsCareful = isCareful,
-            Ask = parting.Ask(safe, source, lead),
+            Ask = parting.Ask(safe, source, evidence.Lead),
         };
     }
 

@@ -63,7 +63,9 @@ public readonly record struct Parting(
         bool? areKin = signed.Any(b => tree.Descends(b, source.Value)) ? true : tree.AreKin(lead, source.Value);
         BlockId? agreed = areKin == true ? source : shared;
         bool isOver = agreed?.Number >= evidence.Disputed;   // both have one block where they differed
-        ulong? disputed = isOver ? null : evidence.Disputed;
+
+        // The links have to show it, too: behind one address, another node may still be on the fork.
+        ulong? disputed = isOver && areKin is not null ? null : evidence.Disputed;
 
         // While nobody knows, nothing has changed.
         bool wereApart = !isOver && (evidence.Apart is not null || disputed is not null);
@@ -77,7 +79,7 @@ public readonly record struct Parting(
         BlockId? unread = null;
         bool mayReplace = chain.ForkAt(chain.TimestampOf(theirs.Number)) >= Fork.Lagoon
             && chain.TimeOf(lead.Number) - chain.TimeOf(theirs.Number) < ReplacedPatience;
-        if (mayReplace && IsReplacement(tree, theirs, lead, out unread)) patience = ReplacedPatience;
+        if (mayReplace && IsReplacement(tree, theirs, lead, out unread)) (patience, disputed) = (ReplacedPatience, null);
         bool isDispute = chain.TimeOf(lead.Number) - chain.TimeOf(since) >= patience;
         if (isDispute) disputed = Math.Min(disputed ?? lead.Number, theirs.Number);
         return new Parting(since, isDispute, shared, differs, unread) { Disputed = disputed };
@@ -87,10 +89,9 @@ public readonly record struct Parting(
     /// Once they are past a silent sequencer, only the disputed height can show that they have been mended.</summary>
     internal ulong? Ask(BlockId? common, BlockId? source, BlockId? lead)
     {
-        if (!IsDispute) return null;
-        if (source?.Number > lead?.Number) return Disputed;
-        ulong low = common?.Number ?? 0, high = (Differs ?? source)?.Number ?? 0;
-        return high > low + 1 ? low + ((high - low) / 2) : null;
+        bool isPast = source?.Number > lead?.Number;
+        ulong low = common?.Number ?? 0, high = (Differs ?? (isPast ? null : source))?.Number ?? 0;
+        return IsDispute && high > low + 1 ? low + ((high - low) / 2) : isPast ? Disputed : null;
     }
 
     /// <summary>True if at the first height where two branches differ the sources' block has only deposits, and the sequencer's
