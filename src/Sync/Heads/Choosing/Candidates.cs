@@ -17,10 +17,11 @@ internal sealed class Candidates(Ancestry tree, BlockId? safe, IReadOnlyList<Blo
     }
 
     /// <summary>Takes the highest that fits. If one hangs on a wrong block, what lies below that comes into question.</summary>
-    /// <param name="stands">The top of what readers have: of one height it is the best.</param>
+    /// <param name="stands">The top of what readers have. Of one height it is the best, but for the parent of a wrong block:
+    /// only a client that stands there can show that the block is right.</param>
     public (BlockId? Head, List<BlockId> Unsure) Choose(BlockId? stands)
     {
-        List<BlockId> unsure = [];
+        List<BlockId> unsure = [], parents = [];
         if (stands is { } read)
         {
             _blocks.Remove(read);
@@ -29,7 +30,7 @@ internal sealed class Candidates(Ancestry tree, BlockId? safe, IReadOnlyList<Blo
 
         while (_blocks.Count > 0)
         {
-            BlockId block = _blocks.MaxBy(static b => b.Number);   // the first of those
+            BlockId block = _blocks.MaxBy(b => (b.Number, parents.Contains(b)));   // the first of those
             _blocks.Remove(block);
             if (block.Number < safe?.Number) break;
             bool? hangs = safe is { } s ? tree.AreKin(block, s) : true;
@@ -41,7 +42,9 @@ internal sealed class Candidates(Ancestry tree, BlockId? safe, IReadOnlyList<Blo
                 if (isOn != true) continue;
                 isWrong = true;
                 BlockId below = tree.Down(root, root.Number - Math.Min(1, root.Number));
-                if (below != root) Add(below);
+                if (below == root) continue;
+                parents.Add(below);
+                Add(below);
             }
 
             if (hangs == false || isWrong) continue;
