@@ -358,8 +358,8 @@ internal sealed partial class PeerGrain(
                 _dirty = true;
             }
 
-            if (Epoch.IsHeld) Dial();
-            else if (Document.Addresses.Count > 0) await CommandsAsync();
+            bool isFirst = Epoch.Value == 0;   // the first write dials by itself
+            if (Document.Addresses.Count > 0 && await CommandsAsync() && !isFirst) Dial();
         }
 
         _awayUntil = until;

@@ -73,6 +73,20 @@ public sealed class PeerBanTests
     }
 
     [Fact]
+    public async Task Peer_that_is_unblocked_right_after_the_process_slept_is_dialled()
+    {
+        ShiftedTime time = new();
+        await using World world = await World.StartAsync(new WorldOptions { Time = time });
+        await world.AddAsync(ScriptedPeer.Honest("peer"));
+        await world.Peer("peer").Block(null);
+
+        time.Skip(TimeSpan.FromSeconds(10));
+        await world.Peer("peer").Unblock();
+
+        Assert.Equal([("peer", "readmitted"), ("peer", "connect")], world.Crowd.Links[^2..]);
+    }
+
+    [Fact]
     public async Task Block_with_an_end_ends()
     {
         FakeTime time = new();
