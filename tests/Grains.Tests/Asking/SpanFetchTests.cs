@@ -119,8 +119,8 @@ public sealed class SpanFetchTests
         asker.Start(patient, range, Items(10, 3), soon, CancellationToken.None);
         asker.Start(strict, range, Items(20, 3), soon, CancellationToken.None);
 
-        await World.UntilAsync(() => Task.FromResult(patient.Open == 0 && strict.IsEnded), "Nothing timed out.");
-        Assert.Equal((false, 0, 0), (patient.IsEnded, strict.Open, patient.LatePlaces));
+        await World.UntilAsync(() => Task.FromResult(patient.Open + strict.Open == 0 && strict.IsEnded), "Nothing timed out.");
+        Assert.Equal((false, 0), (patient.IsEnded, patient.LatePlaces));
 
         patient.Answer();
         await World.UntilAsync(() => Task.FromResult(patient is { IsEnded: true, LatePlaces: 1 }), "The late stream does not end.");

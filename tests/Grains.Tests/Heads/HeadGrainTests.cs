@@ -290,9 +290,16 @@ public sealed class HeadGrainTests
         await using World world = await World.StartAsync(Signed);
         await HearAsync(world, TestChain.Right, 100);
         await Heads(world).OfferSource(new SourceOffer("http://127.0.0.1:1", SourceKind.OpNode, []));
-        await Heads(world).SourceTold(new SourceNews(null, null, null, null, "the connection fails"));
-        await Heads(world).Heard(new HeardBlocks([], 1, "silo", ClockAhead: 20));
-        string text = (await Heads(world).GetReport()).Text;
+        string text = "";
+        await World.UntilAsync(
+            async () =>
+            {
+                // The silo asks the source too, and has its own words for the failure.
+                await Heads(world).SourceTold(new SourceNews(null, null, null, null, "the connection fails"));
+                await Heads(world).Heard(new HeardBlocks([], 1, "silo", ClockAhead: 20));
+                return (text = (await Heads(world).GetReport()).Text).Contains("the connection fails", StringComparison.Ordinal);
+            },
+            () => text);
         Assert.Matches("^The clock of (silo silo|this machine) is about 20 s behind", text);   // the real silo may have spoken
         Assert.Contains("(setting source) has not answered yet: the connection fails", text, StringComparison.Ordinal);
         Assert.DoesNotContain("name peers", text, StringComparison.Ordinal);
@@ -359,6 +366,7 @@ public sealed class HeadGrainTests
         FakeTime time = new();
         await using World world = await World.StartAsync(Signed with { Time = time });
         Task waiting = Heads(world).Wait(long.MaxValue, TimeSpan.FromSeconds(20));
+        await Heads(world).GetReport();   // the wait has begun
         world.Service<IHostApplicationLifetime>().StopApplication();
         int steps = 0;
         await World.UntilAsync(

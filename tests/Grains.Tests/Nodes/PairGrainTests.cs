@@ -99,8 +99,9 @@ public sealed class PairGrainTests
             },
             "The other one does not hear of it.");
         Assert.NotNull((await other.Grains.GetTurn().Begin(post with { Command = "second" })).Refusal);
-        Assert.Contains(
-            (await other.Grains.GetWatch().Look()).Troubles, static t => (t.Code, t.Node) == ("nodeInTurn", "a"));
+        await World.UntilAsync(
+            async () => (await other.Grains.GetWatch().Look()).Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
+            "The other watch does not say that it is restarted.");
     }
 
     [Fact]
