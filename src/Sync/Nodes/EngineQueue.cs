@@ -395,6 +395,7 @@ public sealed class EngineQueue : NodeFeed
             if (refused != Refused || RefusedWhy.Length == 0) RefusedWhy = answer.Text;   // later it only says that it remembers
             (Refused, _offerAt) = (refused, now + OfferEvery);
             _blocks.MustTell = true;   // op-reth goes on once it hears of a head below
+            _mustLook = true;          // a refusal does not show that it still has that head
             if (_self.IsOn || refused == _blocks.Taken) Forget();
             _self.End();
             return;
