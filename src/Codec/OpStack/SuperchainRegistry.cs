@@ -21,8 +21,8 @@ public static class SuperchainRegistry
 
     private static readonly Lazy<Dictionary<ulong, Address>> Signers = new(static () => ReadSigners("SuperchainSigners.txt"));
 
-    private static readonly Lazy<ChainSpec[]> Chains = new(
-        static () => [.. Names.Select(static name => TryGet(name, out ChainSpec? chain, out _) ? chain : null).OfType<ChainSpec>()]);
+    private static readonly Lazy<ChainSpec[]> Chains = new(static () =>
+        [.. Names.Select(static name => TryGet(name, out ChainSpec? chain, out _) ? chain : null).OfType<ChainSpec>()]);
 
     /// <summary>Chains that op-node has left out since v1.21.0. People have data of them, so their names stay.</summary>
     private static readonly string[] Left =
