@@ -75,6 +75,7 @@ internal sealed partial class PeerGrain(
     private bool _dirty;
     private bool _away;
     private bool _leaving;
+    private bool _isDialled;   // if not, each tick tries: a write that must come first may have failed
     private int _readmittedNotices = ReadmittedNotices;
     private DateTimeOffset? _awayUntil;
     private ulong[]? _usableTold;
@@ -283,7 +284,7 @@ internal sealed partial class PeerGrain(
         if (Epoch.Value > 0 && !Epoch.IsHeld && !await CommandsAsync()) return;
         Epoch.Awake();
         if (_options != OptionsNow) RenewPolicy();
-        if (_away || (Epoch.Value == 0 && Document.Addresses.Count > 0)) await ConnectAsync();
+        if (_away || (!_isDialled && Document.Addresses.Count > 0)) await ConnectAsync();
         if (_policy.Held.Count > 0 && (Now >= _decideAt || _policy.Held[^1] != _decidedLast)) await DecideAsync();
         TellChains(force: Now - _toldAt >= NoticePeriod);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
@@ -337,7 +338,7 @@ internal sealed partial class PeerGrain(
         _away = until is not null;
         if (until is { } end)
         {
-            _link = Banned(_link);
+            (_link, _isDialled) = (Banned(_link), false);
             if (!wasAway || end != _awayUntil)
             {
                 IReadOnlyList<string> from = links.KeepOut(Key, end == DateTimeOffset.MaxValue ? null : end, Document.KeptOutFrom);
@@ -372,7 +373,8 @@ internal sealed partial class PeerGrain(
 
     private void Dial()
     {
-        if (!_away && !_leaving && Document.Addresses.Count > 0) links.Connect(Key, Document.Addresses, Epoch.Value);
+        _isDialled = !_away && !_leaving && Document.Addresses.Count > 0;
+        if (_isDialled) links.Connect(Key, Document.Addresses, Epoch.Value);
     }
 
     /// <summary>A range as the policy knows it.</summary>
