@@ -31,16 +31,20 @@ internal sealed partial class ChainGrain
     private readonly Dictionary<string, long> _heardAt = [];   // by peer id: when it was heard of last, or woken
     private readonly long _since = time.GetTimestamp();
 
-    public Task<PeerReport> AddPeer(string peerId, string[] addresses, bool configured) =>
-        GrainFactory.GetPeer(peerId).Configure(new PeerSetup(ChainId, addresses, configured));
+    public async Task<PeerReport> AddPeer(string peerId, string[] addresses, bool configured)
+    {
+        PeerReport report = await GrainFactory.GetPeer(peerId).Configure(new PeerSetup(ChainId, addresses, configured));
+
+        // The peer's own notice may be lost in a crash. Then nobody would ever wake its grain.
+        Remember(peerId);
+        await WriteAsync();
+        return report;
+    }
 
     public async Task<bool> ForgetPeer(string peerId)
     {
-        if (!Document.Peers.Remove(peerId)) return false;
-        Document.BannedPeers.Remove(peerId);
-        _noticed.Remove(peerId);
-        _heardAt.Remove(peerId);
-        bool changed = _usable.Remove(peerId) | _unheard.Remove(peerId) | _trouble.Remove(peerId);
+        if (!Document.Peers.Contains(peerId)) return false;
+        bool changed = Drop(peerId);
         await WriteAsync();
         if (changed) await TellRangesAsync();
         return true;
@@ -52,20 +56,7 @@ internal sealed partial class ChainGrain
         long last = _noticed.GetValueOrDefault(notice.PeerId);
         if (notice.Sequence != 0 && notice.Sequence < last && last - notice.Sequence < OvertakenMax) return;
         _noticed[notice.PeerId] = notice.Sequence;
-        _heardAt[notice.PeerId] = time.GetTimestamp();
-        bool known = Document.Peers.Remove(notice.PeerId);
-        if (Document.Peers.Count >= PeersMax)
-        {
-            _usable.Remove(Document.Peers[0]);
-            _unheard.Remove(Document.Peers[0]);
-            _trouble.Remove(Document.Peers[0]);
-            _noticed.Remove(Document.Peers[0]);
-            _heardAt.Remove(Document.Peers[0]);
-            Document.BannedPeers.Remove(Document.Peers[0]);
-            Document.Peers.RemoveAt(0);
-        }
-
-        Document.Peers.Add(notice.PeerId);
+        bool known = Remember(notice.PeerId);
         bool wasBanned = Document.BannedPeers.Remove(notice.PeerId);
         if (notice.BannedUntil is not null) Document.BannedPeers.Add(notice.PeerId);
         if (!known || wasBanned != notice.BannedUntil is not null) await WriteAsync();
@@ -83,6 +74,27 @@ internal sealed partial class ChainGrain
             _trouble[notice.PeerId] = new PeerTrouble(notice.PeerId, notice.Problem, notice.IsOperators);
         else _trouble.Remove(notice.PeerId);
         if (changed) await TellRangesAsync();
+    }
+
+    /// <summary>Notes a peer as the one that was heard of last.</summary>
+    /// <returns>True if it was known before.</returns>
+    private bool Remember(string peerId)
+    {
+        _heardAt[peerId] = time.GetTimestamp();
+        bool known = Document.Peers.Remove(peerId);
+        if (Document.Peers.Count >= PeersMax) Drop(Document.Peers[0]);
+        Document.Peers.Add(peerId);
+        return known;
+    }
+
+    /// <returns>True if ranges knew of the peer.</returns>
+    private bool Drop(string peerId)
+    {
+        Document.Peers.Remove(peerId);
+        Document.BannedPeers.Remove(peerId);
+        _noticed.Remove(peerId);
+        _heardAt.Remove(peerId);
+        return _usable.Remove(peerId) | _unheard.Remove(peerId) | _trouble.Remove(peerId);
     }
 
     /// <summary>Wakes the grains of peers that were away when they were heard of last, and that is long ago.</summary>
