@@ -1,5 +1,5 @@
 using System.Globalization;
-using OpSync.SimulationKit;
+using OpSync.GrainKit;
 using OpSync.SimulationKit.Following;
 using OpSync.SimulationKit.Nodes;
 
@@ -7,7 +7,7 @@ CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
 switch (args)
 {
     case ["seeds", ..]:
-        return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, SeedRun.Fault);
+        return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, WorldRun.Fault);
     case ["followers", ..]:
         return RunSeeds(int.Parse(args[1]), args.Length > 2 ? int.Parse(args[2]) : 0, FollowRun.Fault);
     case ["clients", ..]:
@@ -18,7 +18,7 @@ switch (args)
         Console.WriteLine(FollowRun.Fault(FollowPlan.FromSeed(int.Parse(args[1])), int.Parse(args[2])) ?? "holds");
         return 0;
     case ["one", ..]:
-        Console.WriteLine(SeedRun.Fault(int.Parse(args[1])) ?? "holds");
+        Console.WriteLine(WorldRun.Fault(int.Parse(args[1])) ?? "holds");
         return 0;
     case ["trace", ..]:
         PrintTrace(int.Parse(args[1]), int.Parse(args[2]));
@@ -61,7 +61,7 @@ static int PrintTimes(int count)
     WorldPlan[] plans = [.. Enumerable.Range(0, int.MaxValue).Select(Plans.FromSeed).Where(Ideal.IsDefined).Take(count)];
     SeedOutcome[] outcomes = new SeedOutcome[count];
     string?[] faults = new string?[count];
-    Parallel.For(0, count, i => faults[i] = SeedRun.Run(plans[i], out outcomes[i]));
+    Parallel.For(0, count, i => faults[i] = WorldRun.Run(plans[i], out outcomes[i]));
     foreach (string fault in faults.OfType<string>()) Console.WriteLine(fault.Split('\n')[0]);
 
     double[] ratios = [.. outcomes.Select(o => o.Took / o.IdealTime).Order()];
@@ -75,13 +75,13 @@ static int PrintTimes(int count)
     const int Listed = 6;
     SeedOutcome[] over = [.. outcomes.Where(o => Over(o) > TimeSpan.Zero).OrderByDescending(Over)];
     foreach (double factor in new[] { 1.2, 1.3, 1.4 }) Console.WriteLine($"{ratios.Count(r => r > factor)} worlds take more than {factor} times the ideal");
-    Console.WriteLine($"{over.Length} worlds take more than {SeedRun.IdealFactor} times the ideal; the furthest beyond that:");
+    Console.WriteLine($"{over.Length} worlds take more than {WorldRun.IdealFactor} times the ideal; the furthest beyond that:");
     foreach (SeedOutcome o in over.Take(Listed))
         Console.WriteLine($"seed {o.Seed}: {o.Took.TotalSeconds:0.0} s, {o.IdealTime.TotalSeconds:0.0} s are ideal, {Over(o).TotalSeconds:0.0} s over");
     return 0;
 }
 
-static TimeSpan Over(SeedOutcome outcome) => outcome.Took - (SeedRun.IdealFactor * outcome.IdealTime);
+static TimeSpan Over(SeedOutcome outcome) => outcome.Took - (WorldRun.IdealFactor * outcome.IdealTime);
 
 static void PrintTrace(int seed, int events)
 {

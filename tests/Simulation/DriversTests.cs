@@ -4,7 +4,6 @@ using OpSync.SimulationKit.Nodes;
 namespace OpSync.Simulation;
 
 /// <summary>Execution clients with several drivers.</summary>
-[Trait("Length", "Varies")]
 public sealed class DriversTests
 {
     /// <summary>Whoever dies at whatever moment, the client goes on within seconds, and nobody disturbs an op-node that is

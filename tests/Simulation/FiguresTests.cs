@@ -1,5 +1,3 @@
-using OpSync.SimulationKit;
-
 namespace OpSync.Simulation;
 
 public sealed class FiguresTests

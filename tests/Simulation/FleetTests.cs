@@ -4,7 +4,6 @@ using OpSync.SimulationKit.Nodes;
 namespace OpSync.Simulation;
 
 /// <summary>Fleets whose nodes have bad days.</summary>
-[Trait("Length", "Varies")]
 public sealed class FleetTests
 {
     /// <summary>A minute after the last event everybody is at the tip. Who is not has to be upgraded, and is named for

@@ -5,11 +5,10 @@ using OpSync.SimulationKit.Following;
 namespace OpSync.Simulation;
 
 /// <summary>Worlds with gossip: several services follow one chain.</summary>
-[Trait("Length", "Varies")]
 public sealed class FollowersTests
 {
     [Fact]
-    public void Followers_hold_whatever_their_seed()
+    public void Followers_hold_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 50, FollowRun.Fault);
         Assert.True(faults.Length == 0, faults);

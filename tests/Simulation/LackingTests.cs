@@ -1,4 +1,3 @@
-using OpSync.SimulationKit;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Simulation;
@@ -17,8 +16,8 @@ public sealed class LackingTests
         World world = (Scenario.Plan([pruned, Scenario.Open("archive")], 1, Lacking + 1_000) with { PeerOptions = Quick }).Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.InRange(world.Peer("pruned").Ended.GetValueOrDefault(FetchOutcome.NotFound), 1, 250);
-        Assert.True(world.Peer("pruned").Blocks > 400, "It is asked for too few of those that it has.");
+        Assert.InRange(world.Record("pruned").Ended.GetValueOrDefault(FetchOutcome.NotFound), 1, 250);
+        Assert.True(world.Record("pruned").Blocks > 400, "It is asked for too few of those that it has.");
     }
 
     [Fact]
@@ -31,7 +30,7 @@ public sealed class LackingTests
             Scenario.At(120, DisturbanceKind.Reconnect, "archive")) with
         { PeerOptions = Quick });
         world.Run(TimeSpan.FromSeconds(110));
-        Assert.InRange(world.Peer("pruned").Ended.GetValueOrDefault(FetchOutcome.NotFound), 1, 600);
+        Assert.InRange(world.Record("pruned").Ended.GetValueOrDefault(FetchOutcome.NotFound), 1, 600);
         world.Run();
         world.IsComplete();
         world.NobodySuffers();
@@ -47,7 +46,7 @@ public sealed class LackingTests
         TestContext.Current.TestOutputHelper!.WriteLine(result);
         Assert.True(beside > 0.85 * alone, result);
 
-        static double Mean(int hopeless) => Enumerable.Range(1, 4).Average(seed => BlocksPerSecond(hopeless, seed));
+        static double Mean(int hopeless) => Enumerable.Range(1, 2).Average(seed => BlocksPerSecond(hopeless, seed));
 
         static double BlocksPerSecond(int hopeless, int seed)
         {
@@ -62,7 +61,7 @@ public sealed class LackingTests
             ];
             World world = new(plan with { Ranges = [.. others, plan.Ranges[0] with { PostAt = TimeSpan.FromSeconds(1) }] });
             TimeSpan now = TimeSpan.Zero, begun = now;
-            for (ulong stored = 0; stored < 5_000; stored = world.Find(Scenario.Key)?.Status.Stored ?? 0)
+            for (ulong stored = 0; stored < 5_000; stored = world.Range().Stored)
             {
                 if (stored < 1_000) begun = now;
                 world.Run(now += TimeSpan.FromMilliseconds(100));

@@ -4,12 +4,11 @@ using OpSync.SimulationKit.Nodes;
 namespace OpSync.Simulation;
 
 /// <summary>Worlds in which execution clients are fed.</summary>
-[Trait("Length", "Varies")]
 public sealed class NodesTests
 {
     /// <summary>None of them ever hears of a dead block as safe or final, and all get to the tip.</summary>
     [Fact]
-    public void Clients_hold_whatever_their_seed()
+    public void Clients_hold_whatever_the_seed()
     {
         string faults = SeedRun.Play(usual: 50, NodeRun.Fault);
         Assert.True(faults.Length == 0, faults);

@@ -1,5 +1,6 @@
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
 using OpSync.SimulationKit;
-using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Simulation;
@@ -28,13 +29,13 @@ public sealed class PoolTests
     {
         World world = new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", Manner.Silent))]));
         world.Run(TimeSpan.FromMinutes(5));
-        Assert.False(world.IsDone);
+        Assert.False(world.Poster.IsDone);
         world.NobodySuffers();
         Assert.All(world.Records, r => Assert.InRange(r.Requests, 1, 300));
         Assert.All(world.Records, r => Assert.Equal(0, r.Blocks));
-        RangeStatus status = world.Find(Scenario.Key)!.Status;
+        RangeReport status = world.Range();
         Assert.Equal(0UL, status.Stored);
-        Assert.NotEqual(RangeResult.Complete, status.Result);
+        Assert.NotEqual(RangeState.Complete, status.State);
     }
 
     [Fact]
@@ -43,7 +44,7 @@ public sealed class PoolTests
         PeerPlan[] peers = [Scenario.Honest("low") with { HoldsTo = 1_049 }, Scenario.Honest("high")];
         World world = new(Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.Disconnect, "high"), Scenario.At(90, DisturbanceKind.Reconnect, "high")));
         world.Run(TimeSpan.FromSeconds(80));
-        RangeStatus stalled = world.Find(Scenario.Key)!.Status;
+        RangeReport stalled = world.Range();
         Assert.Equal(StallReason.NobodyHasHeight, stalled.Stall);
         Assert.Contains("low", stalled.StallText);
         world.Run();
@@ -58,18 +59,8 @@ public sealed class PoolTests
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
         World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", Manner.Fork)]) with { Chains = [chain] }).Run();
         world.IsComplete();
-        Assert.True(world.Peer("liar").Charges > 0);
-        Assert.Equal(0, world.Peer("a").Charges + world.Peer("b").Charges);
-    }
-
-    [Fact]
-    public void Liar_max_height_claims_steer_and_decide_nothing()
-    {
-        PeerPlan modest = Scenario.Honest("modest") with { Claims = ulong.MaxValue };
-        World world = Scenario.Plan([modest, Scenario.Bad("boaster", Manner.Absent)]).Run();
-        world.IsComplete();
-        world.NobodySuffers();
-        Assert.Equal(101, world.Peer("modest").Blocks);
+        Assert.True(world.Record("liar").Charges > 0);
+        Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
     }
 
     [Fact]
@@ -80,17 +71,8 @@ public sealed class PoolTests
         PeerPlan two = Scenario.Bad("two", Manner.Garbage) with { Up = blink * 1.5, Down = blink };
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), one, two]).Run();
         world.IsComplete();
-        Assert.Equal(0, world.Peer("a").Charges + world.Peer("b").Charges);
+        Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
         Assert.True(world.Seconds() < 20, $"{world.Seconds()} s");
-    }
-
-    [Fact]
-    public void Base_above_cursor_keeps_a_peer_from_being_asked_for_lower_heights()
-    {
-        PeerPlan high = Scenario.Honest("high") with { HoldsFrom = 1_050, Claims = 1_050 };
-        World world = Scenario.Plan([Scenario.Honest("all"), high]).Run();
-        world.IsComplete();
-        Assert.DoesNotContain(world.Peer("high").Asked.Keys, k => k.Number < 1_050);
     }
 
     [Fact]
@@ -98,7 +80,7 @@ public sealed class PoolTests
     {
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", Manner.Fork)]).Run();
         world.IsComplete();
-        PeerSnapshot bad = world.Peer(new PeerKey("other chain")).Snapshot;
+        PeerReport bad = world.Peer("other chain");
         Assert.True(bad.RestingUntil is not null || bad.BannedUntil is not null);
         Assert.Equal(0, world.Records.Where(r => r.Plan.IsHonest).Sum(r => r.Charges));
     }
@@ -109,7 +91,7 @@ public sealed class PoolTests
         World world = Scenario.Plan([Scenario.Honest("only")], 1_000, 1_200).Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.Equal(0, world.Peer("only").Server.Refused);
+        Assert.Equal(0, world.Record("only").Server.Refused);
         Assert.True(world.Seconds() < Ideal.Of(world.Plan).TotalSeconds * 1.1, $"{world.Seconds()} s");
     }
 
@@ -120,12 +102,12 @@ public sealed class PoolTests
         WorldPlan plan = Scenario.Plan([Scenario.Open("a"), Scenario.Open("b")], 1_000, 1_200, Scenario.At(0, DisturbanceKind.StoreFails), Scenario.At(60, DisturbanceKind.StoreWorks));
         World world = new((plan with { Chains = [chain], Budget = 32L << 20, RangeOptions = new RangeSyncOptions { WindowBytesMax = 16L << 20, SizeExpectedFirst = 500_000 } }).Unhurried());
         world.Run(TimeSpan.FromSeconds(50));
-        Assert.Equal(StallReason.StoreStalled, world.Find(Scenario.Key)!.Status.Stall);
+        Assert.Equal(StallReason.StoreStalled, world.Range().Stall);
         Assert.InRange(world.Budget.Used, 1, (16L << 20) + 500_000);
         world.Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.Equal(world.Store.BytesStored, world.BytesFetched);
+        Assert.Equal(world.BytesStored, world.BytesFetched);
     }
 
     [Theory]
@@ -140,8 +122,8 @@ public sealed class PoolTests
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Bad("silent", Manner.Silent), Scenario.Bad("liar", Manner.HalfFork)];
         WorldPlan plan = Scenario.Plan(peers, 1_000, 1_200, Scenario.At(seconds, DisturbanceKind.Cancel, "r0"));
-        World world = (plan with { Ranges = [plan.Ranges[0] with { Expected = RangeResult.Cancelled }] }).Run();
-        Assert.Equal(RangeResult.Cancelled, world.Range().Result);
+        World world = plan.Run();
+        Assert.Equal(RangeState.Cancelled, world.Range().State);
         world.RunOn(TimeSpan.FromSeconds(2));
         long asked = world.Records.Sum(r => r.Granted);
         world.RunOn(TimeSpan.FromSeconds(60));
@@ -168,10 +150,10 @@ public sealed class PoolTests
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")]));
         HashSet<StallReason> told = [];
-        for (int second = 1; !world.IsDone; second++)
+        for (int second = 1; !world.Poster.IsDone; second++)
         {
             world.Run(TimeSpan.FromSeconds(second));
-            if (world.Find(Scenario.Key) is { } range) told.Add(range.Status.Stall);
+            told.Add(world.Range().Stall);
         }
 
         world.IsComplete();

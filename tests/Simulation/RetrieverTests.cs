@@ -1,6 +1,4 @@
-using OpSync.Codec.Primitives;
-using OpSync.SimulationKit;
-using OpSync.Sync.Ranges;
+using OpSync.Contracts.Ranges;
 
 namespace OpSync.Simulation;
 
@@ -31,7 +29,7 @@ public sealed class RetrieverTests
         World world = new(Scenario.Plan([.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", Manner.Absent))], 1_000, 1_000));
         world.Run(TimeSpan.FromSeconds(1));
         Assert.All(world.Records, r => Assert.Equal(1, r.Requests));
-        RangeStatus status = world.Find(Scenario.Key)!.Status;
+        RangeReport status = world.Range();
         Assert.Equal(StallReason.NobodyHasHeight, status.Stall);
         Assert.All(world.Records, r => Assert.Contains(r.Plan.Name, status.StallText));
         world.Run(TimeSpan.FromMinutes(2));
@@ -60,19 +58,8 @@ public sealed class RetrieverTests
     {
         World world = Scenario.Plan([Scenario.Bad("liar", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
         world.IsComplete();
-        Assert.True(world.Peer(new PeerKey("liar")).Snapshot.Score < 0);
-        Assert.Equal(0, world.Peer("a").Charges);
-    }
-
-    [Fact]
-    public void Two_ranges_that_want_the_same_blocks_download_them_once()
-    {
-        WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_080);
-        RangePlan second = plan.Ranges[0] with { Id = "r1", First = 1_020, PostAt = TimeSpan.FromMilliseconds(10) };
-        World world = (plan with { Ranges = [plan.Ranges[0], second] }).Run();
-        world.IsComplete();
-        world.IsComplete("r1");
-        Assert.Equal(world.Store.BytesStored, world.BytesFetched);
+        Assert.True(world.Peer("liar").Score < 0);
+        Assert.Equal(0, world.Record("a").Charges);
     }
 
     [Fact]
@@ -85,7 +72,7 @@ public sealed class RetrieverTests
             world.NobodySuffers();
 
             // Only what was under way, in quarantine or in the store's queue may be fetched again.
-            Assert.InRange(world.BytesFetched - world.Store.BytesStored, 0, 40 * 20_000);
+            Assert.InRange(world.BytesFetched - world.BytesStored, 0, 40 * 20_000);
         }
     }
 
@@ -108,21 +95,11 @@ public sealed class RetrieverTests
     }
 
     [Fact]
-    public void Lower_link_that_does_not_fit_is_a_result_of_its_own_and_blames_nobody()
-    {
-        WorldPlan plan = Scenario.Plan([Scenario.Honest("a")], 1_000, 1_040);
-        RangePlan wrong = plan.Ranges[0] with { LowerLink = new BlockId(999, Scenario.Chain.Hash(999, fork: 3)), Expected = RangeResult.DoesNotAttach };
-        World world = (plan with { Ranges = [wrong] }).Run();
-        Assert.Equal(RangeResult.DoesNotAttach, world.Range().Result);
-        world.NobodySuffers();
-    }
-
-    [Fact]
     public void Anchor_of_a_caller_that_all_peers_contradict_is_a_mismatch_and_blames_nobody()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_040);
-        World world = (plan with { Ranges = [plan.Ranges[0] with { Fork = 5, Rank = TrustRank.Caller, Expected = RangeResult.AnchorMismatch }] }).Run();
-        Assert.Equal(RangeResult.AnchorMismatch, world.Range().Result);
+        World world = (plan with { Ranges = [plan.Ranges[0] with { Fork = 5, Rank = TrustRank.Caller }] }).Run();
+        Assert.Equal(RangeState.AnchorMismatch, world.Range().State);
         world.NobodySuffers();
         Assert.True(world.Seconds() < 10, $"{world.Seconds()} s");
     }

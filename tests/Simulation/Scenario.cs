@@ -1,3 +1,5 @@
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
 using OpSync.SimulationKit;
 using OpSync.Sync.Peers;
 
@@ -9,9 +11,6 @@ internal static class Scenario
     public const ulong ChainId = 10;
 
     public static SimChain Chain { get; } = new(ChainId, _ => 20_000);
-
-    /// <summary>The first range of a plan.</summary>
-    public static RangeKey Key { get; } = new(ChainId, "r0", 0);
 
     public static PeerPlan Honest(string name, double seconds = 0.025) =>
         new() { Name = name, Latency = TimeSpan.FromSeconds(seconds), Jitter = 0 };
@@ -44,34 +43,30 @@ internal static class Scenario
         return world;
     }
 
-    public static PeerRecord Peer(this World world, string name) => world.Record(new PeerKey(name));
-
-    public static RangeDocument Range(this World world, string id = "r0") => world.Documents.Single(d => d.Plan.Id == id);
-
-    public static double Seconds(this World world) => (world.Agenda.Now - TimeSpan.FromSeconds(1)).TotalSeconds;
+    public static double Seconds(this World world) => world.Elapsed.TotalSeconds;
 
     /// <summary>Everything that was wanted is on the disk.</summary>
     public static void IsComplete(this World world, string id = "r0")
     {
-        RangeDocument range = world.Range(id);
-        Assert.True(range.Result == RangeResult.Complete, $"{range.Result}, {world.Find(new RangeKey(range.Plan.Chain, id, 0))?.Status}\n{world.Trace}");
-        SimChain chain = world.Plan.Chain(range.Plan.Chain);
-        for (ulong number = range.Plan.First; number <= range.Plan.Last; number++)
-            Assert.Equal(chain.Hash(number), world.Store.CanonicalAt(chain.Id, number)?.Hash);
+        RangeReport report = world.Range(id);
+        Assert.True(report.State == RangeState.Complete, $"{report.State}, {report.StallText}\n{world.Trace}");
+        SimChain chain = world.Plan.Chain(report.ChainId);
+        for (ulong number = report.First; number <= report.Last; number++)
+            Assert.Equal(chain.Hash(number), world.StoreOf(chain.Id).At(number)?.Hash);
     }
 
     /// <summary>Nobody is charged with a lie: timeouts and failed answers cost nine points at most.</summary>
-    public static void NobodySuffers(this World world)
+    public static void NobodySuffers(this World world) => Assert.All(world.Records, r =>
     {
-        Assert.All(world.Records, r => Assert.Equal(0, r.Charges));
-        Assert.All(world.Records, r => Assert.True(world.Peer(new PeerKey(r.Plan.Name)).Snapshot.Score >= Checks.HonestScoreMin));
-    }
+        PeerReport peer = world.Peer(r.Plan.Name);
+        Assert.Equal((0, 0L, 0L, null), (r.Charges, peer.Rejected, peer.Malformed, peer.BannedUntil));
+        Assert.True(peer.Score >= Checks.HonestScoreMin, $"{peer.PeerId}: {peer.Score}");
+    });
 
-    /// <summary>Nothing of the range is left: no request, no payload, no byte.</summary>
+    /// <summary>Nothing of the ranges is left: no request, no payload, no byte.</summary>
     public static void IsClean(this World world)
     {
-        Assert.All(world.Records, r => Assert.Equal(0, world.Peer(new PeerKey(r.Plan.Name)).Link.Open));
-        Assert.Equal(0, world.Quarantine.Bytes);
+        Assert.All(world.Records, r => Assert.Equal(0, world.Peer(r.Plan.Name).InFlight));
         Assert.Equal(0, world.Budget.Used);
     }
 }

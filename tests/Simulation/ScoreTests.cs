@@ -1,5 +1,6 @@
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
 using OpSync.SimulationKit;
-using OpSync.Sync.Peers;
 
 namespace OpSync.Simulation;
 
@@ -16,7 +17,7 @@ public sealed class ScoreTests
         ];
         World world = new(Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_150, outage));
         world.Run(TimeSpan.FromSeconds(30));
-        Assert.Equal(StallReason.Paused, world.Find(Scenario.Key)!.Status.Stall);
+        Assert.Equal(StallReason.Paused, world.Range().Stall);
         long before = world.Records.Sum(r => r.Granted);
         world.Run(TimeSpan.FromSeconds(44));
         Assert.Equal(before, world.Records.Sum(r => r.Granted));
@@ -41,8 +42,8 @@ public sealed class ScoreTests
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", Manner.HalfFork)];
         World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
         world.IsComplete();
-        Assert.True(world.Peer("liar").Charges > 0);
-        Assert.Equal(0, world.Peer("a").Charges + world.Peer("b").Charges);
+        Assert.True(world.Record("liar").Charges > 0);
+        Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
     }
 
     [Fact]
@@ -53,9 +54,9 @@ public sealed class ScoreTests
         World world = (plan with { Ranges = [plan.Ranges[0], urgent] }).Run();
         world.IsComplete();
         world.IsComplete("r1");
-        TimeSpan took = world.Range("r1").EndedAt!.Value - TimeSpan.FromSeconds(11);
+        TimeSpan took = world.Range("r1").Ended!.Value - world.Range("r1").Began!.Value;
         Assert.True(took < TimeSpan.FromSeconds(10), $"the urgent range took {took}");
-        Assert.True(world.Range("r1").EndedAt < world.Range().EndedAt);
+        Assert.True(world.Range("r1").Ended < world.Range().Ended);
     }
 
     [Fact]
@@ -65,15 +66,15 @@ public sealed class ScoreTests
         RangePlan[] later = [.. Enumerable.Range(1, 9).Select(i => plan.Ranges[0] with { Id = $"r{i}", First = (ulong)(2_000 * i), Last = (ulong)(2_000 * i) + 60, PostAt = TimeSpan.FromMinutes(11 * i) })];
         World world = new(plan with { Ranges = [.. plan.Ranges, .. later], Disturbances = [Scenario.At(3_000, DisturbanceKind.Restart)], Limit = TimeSpan.FromHours(3) });
         world.Run(TimeSpan.FromMinutes(45));
-        PeerSnapshot snapshot = world.Peer(new PeerKey("liar")).Snapshot;
+        PeerReport snapshot = world.Peer("liar");
         Assert.NotNull(snapshot.BannedUntil);
-        long asked = world.Peer("liar").Granted;
+        long asked = world.Record("liar").Granted;
         world.Run(TimeSpan.FromMinutes(60));
-        Assert.Equal(asked, world.Peer("liar").Granted);
-        Assert.NotNull(world.Peer(new PeerKey("liar")).Snapshot.BannedUntil);
+        Assert.Equal(asked, world.Record("liar").Granted);
+        Assert.NotNull(world.Peer("liar").BannedUntil);
         world.Run();
-        Assert.Equal(10, world.Documents.Count(d => d.Result == RangeResult.Complete));
-        Assert.Equal(0, world.Peer("a").Charges);
+        Assert.Equal(10, world.Poster.Ranges.Count(r => world.Range(r.Plan.Id).State == RangeState.Complete));
+        Assert.Equal(0, world.Record("a").Charges);
     }
 
     [Fact]
@@ -88,7 +89,7 @@ public sealed class ScoreTests
         world.IsComplete();
         world.IsComplete("r1");
         world.NobodySuffers();
-        Assert.DoesNotContain(world.Peer("b").Asked.Keys, k => k.Chain == Scenario.ChainId);
+        Assert.DoesNotContain(world.Record("b").Asked.Keys, k => k.Chain == Scenario.ChainId);
     }
 
     [Fact]
@@ -97,7 +98,7 @@ public sealed class ScoreTests
         PeerPlan[] peers = [Scenario.Open("fast", 0.005), .. Enumerable.Range(0, 4).Select(i => Scenario.Open($"slow{i}", 0.4))];
         World world = Scenario.Plan(peers, 1_000, 1_600).Unhurried().Run();
         world.IsComplete();
-        Assert.True(world.Peer("fast").Blocks > 300, $"the fast peer gave {world.Peer("fast").Blocks} of 601");
+        Assert.True(world.Record("fast").Blocks > 300, $"the fast peer gave {world.Record("fast").Blocks} of 601");
     }
 
     [Fact]
@@ -134,7 +135,7 @@ public sealed class ScoreTests
     {
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("mute") with { SpeaksProtocol = false }]).Run();
         world.IsComplete();
-        Assert.Equal(0, world.Peer("mute").Requests);
+        Assert.Equal(0, world.Record("mute").Requests);
     }
 
     [Fact]
@@ -143,7 +144,7 @@ public sealed class ScoreTests
         PeerPlan[] peers = [Scenario.Honest("a", 0.2), .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"liar{i}", Manner.Fork) with { Fork = 4 })];
         World world = Scenario.Plan(peers, 1_000, 1_080).Run();
         world.IsComplete();
-        Assert.Equal(0, world.Peer("a").Charges);
+        Assert.Equal(0, world.Record("a").Charges);
     }
 
     [Fact]
@@ -152,7 +153,7 @@ public sealed class ScoreTests
         PeerPlan[] peers = [Scenario.Honest("a"), .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"liar{i}", Manner.Fork) with { Fork = 4 })];
         World world = Scenario.Plan(peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a")).Run();
         world.IsComplete();
-        Assert.Equal(0, world.Peer("a").Charges);
+        Assert.Equal(0, world.Record("a").Charges);
         Assert.All(world.Records.Where(r => r.Plan.IsLiar), r => Assert.True(r.Charges > 0));
         Assert.InRange(world.Seconds(), 60, 90);
     }

@@ -4,7 +4,6 @@ using OpSync.SimulationKit.Nodes;
 namespace OpSync.Simulation;
 
 /// <summary>Fleets that are restarted in turn.</summary>
-[Trait("Length", "Varies")]
 public sealed class TurnsTests
 {
     /// <summary>Never are too few clients at the tip by the turn's own doing, and it ends.</summary>

@@ -2,13 +2,12 @@ using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
 
-[Trait("Length", "Varies")]
 public sealed class WorldsTests
 {
     [Fact]
-    public void Worlds_hold_whatever_their_seed()
+    public void Worlds_hold_whatever_the_seed()
     {
-        string faults = SeedRun.Play(usual: 50, SeedRun.Fault);
+        string faults = SeedRun.Play(usual: 50, WorldRun.Fault);
         Assert.True(faults.Length == 0, faults);
     }
 
@@ -24,15 +23,15 @@ public sealed class WorldsTests
     [InlineData(16_124)]
     [InlineData(18_824)]
     [InlineData(23_237)]
-    public void Worlds_that_took_too_long_hold(int seed) => Assert.Null(SeedRun.Fault(seed));
+    public void Worlds_that_took_too_long_hold(int seed) => Assert.Null(WorldRun.Fault(seed));
 
     [Fact]
     public void Worlds_of_one_seed_are_one_run()
     {
         foreach (int seed in (int[])[1, 2, 3, 76, 77])
         {
-            SeedRun.Run(seed, out SeedOutcome first);
-            SeedRun.Run(seed, out SeedOutcome second);
+            WorldRun.Run(Plans.FromSeed(seed), out SeedOutcome first);
+            WorldRun.Run(Plans.FromSeed(seed), out SeedOutcome second);
             Assert.Equal(first, second);
             Assert.True(first.Steps > 100);
         }
@@ -42,7 +41,7 @@ public sealed class WorldsTests
     public void World_that_cannot_hold_is_reported_with_the_way_back_to_it()
     {
         WorldPlan plan = Plans.FromSeed(6) with { Peers = [new PeerPlan { Name = "liar", Manner = Manner.Fork }], Limit = TimeSpan.FromMinutes(2) };
-        string? fault = SeedRun.Run(plan, out _);
+        string? fault = WorldRun.Run(plan, out _);
         Assert.NotNull(fault);
         Assert.Contains($"{SeedRun.SeedVariable}=6 dotnet test", fault);
         Assert.Contains("instead of Complete", fault);
@@ -54,9 +53,8 @@ public sealed class WorldsTests
     {
         World world = new(Scenario.Plan([Scenario.Honest("a")], last: 1_060));
         world.Run(TimeSpan.FromSeconds(4));
-        Assert.True(world.Find(Scenario.Key)!.Status.Stored > 5);
-        for (ulong number = 1_000; number <= 1_060; number++)
-            world.Store.Import(Scenario.ChainId, Scenario.Chain.Block(number, fork: 9), TrustRank.Finalized);
+        Assert.True(world.Range().Stored > 5);
+        world.Store().Forget();
         SimulationException e = Assert.Throws<SimulationException>(() => world.Run());
         Assert.Contains("stored", e.Message);
     }

@@ -1,5 +1,4 @@
-using OpSync.SimulationKit;
-using OpSync.Sync.Ranges;
+using OpSync.Contracts.Ranges;
 
 namespace OpSync.Simulation;
 
@@ -17,7 +16,7 @@ public sealed class WrongRulesTests
         });
         world.Run(TimeSpan.FromMinutes(59));
 
-        RangeStatus status = world.Find(Scenario.Key)!.Status;
+        RangeReport status = world.Range();
         Assert.Equal(StallReason.RulesMismatch, status.Stall);
         Assert.Matches("^From block 1(0[5-9][0-9]|100) on, all 3 peers send payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing\\?$", status.StallText);
         world.NobodySuffers();
@@ -36,8 +35,8 @@ public sealed class WrongRulesTests
         World world = Scenario.Plan(peers, 1_000, 1_200).Run();
         world.IsComplete();
         world.RunOn(TimeSpan.FromSeconds(10));
-        Assert.All(peers.Where(p => p.IsLiar), p => Assert.NotNull(world.Peer(new PeerKey(p.Name)).Snapshot.BannedUntil));
-        Assert.True(world.Peer(new PeerKey("a")).Snapshot.Score > 0);
+        Assert.All(peers.Where(p => p.IsLiar), p => Assert.NotNull(world.Peer(p.Name).BannedUntil));
+        Assert.True(world.Peer("a").Score > 0);
     }
 
     [Fact]
@@ -46,11 +45,11 @@ public sealed class WrongRulesTests
         PeerPlan[] peers = [Scenario.Honest("a"), .. Liars(3)];
         World world = new(Scenario.Plan(peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a")));
         world.Run(TimeSpan.FromSeconds(55));
-        Assert.All(peers, p => Assert.Equal(0, world.Peer(new PeerKey(p.Name)).Snapshot.Score));
+        Assert.All(peers, p => Assert.Equal(0, world.Peer(p.Name).Score));
         world.Run();
         world.IsComplete();
         world.RunOn(TimeSpan.FromSeconds(10));
-        Assert.All(peers.Where(p => p.IsLiar), p => Assert.True(world.Peer(new PeerKey(p.Name)).Snapshot.Score < 0));
+        Assert.All(peers.Where(p => p.IsLiar), p => Assert.True(world.Peer(p.Name).Score < 0));
     }
 
     private static IEnumerable<PeerPlan> Liars(int count) =>

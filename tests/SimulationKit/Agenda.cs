@@ -2,7 +2,8 @@ namespace OpSync.SimulationKit;
 
 /// <summary>Virtual time: what happens next, by time and then in the order in which it was arranged. One thread.</summary>
 /// <remarks>What the process under test arranges ends with its life; what the world outside arranges goes on.</remarks>
-public sealed class Agenda
+/// <param name="start">The time at first; null for one second.</param>
+public sealed class Agenda(TimeSpan? start = null)
 {
     private const int Always = -1;
     private readonly PriorityQueue<(int Life, Action Act), (TimeSpan At, long Order)> _queue = new();
@@ -10,7 +11,7 @@ public sealed class Agenda
     private int _life;
 
     /// <summary>Monotonic time.</summary>
-    public TimeSpan Now { get; private set; } = TimeSpan.FromSeconds(1);
+    public TimeSpan Now { get; private set; } = start ?? TimeSpan.FromSeconds(1);
 
     /// <summary>Wall time: as far from its start as <see cref="Now"/>.</summary>
     public DateTimeOffset Wall => DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000) + Now;

@@ -1,4 +1,6 @@
+using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit;
 
@@ -6,13 +8,19 @@ namespace OpSync.SimulationKit;
 /// <param name="id">Chain id.</param>
 /// <param name="size">Bytes of the block of a height.</param>
 /// <param name="forkPoint">Up to this height all forks are one.</param>
-/// <param name="leaves">From this height on, the chain has other blocks after <see cref="DisturbanceKind.Replace"/>.</param>
+/// <param name="leaves">From this height on, the chain has other blocks once it is replaced.</param>
 public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 0, ulong leaves = ulong.MaxValue)
 {
-    /// <summary>The fork that is the chain after <see cref="DisturbanceKind.Replace"/>.</summary>
+    /// <summary>The fork that is the chain once it is replaced.</summary>
     public const ulong Next = 5_000_000;
 
+    private const ulong GenesisTime = 1_700_000_000;
+
     public ulong Id => id;
+
+    /// <summary>Its rules: a block every two seconds.</summary>
+    public ChainSpec Spec => field ??= new ChainSpec(
+        id, IdAt(0), GenesisTime, default, ForkSchedule.FromGenesis(Fork.Isthmus), new BlockTime(0, 2_000));
 
     /// <summary>The lowest height whose block is replaced.</summary>
     public ulong Leaves => leaves;
@@ -37,8 +45,14 @@ public sealed class SimChain(ulong id, Func<ulong, int> size, ulong forkPoint = 
         return new Hash32(System.Runtime.InteropServices.MemoryMarshal.AsBytes(words));
     }
 
+    public BlockId IdAt(ulong number, ulong fork = 0) => new(number, Hash(number, fork));
+
     public Hash32 Parent(ulong number, ulong fork = 0) => number == 0 ? default : Hash(number - 1, fork);
 
     public BlockRecord Block(ulong number, ulong fork = 0) =>
-        new(number, Hash(number, fork), Parent(number, fork), 1_700_000_000 + (number * 2), Size(number));
+        new(number, Hash(number, fork), Parent(number, fork), GenesisTime + (number * 2), Size(number));
+
+    /// <summary>A block as the store takes it.</summary>
+    public static StoredBlock ToStored(BlockRecord block) =>
+        new(block.Number, block.Hash, block.ParentHash, block.Timestamp, ReadOnlyMemory<byte>.Empty);
 }

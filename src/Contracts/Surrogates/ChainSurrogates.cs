@@ -99,7 +99,7 @@ internal readonly record struct PeerOfferSurrogate(
     [property: Id(3)] string? Site,
     [property: Id(4)] bool IsOperators,
     [property: Id(5)] long Pardons,
-    [property: Id(6)] ulong LowestHeld,
+    [property: Id(6)] ulong Unused,   // former versions expect it, and always sent 0
     [property: Id(7)] AskOrder Order = AskOrder.Usual);
 
 [RegisterConverter]
@@ -108,7 +108,6 @@ internal sealed class PeerOfferConverter : IConverter<PeerOffer, PeerOfferSurrog
     public PeerOffer ConvertFromSurrogate(in PeerOfferSurrogate surrogate) => new(
         new PeerKey(surrogate.PeerId),
         surrogate.InFlightMax,
-        surrogate.LowestHeld,
         new PeerOrigin(surrogate.Site, surrogate.IsOperators),
         surrogate.Pardons,
         surrogate.Headers,
@@ -116,8 +115,7 @@ internal sealed class PeerOfferConverter : IConverter<PeerOffer, PeerOfferSurrog
 
     public PeerOfferSurrogate ConvertToSurrogate(in PeerOffer value) => new(
         value.Peer.Value, value.InFlightMax, value.Headers, value.Origin.Site, value.Origin.IsOperators, value.Pardons,
-        value.LowestHeld,
-        value.Order);
+        Unused: 0, value.Order);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.fetch-item")]

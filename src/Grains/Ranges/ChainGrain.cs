@@ -14,6 +14,7 @@ namespace OpSync.Grains.Ranges;
 internal sealed partial class ChainGrain(
     [PersistentState("chain", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores,
+    NextRangeId nextId,
     TimeProvider time,
     ILogger<ChainGrain> log) : GrainWithDocument<ChainDocument>(state, new Epoch(time)), IChainGrain, IRemindable
 {
@@ -94,7 +95,7 @@ internal sealed partial class ChainGrain(
 
         ChainDocument.OpenRange range = new()
         {
-            Id = Guid.CreateVersion7(time.GetUtcNow()).ToString("N"),
+            Id = nextId(),
             Priority = post.Priority,
             Wish = post.Wish,
             Target = RangeDocument.From(ToOrder(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),

@@ -204,9 +204,8 @@ internal sealed partial class SyncRangeGrain(
         _trace.Begin(chainId, rangeId, document.First, document.Last, (int)document.Generation);
         Log.RangeStarts(
             log, Loudness, rangeId, chainId, document.First, document.Last, target.Anchor.Block, document.Generation);
-        RangeSync core = new(
-            target, options.Value, islands, seed: HashCode.Combine(rangeId, document.Generation),
-            stores.SpecOf(chainId)?.Network);
+        int seed = unchecked((int)(this.GetGrainId().GetUniformHashCode() + document.Generation));
+        RangeSync core = new(target, options.Value, islands, seed, stores.SpecOf(chainId)?.Network);
         _runner = new RangeRunner(core, this);
         _headers = new HeaderWalk(_key, new HeaderTail(target.Anchor.Block, target.Range.First, islands), inquiries, time, Step);
         _timer = this.RegisterGrainTimer(

@@ -7,6 +7,7 @@ using OpSync.Codec.Receipts;
 using OpSync.Grains.Asking;
 using OpSync.Grains.Nodes;
 using OpSync.Grains.Peers;
+using OpSync.Grains.Ranges;
 using OpSync.Grains.Serving;
 using OpSync.Grains.Storing;
 using OpSync.Grains.Watching;
@@ -86,6 +87,8 @@ public static class SiloHosting
         services.AddSingleton<ChainPokes>();
         services.AddSingleton<Asker>();
         services.AddSingleton<Inquiries>();
+        services.AddSingleton<NextRangeId>(
+            static s => () => $"{Guid.CreateVersion7(s.GetRequiredService<TimeProvider>().GetUtcNow()):N}");
         services.AddSingleton(s => new SiloAddresses(
             s.GetRequiredService<SwarmHolder>(), s.GetRequiredService<PeerFinder>(), s.GetRequiredService<ExecutionNetwork>(),
             settings.Network.Advertise));

@@ -12,7 +12,6 @@ internal struct PeerEntry
 
     /// <summary>Bytes expected of its open requests.</summary>
     public long InFlightBytes;
-    public ulong LowestHeld;
 
     /// <summary>What it seems to lack.</summary>
     public LackGuess Lacks;

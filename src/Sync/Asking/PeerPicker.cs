@@ -101,7 +101,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         return false;
     }
 
-    /// <summary>From the second round on, peers are asked even for what they claim not to hold.</summary>
+    /// <summary>From the second round on, peers are asked even for what they seem to lack.</summary>
     private bool IsLaterRound(long offset) => window[offset].Rounds > 0;
 
     /// <summary>A peer that gives next to nothing is asked only if all others lack the block, or once they all have failed. Until

@@ -152,7 +152,6 @@ internal sealed class PeerTable
             entry.GivesRuns = offer.Headers;
             entry.IsPresent = true;
             entry.InFlightMax = Math.Max(1, offer.InFlightMax);
-            entry.LowestHeld = offer.LowestHeld;
         }
 
         Count = _kept.Count;
@@ -317,7 +316,7 @@ internal sealed class PeerTable
     {
         for (int word = 0; word < Words; word++)
         {
-            if ((Holding(word, height, ignoresClaims: false) & ~lacking[word]) != 0) return true;
+            if ((Holding(word, height, ignoresGuesses: false) & ~lacking[word]) != 0) return true;
         }
 
         return false;
@@ -367,17 +366,17 @@ internal sealed class PeerTable
         return reasons;
     }
 
-    /// <summary>Those present, resting or not, that may hold a height, by what they claim and by what they lacked so far: 64 of
-    /// them, as a word of a row.</summary>
-    /// <param name="ignoresClaims">Take all that are present: the others did not help.</param>
-    public ulong Holding(int word, ulong height, bool ignoresClaims)
+    /// <summary>Those present, resting or not, that may hold a height, by what they lacked so far: 64 of them, as a word of
+    /// a row.</summary>
+    /// <param name="ignoresGuesses">Take all that are present: the others did not help.</param>
+    public ulong Holding(int word, ulong height, bool ignoresGuesses)
     {
         ulong holding = _present[word];
-        for (ulong bits = ignoresClaims ? 0 : holding; bits != 0; bits &= bits - 1)
+        for (ulong bits = ignoresGuesses ? 0 : holding; bits != 0; bits &= bits - 1)
         {
             int bit = BitOperations.TrailingZeroCount(bits);
             ref readonly PeerEntry entry = ref _entries[(word << 6) + bit];
-            if (entry.LowestHeld > height || entry.Lacks.Covers(height, Within)) holding &= ~(1UL << bit);
+            if (entry.Lacks.Covers(height, Within)) holding &= ~(1UL << bit);
         }
 
         return holding;

@@ -141,7 +141,7 @@ internal sealed class RequestScheduler
         Peers.Enrol(offers, _numbers);
         foreach (int number in _numbers) Window.ForgetPeer(number);
 
-        // What the peers claim may have changed as well.
+        // What the peers offer may have changed as well.
         _peersGained = true;
     }
 

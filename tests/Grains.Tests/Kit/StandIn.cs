@@ -3,7 +3,7 @@ using System.Reflection;
 namespace OpSync.Grains.Tests.Kit;
 
 /// <summary>Stands in for an interface of which a test needs one or two methods.</summary>
-public class StandIn : DispatchProxy
+internal class StandIn : DispatchProxy
 {
     private Func<MethodInfo, object?[], object?> _answer = null!;
 

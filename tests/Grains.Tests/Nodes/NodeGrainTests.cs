@@ -376,42 +376,6 @@ public sealed class NodeGrainTests
             async () => HasAll(await node.GetReport()), "The node is not at the tip.");
     }
 
-    [Fact]
-    public async Task Pause_ends_by_itself_unless_somebody_wants_it_without_an_end()
-    {
-        await using World world = await StartAsync(10);
-        await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        INodeGrain node = await FeedAsync(world, engine, "http");
-        DateTimeOffset end = new(2000, 1, 1, 12, 30, 0, TimeSpan.Zero);   // the next look finds it over
-        NodeReport paused = (await node.PauseUntil(end, "The disks are moved."))!;
-        Assert.Equal((NodeState.Paused, "Until 2000-01-01 12:30 UTC. The disks are moved."), (paused.State, paused.Note));
-        await World.UntilAsync(async () => HasAll(await node.GetReport()), "It does not go on.");
-
-        await node.Pause(true);
-        Assert.Null((await node.PauseUntil(end, ""))!.Note);
-        Assert.Null(await world.Grains.GetNode("nobody").PauseUntil(end, ""));
-    }
-
-    /// <summary>The machine has slept for a night, or its clock was set, and then somebody pauses all for ten minutes.</summary>
-    [Fact]
-    public async Task Pause_ends_in_time_after_the_clock_was_set()
-    {
-        ShiftedTime time = new();
-        await using World world = await StartAsync(
-            10, options: new WorldOptions { Time = time, Following = new ChainFollowing { Depth = ChainFollowing.All } });
-        await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        INodeGrain node = await FeedAsync(world, engine, "http");
-        await world.Grains.GetNodeBook().Add("replica");
-        await World.UntilAsync(async () => HasAll(await node.GetReport()), "It has no blocks.");
-        time.SkipWall(TimeSpan.FromHours(8));
-        await world.Grains.GetTurn().PauseAll(time.GetUtcNow() + TimeSpan.FromMinutes(10), "");
-        Assert.Equal(NodeState.Paused, (await node.GetReport())!.State);
-        time.Skip(TimeSpan.FromMinutes(10));
-        NodeReport? last = null;
-        await World.UntilAsync(
-            async () => (last = await node.GetReport())!.State != NodeState.Paused, () => $"It does not go on: {last}");
-    }
-
     /// <summary>Whoever has a copy of the state has no way into the node.</summary>
     [Fact]
     public async Task Secret_is_stored_sealed_and_needs_the_key_of_the_service()

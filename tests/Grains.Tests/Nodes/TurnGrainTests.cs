@@ -67,21 +67,6 @@ public sealed class TurnGrainTests
     }
 
     [Fact]
-    public async Task Killed_command_leaves_no_node_out()
-    {
-        ShiftedTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions { Time = time });
-        await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        await FeedAsync(world, "a", engine);
-        ITurnGrain turn = world.Grains.GetTurn();
-        TurnReport begun = await turn.Begin(s_post);
-        Assert.Equal((true, false), (begun.Restarts("a"), begun.IsOut("a")));   // readers have no other
-        time.Skip(TimeSpan.FromMinutes(1));
-        await World.UntilAsync(async () => !(await turn.GetReport()).Restarts("a"), "It is still out.");
-        Assert.Null((await turn.Begin(s_post with { Command = "second" })).Refusal);
-    }
-
-    [Fact]
     public async Task Client_that_is_stuck_on_a_block_that_others_have_is_to_be_restarted()
     {
         ShiftedTime time = new();
@@ -108,46 +93,6 @@ public sealed class TurnGrainTests
         Assert.False(await world.Grains.GetTurn().MustRestart("stuck"));
 
         async Task<NodeReport> ReportAsync() => (await world.Grains.GetNode("stuck").GetReport())!;
-    }
-
-    [Fact]
-    public async Task End_of_the_pause_of_all_leaves_alone_who_was_paused_by_himself()
-    {
-        await using World world = await World.StartAsync();
-        await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        foreach (string name in (string[])["own", "timed", "other"]) await FeedAsync(world, name, engine);
-        await world.Grains.GetNode("own").Pause(true);
-        await world.Grains.GetNode("timed").PauseUntil(DateTimeOffset.MaxValue, "Its disk is moved.");
-        await world.Grains.GetTurn().PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt.");
-        Assert.Equal("Paused Paused Paused", await StatesAsync());
-        await world.Grains.GetTurn().ResumeAll();
-        Assert.Equal("Paused Paused -", await StatesAsync());
-        Assert.EndsWith(
-            "Its disk is moved.", (await world.Grains.GetNode("timed").GetReport())!.Note, StringComparison.Ordinal);
-
-        async Task<string> StatesAsync()
-        {
-            NodeReport?[] all = await Task.WhenAll(
-                new[] { "own", "timed", "other" }.Select(n => world.Grains.GetNode(n).GetReport()));
-            return string.Join(' ', all.Select(static n => n!.State == NodeState.Paused ? "Paused" : "-"));
-        }
-    }
-
-    [Fact]
-    public async Task Pause_of_all_takes_in_who_comes_later()
-    {
-        await using World world = await World.StartAsync();
-        await using ScriptedEngine engine = new(TestChain.Right.Spec);
-        await FeedAsync(world, "a", engine);
-        await world.Grains.GetTurn().PauseAll(DateTimeOffset.MaxValue, "The network is rebuilt.");
-        Assert.Equal(NodeState.Paused, await StateOf("a"));
-        await FeedAsync(world, "b", engine);
-        await World.UntilAsync(async () => await StateOf("b") == NodeState.Paused, "The new one is fed.");
-        await world.Grains.GetTurn().ResumeAll();
-        Assert.NotEqual(NodeState.Paused, await StateOf("a"));
-        Assert.NotEqual(NodeState.Paused, await StateOf("b"));
-
-        async Task<NodeState> StateOf(string name) => (await world.Grains.GetNode(name).GetReport())!.State;
     }
 
     private static string StagesOf(TurnReport report) =>

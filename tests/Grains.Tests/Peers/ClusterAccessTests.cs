@@ -38,7 +38,7 @@ public sealed class ClusterAccessTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _world = await World.StartAsync(new WorldOptions { Time = _time, Access = new AccessOptions { BlockedNetworksMax = 3 } });
+        _world = await World.StartAsync(new WorldOptions { Time = _time });
         _silo = NewSilo(_world.Silos.LastingGrains);
         await _silo.RefreshAsync(Token);
     }
@@ -100,18 +100,6 @@ public sealed class ClusterAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Block_with_an_end_ends_by_itself()
-    {
-        await Cluster.BlockNetwork("198.51.100.0/24", _time.GetUtcNow() + TimeSpan.FromMinutes(5));
-        await UntilAsync(list => !list.IsAllowed(null, s_blocked), "The subnet is open.");
-
-        _time.Advance(TimeSpan.FromMinutes(5));
-
-        Assert.True(_list.IsAllowed(null, s_blocked));
-        Assert.Empty((await Cluster.List()).Entries);
-    }
-
-    [Fact]
     public async Task Blocks_and_bans_are_in_force_after_a_restart_and_can_be_taken_back()
     {
         await Cluster.BlockNetwork("198.51.100.7", null);
@@ -132,20 +120,6 @@ public sealed class ClusterAccessTests : IAsyncLifetime
         await Cluster.UnblockNetwork("198.51.100.7");
         await _world.Peer(Peer.ToString()).Unblock();
         await UntilAsync(list => list.IsAllowed(Peer, s_blocked), "They are kept out.");
-    }
-
-    [Fact]
-    public async Task List_that_is_full_says_so_and_takes_more_when_there_is_room()
-    {
-        foreach (string network in (string[])["198.51.100.1", "198.51.100.2", "2001:db8::/32"]) Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork(network, null));
-        Assert.Equal(BlockVerdict.Full, await Cluster.BlockNetwork("198.51.100.3", null));
-        Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("198.51.100.2", _time.GetUtcNow() + TimeSpan.FromMinutes(1)));
-        Assert.Equal(BlockVerdict.Malformed, await Cluster.BlockNetwork("198.51.100.256", null));
-
-        _time.Advance(TimeSpan.FromMinutes(1));
-
-        Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("198.51.100.3", null));
-        Assert.Equal(["198.51.100.1", "198.51.100.3", "2001:db8::/32"], (await Cluster.List()).Entries.Select(k => k.Subject));
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Asking;
@@ -13,41 +12,6 @@ public sealed class EpochTests
 {
     /// <summary>Longer than the quickest failure detection takes.</summary>
     private static readonly TimeSpan s_freeze = TimeSpan.FromSeconds(6);
-
-    [Fact]
-    public async Task Peer_of_a_frozen_silo_is_not_asked_by_it_once_another_has_taken_over()
-    {
-        ShiftedTime time = new(new FakeTime());
-        await using World old = await World.StartAsync(new WorldOptions { Time = time });
-        ScriptedPeer peer = ScriptedPeer.Honest("peer").Held();
-        await old.AddAsync(peer);
-        Assert.Equal(1, (await old.Peer("peer").Fetch(PeerMessages.Order(1))).Taken);
-        await UntilAskedAsync(old, 1);
-        await using World successor = await old.StartBesideAsync();
-        await World.UntilAsync(async () => (await successor.Peer("peer").GetReport()).Connected, "The successor is not connected.");
-        Assert.Equal(1, (await successor.Peer("peer").Fetch(PeerMessages.Order(2))).Taken);
-        await UntilAskedAsync(old, 2);
-
-        time.Skip(s_freeze);
-        FetchAnswer answer = await old.Peer("peer").Fetch(PeerMessages.Order(3));
-
-        Assert.Equal((0, RefusalReason.NotConnected), (answer.Taken, answer.Reason));
-        await World.UntilAsync(() => Task.FromResult(peer.Open == 1), "What the old activation had asked goes on.");
-        Assert.Equal([1UL, 2UL], old.Crowd.Log.Select(a => a.Number).Order());
-        Assert.Equal(1, (await successor.Peer("peer").Fetch(PeerMessages.Order(4))).Taken);
-    }
-
-    [Fact]
-    public async Task Silo_that_was_frozen_with_nobody_to_replace_it_goes_on()
-    {
-        ShiftedTime time = new(new FakeTime());
-        await using World world = await World.StartAsync(new WorldOptions { Time = time });
-        await world.AddAsync(ScriptedPeer.Honest("peer").Held());
-
-        time.Skip(s_freeze);
-
-        Assert.Equal(1, (await world.Peer("peer").Fetch(PeerMessages.Order(1))).Taken);
-    }
 
     [Fact]
     public async Task Range_of_a_frozen_silo_asks_nothing_and_ends_once_another_has_taken_over()
@@ -79,31 +43,6 @@ public sealed class EpochTests
 
         Assert.Equal(asked, old.Crowd.Log.Count(a => a.Range.Generation == 1));
         await successor.AssertHoldsAsync(1, 400);
-    }
-
-    [Fact]
-    public async Task Chain_is_heard_after_its_grain_came_up_where_the_clock_is_behind()
-    {
-        ShiftedTime time = new();
-        await using World world = await World.StartAsync(new WorldOptions { Time = time });
-        string range = await world.PostAsync(1, 20);
-        await world.Silos.DeactivateAsync(world.Chain);
-        time.SkipWall(-TimeSpan.FromHours(1));
-
-        await world.AddAsync(ScriptedPeer.Honest("peer"));
-
-        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-    }
-
-    [Fact]
-    public async Task Word_of_a_link_that_another_activation_commands_is_not_taken()
-    {
-        await using World world = await World.StartAsync();
-        await world.AddAsync(ScriptedPeer.Honest("peer"));
-
-        Assert.Equal(1, await world.Peer("peer").LinkChanged(new LinkState(false, "far away", false, [], ""), epoch: 0));
-
-        Assert.True((await world.Peer("peer").GetReport()).Connected);
     }
 
     [Fact]

@@ -8,7 +8,6 @@ using Xunit;
 namespace OpSync.Grains.Tests.Ranges;
 
 /// <summary>Calls come in any order, one-way calls get lost, activations end between turns: nothing of it may do lasting harm.</summary>
-[Trait("Length", "Varies")]
 public sealed class HostileTests
 {
     private const ulong First = 1, Last = 600;

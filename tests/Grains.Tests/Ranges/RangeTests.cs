@@ -1,7 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
+using Npgsql;
+using OpSync.Codec.OpStack;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Tests.Kit;
+using OpSync.Storage;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
@@ -60,6 +63,74 @@ public sealed class RangeTests
         RangeReport report = await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.NoPeers));
         Assert.Equal((RangeState.Running, 0), (report.State, report.InFlight));
         Assert.Contains("None of 3 peers can be asked for block 600 (Unreachable)", report.StallText, StringComparison.Ordinal);
+    }
+
+    /// <summary>It finds the height out of range, by its own clock: the question was ours.</summary>
+    [Fact]
+    public async Task Invalid_request_costs_a_peer_neither_score_nor_pace()
+    {
+        await using World world = await World.StartAsync();
+        ScriptedPeer ahead = new("behind", (number, _) => Task.FromResult(new PeerAnswer(
+            number > 300 ? [(byte)ResultCode.InvalidRequest] : TestChain.Right.WireAt(number))));
+        await world.AddAsync(ahead);
+        string range = await world.PostAsync(1, 400);
+        await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.NobodyHasHeight));
+
+        string other = await world.PostAsync(1, 300);
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(other)).State);
+        PeerReport report = await world.Peer("behind").GetReport();
+        Assert.True(report.Score > 0, $"Its score is {report.Score}.");
+        Assert.Equal((0L, 5_000.0), (report.Failed, report.Rate));
+        Assert.True(report.NotFound > 0);
+    }
+
+    [Fact]
+    public async Task Lying_source_of_headers_is_named_and_the_honest_one_replaces_it()
+    {
+        await using World world = await World.StartAsync();
+        ScriptedPeer liar = ScriptedPeer.Lacking("liar", static _ => true), honest = ScriptedPeer.Honest("honest");
+        (liar.Headers, honest.Headers) = (TestChain.Wrong, TestChain.Right);
+        await world.AddAsync(liar);
+        string range = await world.PostAsync(First, Last);
+        await World.UntilAsync(
+            async () => await world.Peer("liar").GetReport() is { } told && told.Malformed + told.Rejected > 0,
+            "The liar was not named.");
+
+        await world.AddAsync(honest);
+        RangeReport report = await world.EndAsync(range);
+
+        Assert.Equal(RangeState.Complete, report.State);
+        await world.AssertHoldsAsync(First, Last);
+        PeerReport innocent = await world.Peer("honest").GetReport();
+        Assert.Equal((0, 0), (innocent.Malformed, innocent.Rejected));
+    }
+
+    /// <summary>At whichever silos they are: what they fail with gets through to the chain.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Ranges_that_the_database_fails_stop_no_other_range_and_go_on_later(bool told)
+    {
+        Exception Away()
+        {
+            NpgsqlException away = new("It is away.", new IOException());
+            return told ? new StoreUnavailableException("The database does not answer.", away) : away;
+        }
+
+        await using World world = await World.StartAsync();
+        List<string> failing = [];
+        for (ulong first = 1; first < 50; first += 10) failing.Add(await world.PostAsync(first, first + 9));
+        string other = await world.PostAsync(101, 150);
+        await world.KillAsync();
+        world.Prepare = store => store.FailIslands = range => range.First < 50 ? Away() : null;
+        await world.StartSiloAsync();
+        await world.AddAsync(ScriptedPeer.Honest("honest"));
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(other)).State);
+
+        world.Store.FailIslands = null;
+        foreach (string range in failing) Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
     }
 
     /// <summary>Each call to a peer fails while it is made.</summary>

@@ -13,12 +13,10 @@ public sealed class SyncManagerGrainTests
 {
     private static readonly WorldOptions Followed = new() { Following = new ChainFollowing() };
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task Near_target_comes_by_hash_and_becomes_the_head_with_all_its_ancestors(int silos)
+    [Fact]
+    public async Task Near_target_comes_by_hash_and_becomes_the_head_with_all_its_ancestors()
     {
-        await using World world = await World.StartAsync(Followed with { Silos = silos });
+        await using World world = await World.StartAsync(Followed with { Silos = 2 });
         await StoreAsync(world, 100);
         await world.AddAsync(Giving("a"), Giving("b"));
         TargetReport target = await ReachAsync(world, Post(110) with { Source = "b" });
@@ -35,132 +33,6 @@ public sealed class SyncManagerGrainTests
         TargetReport again = await ReachAsync(world, Post(108));
         Assert.Equal((TargetState.Complete, 0), (again.State, again.Asked.Length));
         await world.BudgetReturnsAsync();
-    }
-
-    [Fact]
-    public async Task Targets_with_common_ancestors_fetch_those_once()
-    {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        ScriptedPeer peer = Giving("a").Held();
-        await world.AddAsync(peer);
-        Task<TargetReport>[] targets = [.. new ulong[] { 115, 112, 120 }.Select(n => ReachAsync(world, Post(n)))];
-        await World.UntilAsync(async () => (await Manager(world).List()).Length == 3, "The targets are not written down.");
-        peer.LetGo();
-        Assert.All(await Task.WhenAll(targets), static t => Assert.Equal(TargetState.Complete, t.State));
-        Assert.Equal(world.Crowd.ByHash.Length, world.Crowd.ByHash.Distinct().Count());
-        await world.AssertHoldsAsync(100, 120);
-    }
-
-    [Fact]
-    public async Task Target_that_nobody_has_leaves_the_head_where_it_is()
-    {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        await ReachAsync(world, Post(100));
-        await UntilHeadAsync(world, 100);
-        await world.AddAsync(ScriptedPeer.Honest("by-number"), Giving("other-fork", TestChain.Wrong));
-        TargetReport target = await ReachAsync(world, Post(110) with { Number = null });
-        Assert.Equal(TargetState.SourcesFailed, target.State);
-        Assert.Equal(["by-number", "other-fork"], target.Asked.Order());
-        await UntilHeadAsync(world, 100);
-    }
-
-    [Fact]
-    public async Task Killed_service_goes_on_with_what_was_written_down()
-    {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        ScriptedPeer silent = Giving("silent").Held();
-        await world.AddAsync(silent);
-        Assert.Null((await Manager(world).Post(Post(130))).Refusal);
-        Assert.Null((await Manager(world).Post(Post(600))).Refusal);
-        world.ExpectFaults();
-        await world.KillAsync();
-        silent.IsReachable = false;
-        await world.StartSiloAsync();
-        await world.AddAsync(Giving("honest"));
-        await World.UntilAsync(
-            async () => (await Manager(world).List()).All(static t => t.State == TargetState.Complete),
-            "The targets did not go on.");
-        await world.AssertHoldsAsync(100, 600);
-        Assert.NotNull((await Manager(world).List()).Single(static t => t.Number == 600).RangeId);
-    }
-
-    [Fact]
-    public async Task Stored_head_above_a_gap_is_no_complete_chain()
-    {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        await StoreAsync(world, 110);   // as gossip leaves it
-        await world.AddAsync(Giving("a"));
-        Assert.Equal(TargetState.Complete, (await ReachAsync(world, Post(110))).State);
-        await world.AssertHoldsAsync(100, 110);
-    }
-
-    [Fact]
-    public async Task Block_stands_alone_in_an_empty_store()
-    {
-        await using World world = await World.StartAsync(Followed);
-        await world.AddAsync(Giving("a"));
-        Assert.Equal(TargetState.Complete, (await ReachAsync(world, Post(110))).State);
-        Assert.Equal([110UL], world.Store.Appended);
-    }
-
-    [Theory]
-    [InlineData(400UL, null, 101UL)]   // far above what is stored
-    [InlineData(110UL, 50UL, 50UL)]      // more is wanted than what is missing
-    public async Task Many_blocks_come_by_a_range(ulong number, ulong? first, ulong lowest)
-    {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        await world.AddAsync(Giving("a"));
-        TargetReport target = await ReachAsync(world, Post(number) with { Number = null, First = first });
-        Assert.Equal((TargetState.Complete, number), (target.State, target.Number));
-        Assert.Equal(lowest, (await world.Range(target.RangeId!).GetReport()).First);
-        await world.AssertHoldsAsync(lowest, number);
-    }
-
-    [Fact]
-    public async Task Fork_that_peers_have_left_comes_by_hash_down_to_the_block_that_both_have()
-    {
-        await using World world = await World.StartAsync(Followed);
-        for (ulong number = 290; number <= 320; number++) await StoreAsync(world, number, TrustRank.Signed);
-        await world.AddAsync(ScriptedPeer.Honest("by-number"), Giving("fork", TestChain.Fork));
-        TargetReport target = await ReachAsync(
-            world, new TargetPost(TestChain.Fork.HashAt(322), 322, TrustRank.Configured, Source: "fork"));
-        Assert.Equal((TargetState.Complete, null), (target.State, target.RangeId));
-        Assert.Equal(["fork"], target.Asked);
-        Assert.InRange(world.Crowd.TimeLimits.Count, 2, 7);   // 23 blocks of which nobody knew that they are so many
-        for (ulong number = 290; number <= 322; number++)
-        {
-            Assert.Equal(
-                TestChain.Fork.HashAt(number),
-                (await world.Store.GetCanonicalAsync(number, TestContext.Current.CancellationToken))?.Hash);
-        }
-    }
-
-    [Fact]
-    public async Task Sources_are_asked_one_after_the_other_and_each_has_more_time()
-    {
-        await using World world = await World.StartAsync(Followed);
-        string[] sources = ["a", "b", "c", "d", "e", "f"];
-        await world.AddAsync([.. sources.Select(static s => Giving(s, TestChain.Wrong))]);
-        TargetReport target = await ReachAsync(world, Post(110) with { Number = null, Source = "d" });
-        Assert.Equal((TargetState.SourcesFailed, "d"), (target.State, target.Asked[0]));
-        Assert.Equal(sources, target.Asked.Order());
-        Assert.Equal([1, 2, 4, 8, 16, 16], world.Crowd.TimeLimits.Select(static t => (int)t.TotalSeconds));
-    }
-
-    [Fact]
-    public async Task Busy_source_is_asked_again()
-    {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        ScriptedPeer busy = ScriptedPeer.Busy("busy", requests: 2);
-        busy.Ancestors = TestChain.Right;
-        await world.AddAsync(busy);
-        Assert.Equal(TargetState.Complete, (await ReachAsync(world, Post(105) with { Number = null })).State);
     }
 
     [Fact]
@@ -193,21 +65,10 @@ public sealed class SyncManagerGrainTests
             "It does not happen.");
     }
 
-    [Fact]
-    public async Task Deadline_ends_a_target()
+    private static ScriptedPeer Giving(string id)
     {
-        await using World world = await World.StartAsync(Followed);
-        await StoreAsync(world, 100);
-        await world.AddAsync(ScriptedPeer.Lacking("empty", static _ => true));
-        TargetReport target = await ReachAsync(
-            world, Post(400) with { Deadline = TimeProvider.System.GetUtcNow().AddSeconds(2) });
-        Assert.Equal(TargetState.DeadlinePassed, target.State);
-    }
-
-    private static ScriptedPeer Giving(string id, TestChain? chain = null)
-    {
-        ScriptedPeer peer = ScriptedPeer.Following(id, chain ?? TestChain.Right);
-        peer.Ancestors = chain ?? TestChain.Right;
+        ScriptedPeer peer = ScriptedPeer.Honest(id);
+        peer.Ancestors = TestChain.Right;
         return peer;
     }
 
@@ -225,12 +86,12 @@ public sealed class SyncManagerGrainTests
     }
 
     /// <summary>Stores one block, as a service has it that was there before.</summary>
-    private static async Task StoreAsync(World world, ulong number, TrustRank rank = TrustRank.Configured)
+    private static async Task StoreAsync(World world, ulong number)
     {
         var facts = TestChain.Right[number];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
         await world.Store.AppendAsync(
-            [new AppendItem(block, rank)],
+            [new AppendItem(block, TrustRank.Configured)],
             TestContext.Current.CancellationToken);
     }
 

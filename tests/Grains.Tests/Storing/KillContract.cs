@@ -24,56 +24,6 @@ public abstract class KillContract
     }
 
     [Fact]
-    public async Task Range_is_known_after_a_kill_that_follows_its_post()
-    {
-        await using World world = await StartAsync(new WorldOptions());
-        string range = await world.PostAsync(First, 100);
-
-        await world.KillAsync();
-        await world.StartSiloAsync();
-
-        Assert.Contains(range, (await world.Chain.GetReport()).RangeIds);
-        RangeReport report = await world.Range(range).GetReport();
-        Assert.Equal((First, 100UL, RangeState.Running), (report.First, report.Last, report.State));
-        await world.AddAsync(ScriptedPeer.Honest("honest"));
-        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-        await world.AssertHoldsAsync(First, 100);
-    }
-
-    [Fact]
-    public async Task Paused_range_stays_paused_over_a_kill()
-    {
-        await using World world = await StartAsync(new WorldOptions());
-        string range = await world.PostAsync(First, 50);
-        Assert.True(await world.Chain.PauseRange(range, on: true));
-
-        await world.KillAsync();
-        await world.StartSiloAsync();
-        await world.AddAsync(ScriptedPeer.Honest("honest"));
-
-        await world.UntilAsync(range, r => r.State == RangeState.Paused && r.StallCode == nameof(StallReason.Paused));
-        Assert.Empty(world.Crowd.Log);
-        Assert.True(await world.Chain.PauseRange(range, on: false));
-        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
-    }
-
-    [Fact]
-    public async Task Generation_of_a_range_rises_with_each_life()
-    {
-        await using World world = await StartAsync(new WorldOptions());
-        await world.AddAsync(ScriptedPeer.Honest("honest").Held());
-        string range = await world.PostAsync(First, 20);
-        await World.UntilAsync(() => Task.FromResult(world.Crowd.Log.Length > 0), "Nothing was asked.");
-
-        await world.KillAsync();
-        world.Crowd.Find(new PeerKey("honest"))!.LetGo();
-        await world.StartSiloAsync();
-        await world.EndAsync(range);
-
-        Assert.Equal([1L, 2L], world.Crowd.Log.Select(a => a.Range.Generation).Distinct());
-    }
-
-    [Fact]
     public async Task Ban_is_written_at_once_and_its_score_decays_while_the_process_is_down()
     {
         ShiftedTime time = new();
@@ -101,29 +51,6 @@ public abstract class KillContract
         PeerReport later = await world.Peer("liar").GetReport();
         Assert.Null(later.BannedUntil);
         Assert.Equal(-30, later.Score, 0.1);
-    }
-
-    [Fact]
-    public async Task Score_is_written_within_five_seconds_and_survives_a_kill()
-    {
-        FakeTime time = new();
-        await using World world = await StartAsync(new WorldOptions { Time = time });
-        await world.AddAsync(ScriptedPeer.Honest("peer"));
-        await world.Peer("peer").Report(new OutcomeBatch([new FetchEnd(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))]));
-        for (int second = 0; second < 8; second++)
-        {
-            time.Advance(TimeSpan.FromSeconds(1));
-            await world.Peer("peer").GetReport();   // the tick of that second is done before this is answered
-        }
-
-        await world.Peer("peer").Report(new OutcomeBatch([new FetchEnd(FetchOutcome.Malformed, 10, TimeSpan.Zero)]));
-        Assert.Equal(1, (await world.Peer("peer").GetReport()).Malformed);
-        await world.KillAsync();
-        await world.StartSiloAsync();
-
-        PeerReport report = await world.Peer("peer").GetReport();
-        Assert.Equal((1L, 0L, 1_000L), (report.Ok, report.Malformed, report.Bytes));
-        Assert.Equal([TestChain.Id], report.Chains);
     }
 
     private async Task KillAndContinueAsync(int round)

@@ -1,10 +1,8 @@
 using OpSync.Grains.Tests.Kit;
-using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
 /// <summary>Killed silos over a data directory.</summary>
-[Trait("Length", "Varies")]
 public sealed class KillTests : KillContract
 {
     private protected override Task<World> StartAsync(WorldOptions options) => World.StartAsync(options);

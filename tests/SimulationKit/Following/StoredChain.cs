@@ -31,7 +31,10 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
 
     /// <summary>Stores a block.</summary>
     /// <returns>True if readers have it now.</returns>
-    public bool Append(BlockId block, Hash32 parent, TrustRank rank)
+    public bool Append(BlockId block, Hash32 parent, TrustRank rank) => Place(block, parent, rank).Conflict is null;
+
+    /// <summary>Stores a block, and says where it went.</summary>
+    public Placement Place(BlockId block, Hash32 parent, TrustRank rank)
     {
         _parents[block.Hash] = parent;
         CanonicalRow? stands = Row(block.Number);
@@ -41,7 +44,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
                 block.Hash, parent, rank, stands, block.Number == 0 ? null : Row(block.Number - 1), Row(block.Number + 1));
         if (put.IsCanonical) Set(block, put.Rank);
         Check(block.Number);
-        return put.Conflict is null;
+        return put;
     }
 
     /// <summary>Makes stored blocks canonical, all or none.</summary>
@@ -91,10 +94,13 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     /// <summary>True if readers have lost blocks since a change.</summary>
     public bool HasChangedSince(long sequence) => _changes is [.., var last] && last.Sequence > sequence;
 
+    /// <summary>What readers have lost since a change.</summary>
+    public BranchChange[] ChangesAfter(long sequence) => [.. _changes.Where(c => c.Sequence > sequence)];
+
     /// <summary>What has changed for readers since the last call; null for nothing.</summary>
     public BranchChange? TakeChange()
     {
-        BranchChange? change = BranchChange.Merge([.. _changes.Where(c => c.Sequence > ChangesSeen)]);
+        BranchChange? change = BranchChange.Merge(ChangesAfter(ChangesSeen));
         ChangesSeen = change?.Sequence ?? ChangesSeen;
         return change;
     }

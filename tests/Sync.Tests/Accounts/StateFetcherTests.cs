@@ -6,7 +6,6 @@ using OpSync.TestKit;
 
 namespace OpSync.Sync.Tests.Accounts;
 
-[Trait("Length", "Varies")]
 public class StateFetcherTests
 {
     private static readonly TimeSpan Begin = TimeSpan.FromSeconds(100);

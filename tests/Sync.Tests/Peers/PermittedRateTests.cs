@@ -4,7 +4,6 @@ using OpSync.Sync.Peers;
 namespace OpSync.Sync.Tests.Peers;
 
 /// <summary>The share of the permitted rate that the policies reach, in virtual time.</summary>
-[Trait("Length", "Varies")]
 public sealed class PermittedRateTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? 60 : 10);

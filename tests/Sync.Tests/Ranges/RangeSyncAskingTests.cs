@@ -106,17 +106,6 @@ public sealed class RangeSyncAskingTests
     }
 
     [Fact]
-    public void Claim_to_hold_nothing_so_low_steers_and_decides_nothing()
-    {
-        Script script = new(10, 10);
-        script.Step(new RangeEvent.PeersChanged([new(new PeerKey("shy"), 5, LowestHeld: 11)]));
-        Assert.Null(script.FindOpen(10));
-        Assert.Equal(StallReason.NobodyHasHeight, script.Status.Stall);
-        script.Wait(s_defaults.NobodyHasRetry);
-        Assert.Equal("shy", script.FindOpen(10)!.Value.Peer.Value);
-    }
-
-    [Fact]
     public void Refused_requests_go_elsewhere_and_the_peer_is_left_alone_as_long_as_it_said()
     {
         Script script = new Script(1, 4).Peers(2, "a", "b");

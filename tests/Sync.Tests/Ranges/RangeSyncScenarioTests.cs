@@ -6,18 +6,6 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncScenarioTests
 {
     [Fact]
-    public void Basic_ten_peers_with_different_lowest_heights_complete_without_any_fault()
-    {
-        Script script = new(1, 300);
-        script.Step(new RangeEvent.PeersChanged([.. Enumerable.Range(0, 10).Select(i => new PeerOffer(new PeerKey($"p{i}"), 40, (ulong)i * 30))]));
-        while (script.Open.Count > 0) script.Good(script.Open.Values.Max(o => o.Item.Number));
-        Assert.Equal(300, script.Promoted.Count);
-        Assert.Equal(300, script.Asked.Count);
-        Assert.All(script.Asked, a => Assert.True(ulong.Parse(a.Peer.Value[1..]) * 30 <= a.Item.Number));
-        Assert.Empty(script.Charges);
-    }
-
-    [Fact]
     public void All_silent_each_is_asked_for_the_cursor_and_none_is_blamed()
     {
         Script script = new Script(10, 10).Peers([.. Enumerable.Range(0, 10).Select(i => $"p{i}")]);
@@ -148,11 +136,10 @@ public sealed class RangeSyncScenarioTests
     public void Follow_up_skips_what_a_peer_cannot_serve_and_nothing_waits_behind_it()
     {
         Script script = new(1, 100);
-        script.Step(new RangeEvent.PeersChanged([new(new PeerKey("low"), 5), new(new PeerKey("high"), 1, LowestHeld: 60)]));
+        script.Step(new RangeEvent.PeersChanged([new(new PeerKey("low"), 5), new(new PeerKey("high"), 1)]));
         for (int i = 0; i < 7; i++)
             script.Fail(script.Open.Values.First(o => o.Peer.Value == "low").Item.Number, FetchOutcome.NotFound, "low");
         Assert.Equal(5, script.Open.Values.Count(o => o.Peer.Value == "low"));
-        Assert.DoesNotContain(script.Asked, a => a.Peer.Value == "high" && a.Item.Number < 60);
     }
 
     [Fact]

@@ -1,0 +1,111 @@
+using Orleans.Timers;
+
+namespace OpSync.GrainKit.Hosting;
+
+/// <summary>What one activation asks of Orleans: its name, other grains, timers, reminders and its own end.</summary>
+internal sealed class GrainServices : IServiceProvider, ITimerRegistry
+{
+    private readonly SimSilo _silo;
+    private readonly Activation _activation;
+    private readonly IGrainRuntime _runtime;
+
+    public GrainServices(SimSilo silo, Activation activation)
+    {
+        (_silo, _activation) = (silo, activation);
+        Context = StandIn.Of<IGrainContext>((method, _) => method.Name switch
+        {
+            "get_GrainId" => activation.Id,
+            "get_ActivationServices" => this,
+            _ => throw new NotSupportedException(method.Name),
+        });
+        _runtime = StandIn.Of<IGrainRuntime>((method, arguments) => Do(method.Name, arguments));
+    }
+
+    public IGrainContext Context { get; }
+
+    /// <summary>Who wants to hear of the start and the end.</summary>
+    public ILifecycleObserver? Observer { get; private set; }
+
+    public IGrainLifecycle Lifecycle => StandIn.Of<IGrainLifecycle>((_, arguments) =>
+    {
+        Observer = (ILifecycleObserver)arguments[2]!;
+        return null;
+    });
+
+    public object? GetService(Type serviceType) => serviceType == typeof(IGrainRuntime) ? _runtime
+        : serviceType == typeof(IReminderRegistry) ? StandIn.Of<IReminderRegistry>((m, arguments) => Do(m.Name, arguments))
+        : null;
+
+    public IGrainTimer RegisterGrainTimer<TState>(
+        IGrainContext grainContext, Func<TState, CancellationToken, Task> callback, TState state,
+        GrainTimerCreationOptions options)
+    {
+        GrainTimer timer = new(_silo.Agenda, _activation, () => callback(state, CancellationToken.None), options);
+        timer.Change(options.DueTime, options.Period);
+        return timer;
+    }
+
+    public IDisposable RegisterTimer(
+        IGrainContext grainContext, Func<object?, Task> callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        throw new NotSupportedException();
+
+    private object? Do(string what, object?[] arguments)
+    {
+        Dictionary<GrainId, string> reminders = _silo.Disk.Reminders;
+        switch (what)
+        {
+            case "get_TimerRegistry":
+                return this;
+            case "get_GrainFactory":
+                return _activation.IsGone ? throw new ActivationEndedException() : _silo.Grains;
+            case nameof(IGrainRuntime.DeactivateOnIdle):
+                _activation.End(DeactivationReasonCode.ApplicationRequested);
+                return null;
+            case nameof(IGrainRuntime.DelayDeactivation):
+                _activation.KeepFor((TimeSpan)arguments[1]!);
+                return null;
+            case nameof(IReminderRegistry.RegisterOrUpdateReminder):
+                reminders[_activation.Id] = (string)arguments[1]!;
+                return Task.FromResult(Reminder());
+            case nameof(IReminderRegistry.GetReminder):
+                return Task.FromResult(reminders.ContainsKey(_activation.Id) ? Reminder() : null);
+            case nameof(IReminderRegistry.UnregisterReminder):
+                reminders.Remove(_activation.Id);
+                return Task.CompletedTask;
+            default: throw new NotSupportedException(what);
+        }
+
+        static IGrainReminder Reminder() => StandIn.Of<IGrainReminder>(static (_, _) => "");
+    }
+
+    /// <summary>The period begins when a tick has ended.</summary>
+    private sealed class GrainTimer(Agenda agenda, Activation activation, Func<Task> tick, GrainTimerCreationOptions options)
+        : IGrainTimer
+    {
+        private int _version;
+
+        public void Change(TimeSpan dueTime, TimeSpan period)
+        {
+            int version = ++_version;
+            if (dueTime != Timeout.InfiniteTimeSpan) agenda.After(dueTime, () => activation.Tick(TickAsync, options));
+
+            async Task TickAsync()
+            {
+                if (version != _version) return;
+                try
+                {
+                    await tick();
+                }
+                finally
+                {
+                    if (version == _version) Change(period, period);
+                }
+            }
+        }
+
+        public void Dispose() => _version++;
+    }
+}
+
+/// <summary>What Orleans throws if an activation that has ended calls a grain.</summary>
+internal sealed class ActivationEndedException() : InvalidOperationException("The activation has ended.");

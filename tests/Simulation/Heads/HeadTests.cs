@@ -1,0 +1,233 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.SimulationKit;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Storing;
+using static OpSync.Model.TrustRank;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Heads;
+
+/// <summary>The grain of a followed chain among the others: what it writes down, what it orders, and what it tells. Which head it
+/// chooses is tested with <c>HeadLook</c>.</summary>
+public sealed class HeadTests
+{
+    private static readonly Address s_signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
+    private static readonly SourceOffer s_source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
+
+    private World _world = Follow(new ChainFollowing { Signer = s_signer });
+
+    private IHeadGrain Heads => _world.Grains.GetHeads(Scenario.ChainId);
+
+    private HeadsReport Report => _world.Wait(Heads.GetReport());
+
+    [Fact]
+    public void Gap_below_a_signed_block_closes_by_itself_also_after_a_kill()
+    {
+        _world.Add(Honest("half") with { HoldsFrom = 300 });
+        Hear(100);
+        Hear(600);
+        _world.Until(() => _world.Store().Appended.Count > 300);
+
+        _world.Restart();
+        _world.Add(Honest());
+
+        HeadsReport report = Until(static r => r.Stored == Id(600));
+        Assert.Equal((100UL, 0UL, HeadSource.Signature), (report.From, report.Missing, report.Unsafe?.By));
+        _world.Holds(100, 600, Signed);
+    }
+
+    [Fact]
+    public void Fork_that_the_sequencer_goes_on_with_replaces_the_other()
+    {
+        FillUpTo(350);
+        _world.Record("honest").Plan = Forked("honest");
+
+        Hear(360, Other);
+
+        Reorganisation change = Assert.Single(Until(static r => r.Stored == Id(360, Other)).Reorganisations);
+        Assert.Equal((300UL, Id(350), Id(change.Taken.Number, Other)), (change.First, change.Left, change.Taken));
+        Assert.InRange(change.Taken.Number, 351UL, 360UL);   // with those that waited for their parents
+        _world.Holds(250, 360, Signed, Other);
+    }
+
+    [Fact]
+    public void Block_that_an_operator_named_stays_whatever_the_sequencer_signs()
+    {
+        FillUpTo(350);
+        _world.Anchor(340, Configured);
+        _world.Add(Forked());
+
+        Hear(360, Other);
+
+        Until(static r => r.Text.Contains("of rank configured stands there", StringComparison.Ordinal));
+        _world.Holds(250, 340, Configured);
+    }
+
+    /// <summary>The source names another block of a height, long after it was signed, and the sequencer goes on
+    /// regardless.</summary>
+    [Fact]
+    public void Branch_that_the_source_contradicts_is_refused_and_stays_so_over_a_restart()
+    {
+        FillUpTo(400);
+        _world.Add(Forked());
+
+        _world.Wait(Heads.SourceTold(new SourceNews(null, RefOf(320, Other), null, null)));
+
+        Until(static r => r.Stored == Id(320, Other));
+        for (int life = 0; life < 2; life++)
+        {
+            HeardBlocks next = new([new HeardBlock(RefOf(401), false, false)], 1, "silo");
+            Assert.True(_world.Wait(Heads.Heard(next)).OnlyLinked);
+            _world.Pass(5);
+            Assert.Equal((Id(320, Other), None), (Report.Unsafe?.Id, _world.Store().At(350)?.Rank));
+            _world.Restart();
+        }
+    }
+
+    [Fact]
+    public void Branch_that_is_refused_while_the_store_is_away_is_hidden_once_it_is_back()
+    {
+        FillUpTo(300);
+        int tries = 0;
+        _world.Store().Before = (call, _) =>
+        {
+            if (call == nameof(IBlockStore.LowerRankAsync) && ++tries <= 3) throw new IOException("The store is away.");
+        };
+
+        _world.Until(() =>
+        {
+            foreach (string client in (string[])["reth", "Geth"])
+                _world.Wait(Heads.ClientStands(new ClientStanding(client, client, null, null, Id(280), "")));
+            return _world.Store().At(290)?.Rank == None;
+        });
+
+        Assert.True(tries > 3);
+    }
+
+    /// <summary>The sequencer has another key, and peers go on passing its blocks on.</summary>
+    [Fact]
+    public void Word_of_the_source_makes_blocks_final_once_signatures_have_ceased_for_hours()
+    {
+        FillUpTo(300);
+        _world.Wait(Heads.OfferSource(s_source));
+        Tell(400, 350, 330);
+        Assert.Null(Until(static r => r.Safe?.Id == Id(350)).Finalized);
+
+        _world.Time.Slept += TimeSpan.FromHours(4);
+        _world.Wait(Heads.Heard(new HeardBlocks([], 1, "silo")));
+        Tell(400, 350, 330);
+
+        Until(static r => r.Finalized?.Id == Id(330));
+    }
+
+    [Fact]
+    public void Heads_of_the_trusted_source_are_anchors_of_which_only_the_latest_stay()
+    {
+        _world = Follow(new ChainFollowing());
+        Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("vouches", StringComparison.Ordinal)));
+        _world.Wait(Heads.OfferSource(s_source));
+        _world.Add(Honest());
+
+        for (ulong n = 300; n <= 305; n++)
+        {
+            Tell(n, n - 100, n - 200);
+            Until(r => r.Stored == Id(n));
+        }
+
+        Until(static r => (r.Unsafe?.Id, r.Safe?.Id, r.Finalized?.Id) == (Id(305), Id(205), Id(105)));
+        _world.Until(() => _world.ChainReport.Anchors is { Length: <= 4 } all && all.Contains(new Anchor(Id(205), Safe)));
+    }
+
+    [Fact]
+    public void Two_sources_that_disagree_are_named_together_and_a_third_decides()
+    {
+        _world = Follow(new ChainFollowing());
+        SourceOffer[] offers = [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
+        _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
+        Tell(330, 320, 310, source: offers[0].Url);
+        Tell(330, 320, 310, Other, offers[1].Url);
+        _world.Pass(1);
+        Assert.Contains("127.0.0.1:1 against 127.0.0.1:2", Report.Dispute, StringComparison.Ordinal);
+        Assert.Equal((null, null), (Report.Safe, Report.Finalized));
+
+        _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..] }));
+        Tell(330, 320, 310, source: offers[2].Url);
+
+        Assert.Null(Until(static r => r.Safe?.Id == Id(320)).Dispute);
+        Assert.Equal([null, "sourceElsewhere", null], Report.Sources.Select(static s => s.Trouble));
+    }
+
+    [Fact]
+    public void Note_names_a_wrong_clock_and_a_source_that_does_not_answer()
+    {
+        Hear(100);
+        _world.Wait(Heads.OfferSource(s_source));
+        _world.Wait(Heads.SourceTold(new SourceNews(null, null, null, null, "the connection fails")));
+        _world.Wait(Heads.Heard(new HeardBlocks([], 1, "silo", ClockAhead: 20)));
+        _world.Pass(1);
+
+        Assert.StartsWith("The clock of this machine is about 20 s behind", Report.Text, StringComparison.Ordinal);
+        Assert.Contains("(setting source) has not answered yet: the connection fails", Report.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("name peers", Report.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Without a signer, peers cannot help, and the chain does not stand still.</summary>
+    [Fact]
+    public void Note_names_the_source_from_which_alone_new_blocks_come()
+    {
+        _world = Follow(new ChainFollowing());
+        _world.Store().Import(100, 100, Signed);
+        _world.Wait(Heads.OfferSource(s_source));
+        Tell(100, 90, 80);
+        Assert.DoesNotContain("says nothing", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
+
+        _world.Wait(Heads.SourceTold(new SourceNews(null, null, null, null, "connection refused")));
+
+        Assert.Contains("that says nothing: 127.0.0.1:1: connection refused. Start it", Report.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("stand still", Report.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("peer", Report.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Signer_read_from_L1_replaces_the_one_of_the_network_and_the_former_counts_on()
+    {
+        string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
+        _world = Follow(new ChainFollowing { Signer = s_signer, IsNetworkSigner = true, L1 = new Uri(s_source.Url) });
+        HeardBlocks nothing = new([], 0, "silo");
+        Assert.Equal(new SignerSet($"{s_signer}"), _world.Wait(Heads.Heard(nothing)));
+
+        _world.Wait(Heads.SignerRead(new SignerNews(next)));
+
+        Assert.Equal((new SignerSet(next, $"{s_signer}"), "L1"), (_world.Wait(Heads.Heard(nothing)), Report.SignerFrom));
+        _world.Wait(Heads.SignerRead(new SignerNews(null, "no answer")));
+        Assert.Contains("no answer", Report.Text, StringComparison.Ordinal);
+    }
+
+    private static World Follow(ChainFollowing following) => new(Plan with { Following = following });
+
+    private static L2BlockRef RefOf(ulong number, ulong fork = 0) =>
+        new(Id(number, fork), Chain.Parent(number, fork), Chain.Block(number).Timestamp, null, 0);
+
+    private void FillUpTo(ulong number)
+    {
+        _world.Add(Honest());
+        Hear(250);
+        Hear(number);
+        Until(r => r.Stored == Id(number));
+    }
+
+    /// <summary>Gossip brings a signed block: it is stored, and its head grain is told.</summary>
+    private void Hear(ulong number, ulong fork = 0)
+    {
+        AppendResult result = _world.Store().Append(new AppendItem(SimChain.ToStored(Chain.Block(number, fork)), Signed));
+        HeardBlock heard = new(RefOf(number, fork), true, result.Conflict is null);
+        _world.Wait(Heads.Heard(new HeardBlocks([heard], 1, "silo")));
+    }
+
+    private void Tell(ulong tip, ulong safe, ulong finalized, ulong fork = 0, string? source = null) => _world.Wait(
+        Heads.SourceTold(new SourceNews(RefOf(tip, fork), RefOf(safe, fork), RefOf(finalized, fork), null, Source: source)));
+
+    private HeadsReport Until(Func<HeadsReport, bool> isSo) => _world.Until(() => Report, isSo);
+}

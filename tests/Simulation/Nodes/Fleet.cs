@@ -1,0 +1,54 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Nodes;
+
+namespace OpSync.Simulation.Nodes;
+
+/// <summary>Short words for what operators decide about nodes. Nobody feeds these: their chain has no head here.</summary>
+internal static class Fleet
+{
+    public static byte[] Secret { get; } = [.. Enumerable.Range(1, 32).Select(static i => (byte)i)];
+
+    extension(World world)
+    {
+        public ITurnGrain Turn => world.Grains.GetTurn();
+
+        public NodeReport? Node(string name) => world.Wait(world.Grains.GetNode(name).GetReport());
+
+        /// <summary>Null if there is no such node.</summary>
+        public bool? IsPaused(string name) => world.Node(name) is { } node ? node.State == NodeState.Paused : null;
+
+        public void Pause(string name, bool on) => world.Wait(world.Grains.GetNode(name).Pause(on));
+
+        public void AddNode(string name, bool isConfigured = false)
+        {
+            world.Wait(world.Grains.GetNodeBook().Add(name));
+            world.Wait(world.Grains.GetNode(name).Configure(new NodeSetup
+            {
+                ChainId = Scenario.ChainId,
+                Kind = NodeKind.Engine,
+                Url = "http://node/",
+                JwtSecret = Secret,
+                IsConfigured = isConfigured,
+            }));
+        }
+
+        public void RemoveNode(string name)
+        {
+            world.Wait(world.Grains.GetNode(name).Remove());
+            world.Wait(world.Grains.GetNodeBook().Remove(name));
+        }
+    }
+}
+
+/// <summary>The way from one service of a pair to the other.</summary>
+internal sealed class PairLine : IPairLink
+{
+    public World? To { get; set; }
+
+    public bool IsCut { get; set; }
+
+    public string? Address => "http://other";
+
+    public async Task<(PairNews? Answer, string? Problem)> TellAsync(PairNews news) =>
+        IsCut || To is not { } other ? (null, "cut") : (await other.Grains.GetPair().Hear(news), null);
+}

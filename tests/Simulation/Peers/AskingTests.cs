@@ -1,0 +1,164 @@
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.GrainKit.Hosting;
+using OpSync.Sync.Peers;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Peers;
+
+/// <summary>What the grain of a peer takes of an order, and what the chain hears of the peer. The arithmetic of rates and shares
+/// is tested with <c>PeerPolicy</c>.</summary>
+public sealed class AskingTests
+{
+    [Theory]
+    [InlineData("", 3, RefusalReason.None, "", true)]
+    [InlineData("few tokens", 2, RefusalReason.RateLimited, "", true)]
+    [InlineData("few at a time", 1, RefusalReason.InFlightFull, "", true)]
+    [InlineData("slept", 3, RefusalReason.None, "", true)]   // nobody has taken over meanwhile
+    [InlineData("away", 0, RefusalReason.NotConnected, "cannot be reached", false)]
+    [InlineData("other chain", 0, RefusalReason.Unsupported, "does not serve the chain", false)]
+    [InlineData("blocked", 0, RefusalReason.Banned, "banned", false)]
+    public void Order_is_taken_as_far_as_the_peer_may_be_asked(
+        string how, int taken, RefusalReason reason, string problem, bool isUsable)
+    {
+        PeerPolicyOptions options = how == "few tokens" ? new() { Burst = 2 }
+            : how == "few at a time" ? new() { InFlightStart = 1, InFlightMax = 1 } : new();
+        PeerPlan peer = Honest("peer") with { Chains = how == "other chain" ? [11] : null };
+        World world = new(Plan with { Peers = [peer], PeerOptions = options });
+        if (how == "away") world.Disturb(DisturbanceKind.Disconnect, "peer");
+        if (how == "blocked") world.Wait(world.Grains.GetPeer("peer").Block(null));
+        world.Pass(0.01);
+        if (how == "slept") world.Time.Slept += TimeSpan.FromSeconds(6);
+
+        FetchAnswer answer = Fetch(world, 1, 2, 3);
+
+        Assert.Equal((taken, reason, taken < 3), (answer.Taken, answer.Reason, answer.RetryAfter > TimeSpan.Zero));
+        Assert.Equal((taken, problem), (world.Peer("peer").InFlight, world.Peer("peer").Problem));
+        Assert.Equal(["peer"], world.ChainReport.PeerIds);
+        Assert.Equal(isUsable, world.ChainReport.UsablePeerIds is ["peer"]);
+    }
+
+    [Fact]
+    public void Urgent_range_gets_what_there_is_before_a_long_one()
+    {
+        PeerPolicyOptions options = new() { Rate = 4, Burst = 1, LearnsRate = false, InFlightStart = 16 };
+        World world = new(Plan with { Peers = [Honest("peer")], PeerOptions = options });
+        Assert.Equal((1, 0), (Ask("long", 0), Ask("urgent", 2)));
+        world.Pass(0.25);
+        Assert.Equal((0, 1), (Ask("long", 0), Ask("urgent", 2)));
+
+        int Ask(string range, int priority) => world.Wait(world.Grains.GetPeer("peer").Fetch(
+            Order(1, 2, 3) with { Range = new RangeKey(Scenario.ChainId, range, 1), Priority = priority })).Taken;
+    }
+
+    [Fact]
+    public void Outcomes_are_counted_by_kind_and_a_batch_that_is_sent_again_counts_once()
+    {
+        World world = Start(Honest("peer"));
+        FetchOutcome[] outcomes =
+        [
+            FetchOutcome.Good, FetchOutcome.Good, FetchOutcome.NotFound, FetchOutcome.RateLimited, FetchOutcome.Timeout,
+            FetchOutcome.Failed, FetchOutcome.OurFault,
+        ];
+        Guid sender = Guid.NewGuid();
+        FetchEnd[] ends = [.. outcomes.Select(static o => new FetchEnd(o, 100, TimeSpan.FromMilliseconds(1)))];
+
+        foreach (long sequence in (long[])[5, 5, 4])
+            world.Wait(world.Grains.GetPeer("peer").Report(new OutcomeBatch(ends, sender, sequence)));
+
+        PeerReport report = world.Peer("peer");
+        Assert.Equal(
+            (2L, 1L, 1L, 1L, 1L, 0L, 0L),
+            (report.Ok, report.NotFound, report.RateLimited, report.Timeouts, report.Failed, report.Malformed, report.Rejected));
+        Assert.Equal(-1, report.Score, 0.1);   // two good answers, two errors
+        world.Wait(world.Grains.GetPeer("peer").Report(new OutcomeBatch(ends, sender, 6)));
+        Assert.Equal(4, world.Peer("peer").Ok);
+    }
+
+    /// <summary>The chain has heard that it is usable, in the notice 1,000,002.</summary>
+    [Theory]
+    [InlineData(1_000_003, true)]
+    [InlineData(1_000_001, false)]   // it was overtaken
+    [InlineData(1, true)]   // the clock of its silo was set back
+    [InlineData(0, true)]   // its sender gives no numbers
+    public void Notice_is_believed_unless_a_later_one_came_before_it(long sequence, bool isBelieved)
+    {
+        World world = Start();
+        world.Wait(world.ChainGrain.PeerChanged(new PeerNotice("peer", true, 16, Sequence: 1_000_002)));
+        world.Wait(world.ChainGrain.PeerChanged(new PeerNotice("peer", false, 16, Sequence: sequence)));
+        Assert.Equal(isBelieved, world.ChainReport.UsablePeerIds is []);
+    }
+
+    [Fact]
+    public void Chain_hears_at_once_what_a_peer_says_it_serves()
+    {
+        World world = Start(Honest("peer"));
+        foreach (ulong[] chains in (ulong[][])[[11], [11, Scenario.ChainId]])
+        {
+            world.Record("peer").Plan = Honest("peer") with { Chains = chains };
+            world.Links[new PeerKey("peer")].Change();
+            world.Pass(0.01);
+            Assert.Equal(chains.Length - 1, world.ChainReport.UsablePeerIds.Length);
+        }
+    }
+
+    /// <summary>Without a call, none of these grains would ever come back.</summary>
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]   // nobody asks a peer that was away
+    public void Peer_whose_grain_is_gone_is_asked_again(bool wasAway, bool isChainGone)
+    {
+        World world = Start(Honest("peer"));
+        if (wasAway) world.Disturb(DisturbanceKind.Disconnect, "peer");
+        world.Pass(1);
+        world.Deactivate(world.Grains.GetPeer("peer"));
+        if (isChainGone) world.Deactivate(world.ChainGrain);
+        world.Record("peer").IsReachable = true;
+
+        world.Completes(world.Post(Wish(1, 50)));
+    }
+
+    [Fact]
+    public void Peer_that_was_added_is_asked_after_a_kill_that_follows_the_answer()
+    {
+        World world = Start();
+        world.Add(Honest("peer")).IsKnown = true;
+        world.Restart();   // before the service has heard of its address
+        world.Wait(world.ChainGrain.AddPeer("peer", ["somewhere"], configured: false));
+
+        world.Restart();
+
+        world.Completes(world.Post(Wish(1, 50)));
+    }
+
+    [Fact]
+    public void Word_of_a_link_that_another_activation_commands_is_not_taken()
+    {
+        World world = Start(Honest("peer"));
+        LinkState away = new(false, "far away", false, [], "");
+        Assert.Equal(1, world.Wait(world.Grains.GetPeer("peer").LinkChanged(away, epoch: 0)));
+        Assert.True(world.Peer("peer").Connected);
+    }
+
+    [Fact]
+    public void Grain_that_has_slept_asks_nothing_once_another_has_written()
+    {
+        World world = Start(Honest("peer"));
+        Assert.Equal(1, Fetch(world, 1).Taken);
+        world.Disk.Put(SimSilo.IdOf(world.Grains.GetPeer("peer")), 1, """{"Epoch":2}"""u8.ToArray());
+        world.Time.Slept += TimeSpan.FromSeconds(6);
+
+        FetchAnswer answer = Fetch(world, 2);
+        world.Pass(0.01);
+
+        Assert.Equal((0, RefusalReason.NotConnected), (answer.Taken, answer.Reason));
+        Assert.Equal((1, 0), (world.Requests, world.Links.CountOpen(new PeerKey("peer"))));
+    }
+
+    private static FetchOrder Order(params ulong[] numbers) =>
+        new(new RangeKey(Scenario.ChainId, "test", 1), [.. numbers.Select(static n => new AskItem(n, n, false, BlockSize))]);
+
+    private static FetchAnswer Fetch(World world, params ulong[] numbers) =>
+        world.Wait(world.Grains.GetPeer("peer").Fetch(Order(numbers)));
+}

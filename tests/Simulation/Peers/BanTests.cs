@@ -1,0 +1,212 @@
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.GrainKit.Hosting;
+using static OpSync.Model.TrustRank;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Peers;
+
+/// <summary>What convicts a peer, and that what was decided about it holds, whatever becomes of the process.</summary>
+public sealed class BanTests
+{
+    private World _world = Start(Forked("peer"));
+
+    private IPeerGrain Grain => _world.Grains.GetPeer("peer");
+
+    private PeerReport Report => _world.Peer("peer");
+
+    private LinkModel Link => _world.Links[new PeerKey("peer")];
+
+    /// <summary>The blocks 320 to 350 are stored, and final up to 345.</summary>
+    [Theory]
+    [InlineData(Finalized, 900UL, Other, 1)]
+    [InlineData(Signed, 330UL, Other, 1)]
+    [InlineData(Configured, 345UL, Other, 1)]
+    [InlineData(Safe, 330UL, Other, 1)]
+    [InlineData(Safe, 346UL, Other, 0)]   // the chain may have replaced it
+    [InlineData(Safe, 330UL, 0UL, 0)]   // the range was wrong
+    [InlineData(Safe, 310UL, Other, 0)]   // what the chain has there is not known yet
+    public void Only_a_final_block_convicts_who_sent_another_one(TrustRank anchor, ulong number, ulong sent, long lies)
+    {
+        _world.Store().Import(320, 345, Finalized);
+        _world.Store().Import(346, 350, Safe);
+        _world.Wait(Grain.Charge(new PeerCharge(Scenario.ChainId, Id(number, sent), Id(number, Nobodys).Hash, anchor)));
+        _world.Pass(10);
+        Assert.Equal((lies, lies > 0), (Report.Rejected, Report.RestingUntil is not null));
+
+        _world.Store().Import(310, 319, Signed);
+        _world.Pass(70);
+        Assert.Equal(number == 310 ? 1 : lies, Report.Rejected);
+    }
+
+    [Theory]
+    [InlineData(false, false, 2, false)]
+    [InlineData(false, false, 3, true)]
+    [InlineData(true, false, 4, false)]
+    [InlineData(false, true, 4, false)]
+    public void Third_lie_bans_who_is_not_the_operators(bool isConfigured, bool isProtected, int lies, bool isBanned)
+    {
+        _world = Start(Forked("peer") with { Configured = isConfigured });
+        Assert.Equal(isProtected, _world.Wait(Grain.Protect(isProtected)).Protected);
+        Restart();
+
+        Lie(lies);
+
+        Assert.Equal(isBanned ? 60 : 0, (Report.BannedUntil - _world.Now)?.TotalMinutes ?? 0, 0.1);
+        Assert.Equal((lies, !isBanned, isBanned), (Report.Rejected, Report.Connected, Link.IsKeptOut));
+        Assert.Equal(isBanned ? "Banned" : "HashMismatch", Report.Ledger[0].Reason);
+        Assert.Equal(-20 * lies, Report.Ledger.Sum(static e => e.Amount), 0.1);
+        Assert.Empty(_world.ChainReport.UsablePeerIds);
+        Assert.Equal(isBanned, _world.ChainReport.BannedPeerIds is ["peer"]);
+    }
+
+    [Theory]
+    [InlineData("banned", 60)]
+    [InlineData("blocked", 30)]
+    public void Peer_is_kept_out_over_a_restart_and_dialled_again_when_that_ends(string state, int minutes)
+    {
+        if (state == "banned") Lie(3);
+        else _world.Wait(Grain.Block(_world.Now.AddMinutes(minutes)));
+        _world.Pass(1);
+
+        Restart();
+        Assert.True(Link.IsKeptOut);   // before anybody has asked
+        _world.Wait(_world.ChainGrain.AddPeer("peer", ["elsewhere"], configured: false));
+        _world.Pass((minutes * 60) - 5);
+        Assert.Equal((state, false), (Report.State, Link.IsUp));
+
+        _world.Pass(10);
+        Assert.Equal(["peer"], _world.ChainReport.UsablePeerIds);
+        Assert.Empty(_world.ChainReport.BannedPeerIds);
+    }
+
+    /// <param name="slept">Seconds that the process was frozen just before.</param>
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(10, false)]
+    [InlineData(10, true)]
+    public void Peer_whose_block_ends_is_dialled(int slept, bool failsToWrite)
+    {
+        _world.Wait(Grain.Block(_world.Now.AddSeconds(5)));
+        if (failsToWrite) _world.Disk.Unwritable.Add("peer");
+        _world.Time.Slept += TimeSpan.FromSeconds(slept);
+
+        Task unblocked = Grain.Unblock();
+        _world.Until(() => unblocked.IsCompleted);
+        _world.Disk.Unwritable.Clear();
+        _world.Pass(3);
+
+        Assert.Equal((failsToWrite, true), (unblocked.IsFaulted, Link.IsUp));
+    }
+
+    [Fact]
+    public void Block_without_an_end_holds_for_a_stranger_too()
+    {
+        _world = Start();
+        _world.Add(Honest("peer")).IsKnown = true;
+        _world.Restart();   // before the service has heard of its address
+
+        PeerReport report = _world.Wait(Grain.Block(null));
+        _world.Pass(1);
+        Restart();
+
+        Assert.Equal((true, DateTimeOffset.MaxValue, "Blocked"), (report.Blocked, report.BannedUntil, report.Ledger[0].Reason));
+        Assert.Equal((true, 0), (Link.IsKeptOut, Report.Addresses.Length));
+    }
+
+    [Fact]
+    public void Ban_is_written_at_once_and_its_score_decays_while_the_process_is_down()
+    {
+        Lie(3);
+        _world.Restart();
+        Assert.Equal((-60, true), (Math.Round(Report.Score), Report.BannedUntil is not null));
+
+        _world.Time.Slept += TimeSpan.FromHours(6);
+        _world.Restart();
+        Assert.Equal((-30, null), (Math.Round(Report.Score), Report.BannedUntil));
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(6, 1)]
+    public void Score_is_written_within_five_seconds(int seconds, long kept)
+    {
+        _world.Wait(Grain.Report(new OutcomeBatch([new FetchEnd(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
+        _world.Pass(seconds);
+        _world.Restart();
+        Assert.Equal((kept, 1_000 * kept), (Report.Ok, Report.Bytes));
+    }
+
+    [Theory]
+    [InlineData("banned", false)]
+    [InlineData("blocked", true)]
+    public void Corrected_rules_end_a_ban_and_not_an_operators_block(string state, bool stays)
+    {
+        _world = new World(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
+        if (state == "banned") Lie(3);
+        else _world.Wait(Grain.Block(null));
+        _world.Pass(1);
+        Restart();
+        Assert.Equal(state, Report.State);
+
+        _world.Disturb(DisturbanceKind.CorrectRules);
+        _world.Pass(3);
+
+        Assert.Equal((stays ? state : "ok", 0, stays), (Report.State, Report.Score, _world.ChainReport.UsablePeerIds is []));
+    }
+
+    [Fact]
+    public void State_written_before_rules_were_noted_opens_with_its_ban_which_the_next_change_of_the_rules_ends()
+    {
+        _world = new World(Plan with { Peers = [Forked("peer")], ForkMissingFrom = 5 });
+        _world.Time.Set = new DateTimeOffset(2026, 1, 1, 1, 0, 0, TimeSpan.Zero) - _world.Now;
+        _world.Disk.Put(SimSilo.IdOf(Grain), 1, """
+            {"Addresses":["/ip4/192.0.2.1/tcp/9003"],"Chains":[10],"Configured":false,"KeptOutFrom":["192.0.2.1"],"Epoch":1,
+            "Policy":{"Version":1,"UpdatedAt":"2026-01-01T00:00:00+00:00","Valid":0,"Errors":0,"Lies":3,
+            "RestingUntil":"2026-01-01T00:10:00+00:00","BannedUntil":"2026-01-02T00:00:00+00:00",
+            "Protected":false,"Bans":1,"Tokens":15,"Requests":3,"Bytes":300,"Outcomes":{"Malformed":3},
+            "Ledger":[{"When":"2026-01-01T00:00:00+00:00","Outcome":6,"Amount":-60,"Count":3,"Act":0},
+            {"When":"2026-01-01T00:00:00+00:00","Outcome":0,"Amount":0,"Count":1,"Act":1}]}}
+            """u8.ToArray());
+        _world.Restart();
+        Assert.Equal((new DateTimeOffset(2026, 1, 2, 0, 0, 0, TimeSpan.Zero), 3L), (Report.BannedUntil, Report.Malformed));
+        _world.Pass(10);
+
+        _world.Disturb(DisturbanceKind.CorrectRules);
+
+        Assert.Null(Report.BannedUntil);
+    }
+
+    /// <summary>Its rest would have lasted ten minutes.</summary>
+    [Theory]
+    [InlineData(false, "rests until .*: it sent another block 3[01][0-9] than the chain has")]
+    [InlineData(true, "is banned until .*: it sent another block [1-9] than the chain has")]
+    public void Unblocked_peer_is_asked_at_once_by_a_range_that_waits(bool isBanned, string reason)
+    {
+        _world = Start(Forked("peer") with { Manner = Manner.HalfFork });
+        string range = _world.Post(Wish(318, 320, Finalized));
+        _world.Until(() => Report.RestingUntil is not null);
+        if (isBanned) Lie(3);
+        Assert.Matches(reason, _world.Until(range, r => r.StallText.Contains(reason[..10], StringComparison.Ordinal)).StallText);
+
+        _world.Record("peer").Plan = Honest("peer");
+        _world.Wait(Grain.Unblock());
+        _world.Pass(1);
+
+        Assert.Equal(RangeState.Complete, _world.Range(range).State);
+    }
+
+    private void Lie(int times)
+    {
+        for (ulong number = 1; number <= (ulong)times; number++)
+            _world.Wait(Grain.Charge(new PeerCharge(Scenario.ChainId, new(number, default), Id(number).Hash, Finalized)));
+        _world.Pass(0.01);
+    }
+
+    private void Restart()
+    {
+        _world.Restart();
+        _world.Pass(0.1);
+        if (_world.Record("peer").IsKnown && !Link.IsKeptOut) _world.Until(() => Report.Connected);
+    }
+}

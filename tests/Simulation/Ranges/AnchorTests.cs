@@ -1,0 +1,192 @@
+using OpSync.Contracts.Ranges;
+using OpSync.SimulationKit;
+using static OpSync.Model.TrustRank;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>What anchors do to stored blocks, and what becomes of ranges whose anchors do not hold.</summary>
+public sealed class AnchorTests
+{
+    /// <summary>The chain has a configured anchor at that height.</summary>
+    [Theory]
+    [InlineData(None, false, false)]
+    [InlineData(Caller, false, false)]
+    [InlineData((TrustRank)99, false, false)]
+    [InlineData(Signed, false, true)]
+    [InlineData(Configured, false, true)]
+    [InlineData(Safe, true, false)]
+    public void Anchor_replaces_another_only_with_a_higher_rank_of_the_chain(TrustRank rank, bool isTaken, bool namesOther)
+    {
+        World world = Start();
+        world.Anchor(400, Configured, Other);
+
+        Assert.Equal(new AnchorPosted(isTaken, namesOther ? Id(400, Other).Hash : null), world.Anchor(400, rank));
+
+        world.Restart();
+        Assert.Equal([isTaken ? new Anchor(Id(400), rank) : new Anchor(Id(400, Other), Configured)], world.ChainReport.Anchors);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Blocks_stored_on_a_callers_word_take_the_rank_of_an_anchor_that_confirms_them(bool isAnchorFirst)
+    {
+        World world = Start(Honest());
+        if (isAnchorFirst) world.Anchor(40, Safe);
+        world.Completes(world.Post(Wish(1, 60, Caller)));
+        if (!isAnchorFirst)
+        {
+            Assert.Equal(Caller, world.Store().At(40)?.Rank);
+            world.Anchor(40, Safe);
+        }
+
+        world.Until(() => world.Store().At(1)?.Rank == Safe);
+        world.Holds(1, 40, Safe);
+        Assert.Equal(Caller, world.Store().At(41)?.Rank);
+    }
+
+    /// <summary>L1 has gone back. The source names its block before the chain goes over to it, by whatever way.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]   // between the walk for its rank and the look whether it has it
+    public void Head_of_the_source_gives_its_rank_to_a_block_that_comes_later(bool isMeanwhile)
+    {
+        World world = Start();
+        SimStore store = world.Store();
+        store.Import(300, 308, Signed);
+        store.Import(300, 308, Signed, Other);
+        store.Before = (call, _) =>
+        {
+            if (isMeanwhile && call == nameof(store.GetCanonicalAsync) && store.At(305)?.Hash == Id(305).Hash) GoOver();
+        };
+
+        world.Wait(world.ChainGrain.MoveHead(new Anchor(Id(305, Other), Safe)));
+        world.Pass(10);
+        if (!isMeanwhile) GoOver();
+
+        world.Until(() => store.At(305)?.Rank == Safe);
+
+        void GoOver() =>
+            Assert.True(store.Repoint([.. Enumerable.Range(300, 9).Select(static n => Id((ulong)n, Other))], Signed));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Anchor_that_peers_contradict_ends_the_range_with_both_hashes_and_charges_nobody(int peers)
+    {
+        World world = Start([.. Enumerable.Range(1, peers).Select(static n => Honest($"honest-{n}"))]);
+
+        RangeReport report = world.End(world.Post(Wish(300, 400, Configured, Nobodys)));
+
+        Assert.Equal((RangeState.AnchorMismatch, 0UL), (report.State, report.Stored));
+        Contradiction found = Assert.Single(report.Contradictions);
+        Assert.Equal((400UL, Id(400, Nobodys).Hash, Id(400).Hash), (found.Number, found.Expected, found.Found));
+        Assert.Contains($"{found.Expected}", report.StallText, StringComparison.Ordinal);
+        Assert.Contains($"{found.Found}", report.StallText, StringComparison.Ordinal);
+        world.NobodySuffers();
+        world.Until(() => world.Budget.Used == 0);
+        Assert.Empty(world.Store().Appended);
+    }
+
+    [Theory]
+    [InlineData(0UL, RangeState.Complete)]
+    [InlineData(Other, RangeState.DoesNotAttach)]
+    public void Lower_link_decides_the_end_which_is_told_after_a_restart_too(ulong fork, RangeState end)
+    {
+        World world = Start(Honest());
+
+        RangeReport report = world.End(world.Post(Wish(400, 500) with { LowerLink = Id(399, fork), Priority = 4 }));
+
+        Assert.Equal((end, 101UL), (report.State, report.Stored));
+        Assert.Equal(
+            fork == 0 ? [] : [(399UL, Id(399).Hash, Id(399, fork).Hash)],
+            report.Contradictions.Select(static c => (c.Number, c.Expected, c.Found)));
+        Assert.Equal(fork != 0, report.StallText.Contains($"{Id(399, fork).Hash}", StringComparison.Ordinal));
+        world.Holds(400, 500);   // what the anchor has proven stays
+        world.NobodySuffers();
+        world.Restart();
+        RangeReport later = world.Range(report.RangeId);
+        Assert.Equal(report.Contradictions, later.Contradictions);
+        Assert.Equal(Assert.Single(report.Shares), Assert.Single(later.Shares));
+        Assert.Equal((end, report.Bytes, 4), (later.State, later.Bytes, later.Priority));
+    }
+
+    /// <summary>To follow another chain than one caller's is no lie.</summary>
+    [Fact]
+    public void Under_a_callers_anchor_no_peer_is_charged()
+    {
+        World world = Start(Honest(), Forked());
+        world.Completes(world.Post(Wish(290, 400, Caller)));
+        Assert.NotEmpty(world.Record("forked").Lies);
+        world.NobodySuffers();
+    }
+
+    [Theory]
+    [InlineData(Signed, Configured, null)]
+    [InlineData(Configured, Configured, null)]   // the later word of an operator counts
+    [InlineData(Configured, Safe, null)]
+    [InlineData(Safe, Configured, "safe, as the trusted source said")]
+    [InlineData(Finalized, Configured, "begin with a new data directory")]
+    [InlineData(Signed, Caller, "post the range with an anchor as an administrator")]
+    public void Range_replaces_stored_blocks_unless_a_higher_rank_stands(TrustRank stands, TrustRank rank, string? advice)
+    {
+        World world = Start(Forked());
+        world.Store().Import(290, 360, stands);
+
+        RangeReport report = world.End(world.Post(Wish(290, 360, rank, Other)));
+
+        Assert.Equal((RangeState.Complete, 71UL, advice is null), (report.State, report.Stored, report.StallText.Length == 0));
+        Assert.Contains(advice ?? "", report.StallText, StringComparison.Ordinal);
+        Contradiction found = Assert.Single(report.Contradictions);
+        Assert.Equal((Id(360, Other).Hash, Id(360).Hash), (found.Expected, found.Found));
+        if (advice is null) world.Holds(300, 360, rank, Other);
+        else world.Holds(290, 360, stands);
+        world.NobodySuffers();
+    }
+
+    [Fact]
+    public void Range_up_to_the_head_goes_on_below_the_new_head_and_its_only_peer_is_not_blamed()
+    {
+        World world = StartBelowHead(Honest("sequencer"));
+        string range = world.Post(new RangePost(280, RangePost.ToHead, null, None, null, 0));
+        world.Until(range, static r => r.InFlight > 0);
+
+        world.Replace(600);
+        RangeReport report = world.End(range);
+
+        Assert.Equal((RangeState.Complete, 321UL, ""), (report.State, report.Stored, report.StallText));
+        world.Holds(280, 600, Signed, SimChain.Next);
+        world.NobodySuffers();
+        world.Until(() => world.Budget.Used == 0);
+    }
+
+    /// <summary>A node would wait for ever for what was ordered for it.</summary>
+    [Theory]
+    [InlineData(Configured, null)]
+    [InlineData(Signed, "node/a")]
+    public void Range_below_an_anchor_that_somebody_named_ends_with_the_reason(TrustRank rank, string? wish)
+    {
+        World world = StartBelowHead();
+        string range = world.Post(Wish(280, 600, rank) with { Wish = wish });
+        world.Pass(3);
+
+        world.Replace(600);
+        RangeReport report = world.End(range);
+
+        Assert.Equal(RangeState.AnchorMismatch, report.State);
+        Assert.StartsWith(
+            $"The chain has left the anchor 600, {Id(600).Hash}: another block stands there by now.", report.StallText,
+            StringComparison.Ordinal);
+        world.Until(() => !world.ChainReport.OpenRangeIds.Any());
+    }
+
+    /// <summary>The signed block 600 is stored, and all from 300 on can be replaced.</summary>
+    private static World StartBelowHead(params PeerPlan[] peers)
+    {
+        World world = new(Plan with { Chains = [Chain.LeavingFrom(300)], Peers = peers });
+        world.Store().Import(600, 600, Signed);
+        return world;
+    }
+}

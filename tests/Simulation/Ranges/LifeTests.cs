@@ -1,0 +1,140 @@
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>A range from its post to its end, whatever becomes of its activation and its process.</summary>
+public sealed class LifeTests
+{
+    [Theory]
+    [InlineData(RangeState.Running)]
+    [InlineData(RangeState.Paused)]
+    public void Range_is_as_it_was_after_a_kill_that_follows_the_answer(RangeState state)
+    {
+        World world = Start();
+        string range = world.Post(Wish(1, 50));
+        if (state == RangeState.Paused) Assert.True(world.Wait(world.ChainGrain.PauseRange(range, on: true)));
+
+        world.Restart();
+
+        Assert.Equal([range], world.ChainReport.RangeIds);
+        Assert.Equal((1UL, 50UL, state), (world.Range(range).First, world.Range(range).Last, world.Range(range).State));
+        world.Add(Honest());
+        world.Pass(10);
+        Assert.Equal(state == RangeState.Paused ? 0 : 50, world.Requests);
+        world.Wait(world.ChainGrain.PauseRange(range, on: false));
+        world.Completes(range);
+    }
+
+    [Fact]
+    public void Cancelled_range_leaves_nothing_in_quarantine()
+    {
+        World world = Start(Honest() with { HoldsTo = 299 });
+        string range = world.Post(Wish(1, 300));
+        world.Until(range, static r => r.Quarantined == 299);
+
+        Assert.True(world.Wait(world.ChainGrain.CancelRange(range)));
+
+        world.Until(() => world.Budget.Used == 0);
+        Assert.Equal(RangeState.Cancelled, world.Range(range).State);
+        Assert.False(world.Wait(world.ChainGrain.CancelRange(range)));
+    }
+
+    [Fact]
+    public void Sleeping_range_can_be_cancelled()
+    {
+        World world = Start();
+        string range = world.Post(Wish(1, 300));
+        world.Deactivate(world.Grains.GetRange(Scenario.ChainId, range));
+
+        Assert.True(world.Wait(world.ChainGrain.CancelRange(range)));
+
+        world.Restart();
+        Assert.Equal(RangeState.Cancelled, world.Range(range).State);
+    }
+
+    [Fact]
+    public void Deadline_ends_the_range_and_its_reason_outlives_the_silo()
+    {
+        World world = Start(Honest() with { Lacks = static n => n == 105 });
+        string range = world.Post(Wish(100, 109) with { Deadline = world.Now.AddMinutes(1) });
+        world.Pass(30);
+        world.Restart();
+
+        RangeReport report = world.End(range);
+
+        Assert.Equal((RangeState.DeadlinePassed, StallReason.DeadlinePassed), (report.State, report.Stall));
+        Assert.Equal(60, (report.Ended - report.Began)!.Value.TotalSeconds, 0.2);
+        Assert.StartsWith("The deadline passed with", report.StallText, StringComparison.Ordinal);
+        world.Restart();
+        RangeReport later = world.Range(range);
+        Assert.Equal((report.State, report.Stall, report.StallText), (later.State, later.Stall, later.StallText));
+    }
+
+    [Fact]
+    public void Message_that_comes_late_again_or_of_an_unknown_range_changes_nothing()
+    {
+        World world = Start(Honest());
+        string ended = world.Post(Wish(1, 20)), open = world.Post(Wish(5_000, 50_000));
+        world.Completes(ended);
+        world.Pass(1);
+
+        world.Wait(world.ChainGrain.RangeMoved(new RangeMove(ended, 9, 9, RangeState.Complete)));
+        world.Wait(world.ChainGrain.RangeMoved(new RangeMove("unknown", 1, 1, RangeState.Complete)));
+
+        Assert.Equal([open], world.ChainReport.RangeIds);
+        Assert.Equal([ended], world.ChainReport.EndedRangeIds);
+    }
+
+    [Fact]
+    public void Chain_is_heard_after_its_grain_came_up_where_the_clock_is_behind()
+    {
+        World world = Start();
+        string range = world.Post(Wish(1, 20));
+        world.Deactivate(world.ChainGrain);
+        world.Time.Set = TimeSpan.FromHours(-1);
+        world.Add(Honest());
+        world.Completes(range);
+    }
+
+    /// <summary>Nobody calls them: the reminder does.</summary>
+    [Fact]
+    public void Range_goes_on_after_all_activations_have_ended()
+    {
+        World world = Start(Honest());
+        world.Post(Wish(1, 3_000));
+        world.Silo.Deactivate(static _ => true);
+        world.Until(() => world.Store().Appended.Count == 3_000);
+    }
+
+    [Fact]
+    public void Silos_that_joined_are_known_to_each_other_and_to_those_that_come_later()
+    {
+        World world = Start();
+        foreach (string silo in (string[])["a", "b", "a"]) world.Wait(world.ChainGrain.JoinSilo(silo));
+        world.Restart();
+        Assert.Equal(["a", "b", "c"], world.Wait(world.ChainGrain.JoinSilo("c")).PeerIds);
+    }
+
+    [Fact]
+    public void Cursor_that_a_silent_peer_holds_is_given_by_another_and_the_silent_one_is_not_blamed()
+    {
+        World world = Start(Scenario.Bad("silent", Manner.Silent), Honest());
+
+        RangeReport report = world.End(world.Post(Wish(100, 100) with { PreferredPeer = "silent" }));
+
+        Assert.Equal((RangeState.Complete, 2), (report.State, report.Requests));
+        world.Pass(1);
+        PeerReport silent = world.Peer("silent");
+        Assert.Equal((0, 0L, 0.0, null), (silent.InFlight, silent.Timeouts, silent.Score, silent.RestingUntil));
+    }
+
+    [Fact]
+    public void File_of_another_chain_is_the_suspect_when_no_peer_serves_the_chain()
+    {
+        World world = Start(Honest("a") with { Chains = [11] }, Honest("b") with { Chains = [11] });
+        RangeReport report = world.Until(world.Post(Wish(1, 20)), static r => r.IsStalled);
+        Assert.EndsWith("is rollup.json that of another chain? Its `l2_chain_id` is 10.", report.StallText);
+    }
+}

@@ -1,0 +1,179 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
+using OpSync.Sync.Asking;
+using static OpSync.Model.TrustRank;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>The grain of a height: what it holds, what it hands to the store, and that its bytes always come back.</summary>
+public sealed class QuarantineTests
+{
+    private const ulong Number = 400;
+
+    private readonly World _world = new(Plan with { WriterQueueMax = 2 });
+
+    private IBlockGrain Block => _world.Grains.GetBlock(Scenario.ChainId, Number);
+
+    private long Held => _world.Budget.Used / BlockSize;
+
+    [Theory]
+    [InlineData(new ulong[] { 0 }, HoldVerdict.HeldBefore, 1)]
+    [InlineData(new ulong[] { 1, 2, 3 }, HoldVerdict.KeptHere, 4)]
+    [InlineData(new ulong[] { 0, 1, 2, 3 }, HoldVerdict.HeldBefore, 4)]
+    [InlineData(new ulong[] { 0, 1, 2, 3, 4 }, HoldVerdict.KeptHere, 4)]   // the fifth took the place of the oldest
+    public void Height_holds_the_last_four_blocks_each_once(ulong[] before, HoldVerdict verdict, long held)
+    {
+        foreach (ulong fork in before) Assert.Equal(HoldVerdict.KeptHere, Hold(fork));
+        Assert.Equal((verdict, held), (Hold(0), Held));
+    }
+
+    [Fact]
+    public void Promoted_block_is_stored_and_its_rivals_are_dropped()
+    {
+        foreach (ulong fork in (ulong[])[1, 0, 2]) Hold(fork);
+
+        Assert.Equal(
+            [PromoteVerdict.Queued, PromoteVerdict.Queued, PromoteVerdict.Missing], [Promote(0), Promote(0), Promote(1)]);
+        _world.Pass(1);
+
+        Assert.Equal((0, false), (Held, _world.IsActive(Block)));
+        Assert.Equal([PromoteVerdict.Stored, PromoteVerdict.Missing], [Promote(0), Promote(1)]);
+        _world.Holds(Number, Number);
+    }
+
+    [Fact]
+    public void Full_writer_answers_busy_and_nothing_is_lost()
+    {
+        FillWriter();
+        Hold(0);
+        Assert.Equal((PromoteVerdict.Busy, 3), (Promote(0), Held));
+        _world.Pass(1);
+        Assert.Equal(PromoteVerdict.Queued, Promote(0));
+    }
+
+    [Fact]
+    public void Rejected_candidate_gives_its_bytes_back_and_leaves_the_others()
+    {
+        foreach (ulong fork in (ulong[])[0, 1, 2]) Hold(fork);
+        Assert.Equal([2, 2, 1, 0], ((ulong[])[1, 1, 0, 2]).Select(fork =>
+        {
+            _world.Wait(Block.Reject(Id(Number, fork).Hash));
+            return Held;
+        }));
+    }
+
+    [Fact]
+    public void Quarantine_that_nobody_asks_for_gives_everything_back()
+    {
+        foreach (ulong fork in (ulong[])[0, 1, 2]) Hold(fork);
+        _world.Pass(6 * 60);
+        Assert.Equal((0, PromoteVerdict.Missing), (Held, Promote(0)));
+    }
+
+    [Theory]
+    [InlineData(BlockSize, HoldVerdict.KeptElsewhere, PromoteVerdict.Queued)]
+    [InlineData(BlockSize - 1, HoldVerdict.Refused, PromoteVerdict.Missing)]
+    public void Payload_of_another_silo_needs_room_here_too(int room, HoldVerdict verdict, PromoteVerdict then)
+    {
+        long taken = _world.Budget.Capacity - ByteBudget.Reserve - room;
+        Assert.True(_world.Budget.TryTake(taken, urgent: false));
+        Assert.Equal((verdict, then), (_world.Wait(Block.Hold(Payload(0))), Promote(0)));
+        _world.Pass(1);
+        Assert.Equal(taken, _world.Budget.Used);
+    }
+
+    /// <summary>The sender gives up waiting for the answer, before the call comes or after.</summary>
+    [Theory]
+    [InlineData(true, HoldVerdict.Refused, 0)]
+    [InlineData(false, HoldVerdict.KeptHere, 1)]
+    public void Bytes_of_a_payload_have_one_owner(bool givesUpBefore, HoldVerdict verdict, long held)
+    {
+        PaidBytes paid = PaidBytes.TryTake(_world.Budget, BlockSize, urgent: false)!;
+        if (givesUpBefore) paid.Dispose();
+        Assert.Equal(verdict, _world.Wait(Block.Hold(Payload(0) with { Paid = paid })));
+        Assert.Equal((false, held), (paid.TryReturn(), Held));
+    }
+
+    [Fact]
+    public void Block_that_comes_after_the_end_of_its_range_and_of_its_process_leaves_the_quarantine()
+    {
+        string range = _world.Post(Wish(390, 410));
+        _world.Wait(_world.ChainGrain.CancelRange(range));
+        _world.Pass(1);
+        _world.Restart();
+        Hold(0);
+
+        FetchReply late = new(1, new PeerKey("late"), Number, FetchOutcome.Good, Chain.Block(Number));
+        _world.Wait(_world.Grains.GetRange(Scenario.ChainId, range).Deliver(new ReplyBatch(1, [late])));
+
+        _world.Until(() => Held == 0);
+    }
+
+    /// <summary>A block comes from outside, and the chain has one of the same height, below or above it.</summary>
+    /// <param name="rankAfter">Its rank in the store afterwards.</param>
+    [Theory]
+    [InlineData(null, None, 0UL, Configured, PostVerdict.Queued, Configured)]
+    [InlineData(null, None, 0UL, None, PostVerdict.Quarantined, null)]
+    [InlineData(Number, Configured, 0UL, Configured, PostVerdict.Stored, Configured)]
+    [InlineData(Number, Configured, Other, Configured, PostVerdict.Contradicted, null)]
+    [InlineData(Number + 1, Safe, 0UL, None, PostVerdict.Queued, Safe)]   // trust passes from child to parent
+    [InlineData(Number + 1, Safe, Other, None, PostVerdict.Contradicted, null)]
+    [InlineData(Number + 1, Safe, Other, Configured, PostVerdict.Contradicted, null)]
+    [InlineData(Number - 1, Safe, 0UL, None, PostVerdict.Quarantined, null)]   // and not upwards
+    [InlineData(Number - 1, Configured, Other, Configured, PostVerdict.Contradicted, null)]
+    public void Who_vouches_for_a_posted_block_decides(
+        ulong? stored, TrustRank itsRank, ulong fork, TrustRank rank, PostVerdict verdict, TrustRank? rankAfter)
+    {
+        if (stored is { } number) _world.Store().Import(number, number, itsRank);
+
+        PostAnswer answer = Post(fork, rank);
+        _world.Pass(1);
+
+        BlockId? stands = verdict == PostVerdict.Contradicted ? Id(Math.Min(Number, stored!.Value)) : null;
+        Assert.Equal(new PostAnswer(verdict, stands), answer);
+        Assert.Equal((byte?)rankAfter, _world.Wait(_world.Grains.GetReader(Scenario.ChainId).GetRank(Id(Number, fork))));
+        Assert.Equal(verdict == PostVerdict.Quarantined ? 1 : 0, Held);
+    }
+
+    /// <summary>Whoever asked for it has it by then. Op-nodes that ask for old blocks would fill the memory with them.</summary>
+    [Fact]
+    public void Block_that_only_passes_is_stored_where_somebody_vouches_for_it_and_kept_nowhere_else()
+    {
+        Assert.Equal((PostVerdict.NoRoom, 0), (Post(0, None, isPassing: true).Verdict, Held));
+        _world.Store().Import(Number + 1, Number + 1, Signed);
+        Assert.Equal(PostVerdict.Queued, Post(0, None, isPassing: true).Verdict);
+    }
+
+    [Fact]
+    public void Posted_block_takes_no_place_of_another_and_keeps_no_bytes_without_room()
+    {
+        foreach (ulong fork in (ulong[])[1, 2, 3, 4, 4]) Assert.Equal(PostVerdict.Quarantined, Post(fork, None).Verdict);
+        Assert.Equal((PostVerdict.NoRoom, 4), (Post(0, None).Verdict, Held));
+        FillWriter();
+        Assert.Equal((PostVerdict.NoRoom, 6), (Post(0, Configured).Verdict, Held));
+    }
+
+    private static HeldPayload Payload(ulong fork) =>
+        new(Id(Number, fork).Hash, Chain.Parent(Number, fork), 0, new byte[BlockSize]);
+
+    /// <summary>Hands a payload over as the verifier does: its bytes are paid, and given back unless they pass over.</summary>
+    private HoldVerdict Hold(ulong fork)
+    {
+        using PaidBytes paid = PaidBytes.TryTake(_world.Budget, BlockSize, urgent: false)!;
+        return _world.Wait(Block.Hold(Payload(fork) with { Paid = paid }));
+    }
+
+    private PromoteVerdict Promote(ulong fork) => _world.Wait(
+        Block.Promote(new PromoteOrder(Id(Number, fork).Hash, Configured, new RangeKey(Scenario.ChainId, "test", 1))));
+
+    private PostAnswer Post(ulong fork, TrustRank rank, bool isPassing = false, ulong number = Number) => _world.Wait(
+        _world.Grains.GetBlock(Scenario.ChainId, number).Post(
+            new PostedBlock(Id(number, fork).Hash, Chain.Parent(number, fork), 0, new byte[BlockSize], rank, isPassing)));
+
+    private void FillWriter()
+    {
+        foreach (ulong number in (ulong[])[1, 3]) Assert.Equal(PostVerdict.Queued, Post(0, Configured, number: number).Verdict);
+    }
+}

@@ -1,0 +1,134 @@
+using OpSync.Contracts.Ranges;
+using static OpSync.Model.TrustRank;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>Ranges that want the same heights fetch them once, and none waits for one that does not go on.</summary>
+public sealed class SharingTests
+{
+    public static TheoryData<RangePost[]> Overlapping => new(
+        [Wish(1, 400), Wish(200, 600), Wish(100, 500)],
+        [Wish(1, 600), Wish(100, 600, Caller)],   // one anchor, whoever named it
+        (RangePost[])[Wish(100, 600, Caller), Wish(1, 600)]);
+
+    [Theory]
+    [MemberData(nameof(Overlapping), DisableDiscoveryEnumeration = true)]
+    public void Overlapping_ranges_fetch_each_height_once(RangePost[] posts)
+    {
+        World world = Start();
+        string[] ranges = [.. posts.Select(world.Post)];
+        world.Add(Honest());
+        world.Completes(ranges);
+
+        world.Holds(1, 600);
+        Assert.Equal(600, world.Requests);
+        world.IsClean();
+    }
+
+    /// <summary>The third waits for the second from 200 on, and has the rest already: one run of blocks in the store, of which it
+    /// sees two parts at two times.</summary>
+    [Fact]
+    public void Stored_blocks_below_the_part_of_another_range_are_not_fetched_again()
+    {
+        World world = Start(Honest());
+        world.Store().Import(1, 400, Configured);
+        world.Completes(world.Post(Wish(200, 600)), world.Post(Wish(100, 500)));
+        Assert.Equal(200, world.Requests);
+    }
+
+    [Fact]
+    public void Callers_range_that_loses_its_heights_in_the_middle_of_its_work_completes_all_the_same()
+    {
+        World world = Start(Honest("lacking") with { Lacks = static n => n == 300 });
+        string caller = world.Post(Wish(1, 400, Caller));
+        world.Until(caller, static r => r.InFlight > 0);
+        string chain = world.Post(Wish(1, 400));
+        world.Until(chain, static r => r.Cursor == 300);
+
+        world.Add(Honest());
+        world.Completes(caller, chain);
+        world.Holds(1, 400);
+        world.Until(() => world.Budget.Used == 0);
+    }
+
+    [Fact]
+    public void Range_with_an_anchor_of_its_own_does_not_wait_for_one_that_stands_still_above_it()
+    {
+        World world = Start(Honest("behind") with { HoldsTo = 300 });
+        string owner = world.Post(Wish(1, 400));
+        world.Completes(world.Post(Wish(100, 300)));
+
+        Assert.Equal((RangeState.Running, 400UL), (world.Range(owner).State, world.Range(owner).Cursor));
+        world.Add(Honest());
+        world.Completes(owner);
+        world.Holds(1, 400);
+    }
+
+    /// <summary>One after the other, each would hold it up for the 20 s that an anchor may take to be confirmed.</summary>
+    [Fact]
+    public void Range_is_filled_beside_40_over_its_heights_whose_anchors_nobody_knows()
+    {
+        World world = Start(Honest());
+        for (ulong fork = 10; fork < 50; fork++) world.Post(Wish(1, 300, Configured, fork));
+        world.Completes(world.Post(Wish(1, 300)));
+        Assert.InRange(world.Seconds(), 0, 30);
+    }
+
+    [Fact]
+    public void Range_that_waits_for_a_branch_that_is_gone_does_not_hold_up_the_chains_own()
+    {
+        World world = Start(Forked("sequencer"));
+        world.Store().Import(311, 320, Signed);
+        world.Until(world.Post(Wish(290, 320)), static r => r.Stall == StallReason.HashMismatch);
+
+        RangeReport own = world.End(world.Post(Wish(290, 310, Signed, Other) with { Priority = 1, Wish = "head/Chain" }));
+
+        Assert.Equal((RangeState.Complete, 21UL), (own.State, own.Stored));
+        world.NobodySuffers();
+    }
+
+    [Theory]
+    [InlineData(RangeState.Paused)]
+    [InlineData(RangeState.Cancelled)]
+    public void Range_takes_over_from_one_that_gives_up(RangeState state)
+    {
+        World world = Start(Honest());
+        string owner = world.Post(Wish(1, 300)), waiting = world.Post(Wish(100, 300));
+        world.Until(waiting, static r => r.Stall == StallReason.WaitingForOtherRange);
+
+        bool isPause = state == RangeState.Paused;
+        Assert.True(world.Wait(isPause ? world.ChainGrain.PauseRange(owner, on: true) : world.ChainGrain.CancelRange(owner)));
+
+        world.Completes(waiting);
+        world.Holds(100, 300);
+        Assert.Equal((state, isPause), (world.Range(owner).State, world.ChainReport.RangeIds.Contains(owner)));
+        world.Until(() => world.Budget.Used == 0);
+    }
+
+    [Fact]
+    public void Urgent_range_lends_its_priority_to_the_one_it_waits_for()
+    {
+        World world = Start();
+        string backfill = world.Post(Wish(1, 500)), urgent = world.Post(Wish(400, 450) with { Priority = 7 });
+        Assert.Equal((7, 7), (world.Range(urgent).Priority, world.Range(backfill).Priority));
+        world.Wait(world.ChainGrain.CancelRange(urgent));
+        Assert.Equal(0, world.Range(backfill).Priority);
+    }
+
+    [Fact]
+    public void Ranges_that_the_store_fails_stop_no_other_range_and_go_on_later()
+    {
+        World world = Start();
+        string[] failing = [world.Post(Wish(1, 10)), world.Post(Wish(11, 20))];
+        string other = world.Post(Wish(101, 150));
+        world.Store().Before = static (_, first) => _ = first < 50 ? throw new IOException("The store is away.") : "";
+        world.Restart();
+        world.Add(Honest());
+
+        world.Completes(other);
+
+        world.Store().Before = static (_, _) => { };
+        world.Completes(failing);
+    }
+}

@@ -1,0 +1,151 @@
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Heads;
+using static OpSync.Model.TrustRank;
+using static OpSync.Simulation.Service;
+
+namespace OpSync.Simulation.Ranges;
+
+/// <summary>A chain that is made complete up to one trusted block. Block 400 is stored.</summary>
+public sealed class TargetTests
+{
+    private readonly World _world = new(Plan with { Following = new ChainFollowing() });
+
+    public TargetTests() => _world.Store().Import(400, 400, Configured);
+
+    private ISyncManagerGrain Manager => _world.Grains.GetSyncManager(Scenario.ChainId);
+
+    private Head? Head => _world.Wait(_world.Grains.GetHeads(Scenario.ChainId).GetReport()).Unsafe;
+
+    [Fact]
+    public void Near_target_comes_by_hash_and_becomes_the_head_with_all_its_ancestors()
+    {
+        Add(Giving("a"), Giving("b"));
+
+        TargetReport target = Reach(To(410) with { Source = "b" });
+
+        Assert.Equal((TargetState.Complete, 410UL, null, 0), (target.State, target.Number, target.RangeId, _world.Requests));
+        Assert.Equal(["b"], target.Asked);
+        Assert.Equal(Enumerable.Range(400, 11), _world.Store().Appended.Select(static n => (int)n));   // a crash leaves no hole
+        Assert.Equal((Id(410), HeadSource.Administrator), (Head?.Id, Head?.By));
+
+        // Now it is stored, so nobody is asked.
+        TargetReport again = Reach(To(408));
+        Assert.Equal((TargetState.Complete, 0), (again.State, again.Asked.Length));
+        _world.IsClean();
+    }
+
+    [Fact]
+    public void Targets_with_common_ancestors_fetch_those_once()
+    {
+        Add(Giving("a"));
+        foreach (ulong number in (ulong[])[415, 412, 420]) Post(To(number));
+        UntilAllAreComplete();
+        _world.Holds(400, 420);
+        Assert.Equal(20, _world.Record("a").Questions.Sum(static q => ((Contracts.Asking.AncestorsQuestion)q).Count));
+    }
+
+    [Fact]
+    public void Target_that_nobody_has_is_asked_of_one_after_the_other_and_leaves_the_head_where_it_is()
+    {
+        Reach(To(400));
+        string[] sources = ["a", "b", "c", "d", "e", "f"];
+        Add([.. sources.Select(static s => Forked(s) with { GivesByHash = s != "a" })]);
+
+        TargetReport target = Reach(To(410) with { Number = null, Source = "d" });
+
+        Assert.Equal((TargetState.SourcesFailed, "d", Id(400)), (target.State, target.Asked[0], Head?.Id));
+        Assert.Equal(sources, target.Asked.Order());
+        Assert.Equal([1, 2, 4, 8, 16, 16], target.Asked.Select(s => _world.Record(s).Questions.Single().TimeLimit.TotalSeconds));
+    }
+
+    [Fact]
+    public void Killed_service_goes_on_with_what_was_written_down()
+    {
+        Add(Giving("silent") with { Manner = Manner.Silent });
+        Post(To(430));
+        Post(To(900));
+        _world.Restart();
+        Add(Giving("honest"));
+        _world.Until(() => _world.Store().Appended.Count == 501);   // nobody calls it: its reminder does
+        UntilAllAreComplete();
+        _world.Holds(400, 900);
+    }
+
+    [Theory]
+    [InlineData(700UL, null, false, 401UL)]   // far above what is stored
+    [InlineData(410UL, 350UL, false, 350UL)]   // more is wanted than what is missing
+    [InlineData(410UL, null, true, 401UL)]   // gossip has left it above a gap
+    public void Many_blocks_and_gaps_are_left_to_a_range(ulong number, ulong? first, bool isStored, ulong lowest)
+    {
+        if (isStored) _world.Store().Import(number, number, Configured);
+        Add(Giving("a"));
+
+        TargetReport target = Reach(To(number) with { Number = null, First = first });
+
+        Assert.Equal((TargetState.Complete, number, lowest), (target.State, target.Number, _world.Range(target.RangeId!).First));
+        _world.Holds(lowest, number);
+    }
+
+    [Fact]
+    public void Block_with_nothing_below_it_stands_alone()
+    {
+        Add(Giving("a"));
+        Assert.Equal(TargetState.Complete, Reach(To(110)).State);
+        Assert.Equal([400UL, 110UL], _world.Store().Appended);
+    }
+
+    [Fact]
+    public void Fork_that_peers_have_left_comes_by_hash_down_to_the_block_that_both_have()
+    {
+        _world.Store().Forget();
+        _world.Store().Import(290, 320, Signed);
+        Add(Honest("by-number"), Forked() with { GivesByHash = true });
+
+        TargetReport target = Reach(new TargetPost(Id(322, Other).Hash, 322, Configured, Source: "forked"));
+
+        Assert.Equal((TargetState.Complete, null), (target.State, target.RangeId));
+        Assert.Equal(["forked"], target.Asked);
+        Assert.InRange(_world.Record("forked").Questions.Count, 2, 7);   // 23 blocks of which nobody knew that they are so many
+        _world.Holds(290, 322, Signed, Other);
+    }
+
+    [Fact]
+    public void Busy_source_is_asked_again()
+    {
+        Add(Giving("busy") with { Manner = Manner.Silent });
+        Post(To(405) with { Number = null });
+        _world.Until(() => _world.Record("busy").Questions.Count == 2);
+        _world.Record("busy").Plan = Giving("busy");
+        UntilAllAreComplete();
+    }
+
+    [Fact]
+    public void Deadline_ends_a_target()
+    {
+        Add(Honest() with { Lacks = static _ => true });
+        Assert.Equal(TargetState.DeadlinePassed, Reach(To(700) with { Deadline = _world.Now.AddSeconds(20) }).State);
+    }
+
+    private static PeerPlan Giving(string name) => Honest(name) with { GivesByHash = true };
+
+    private static TargetPost To(ulong number) => new(Id(number).Hash, number, Configured);
+
+    private void Add(params PeerPlan[] peers)
+    {
+        foreach (PeerPlan peer in peers) _world.Add(peer);
+        _world.Pass(1);
+    }
+
+    private void Post(TargetPost post) => Assert.Null(_world.Wait(Manager.Post(post)).Refusal);
+
+    private void UntilAllAreComplete() =>
+        _world.Until(() => _world.Wait(Manager.List()).All(static t => t.State == TargetState.Complete));
+
+    private TargetReport Reach(TargetPost post)
+    {
+        Post(post);
+        return _world.Until(
+            () => _world.Wait(Manager.List()).Single(t => t.Hash == post.Hash), static t => t.State != TargetState.Running);
+    }
+}

@@ -1,0 +1,120 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.GrainKit.Hosting;
+using OpSync.SimulationKit;
+
+namespace OpSync.Simulation;
+
+/// <summary>Short words for tests that call the grains of a world themselves.</summary>
+internal static class Service
+{
+    /// <summary>Up to this height, all forks of <see cref="Chain"/> are one.</summary>
+    public const ulong Common = 299;
+
+    /// <summary>The fork that a <see cref="Forked"/> peer has, and one that nobody has.</summary>
+    public const ulong Other = 1, Nobodys = 2;
+
+    public const int BlockSize = 2_000;
+
+    /// <summary>A test waits so long for what has to happen.</summary>
+    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(5);
+
+    public static SimChain Chain { get; } = new(Scenario.ChainId, static _ => BlockSize, Common);
+
+    /// <summary>No peer, no range, and rates that play no part.</summary>
+    public static WorldPlan Plan => new WorldPlan { Seed = 1, Chains = [Chain] }.Unhurried();
+
+    public static World Start(params PeerPlan[] peers) => new(Plan with { Peers = peers });
+
+    public static PeerPlan Honest(string name = "honest") => Scenario.Open(name);
+
+    /// <summary>A peer that follows another branch.</summary>
+    public static PeerPlan Forked(string name = "forked") => Scenario.Open(name) with { Manner = Manner.Fork, Fork = Other };
+
+    public static BlockId Id(ulong number, ulong fork = 0) => Chain.IdAt(number, fork);
+
+    /// <summary>A range that is anchored at its last block.</summary>
+    public static RangePost Wish(ulong first, ulong last, TrustRank rank = TrustRank.Configured, ulong fork = 0) =>
+        new(first, last, Id(last, fork), rank, null, 0);
+
+    extension(World world)
+    {
+        public IGrainFactory Grains => world.Silo.SureGrains;
+
+        public IChainGrain ChainGrain => world.Grains.GetChain(Scenario.ChainId);
+
+        public ChainReport ChainReport => world.Wait(world.ChainGrain.GetReport());
+
+        public DateTimeOffset Now => world.Time.GetUtcNow();
+
+        public SimStore Store() => world.StoreOf(Scenario.ChainId);
+
+        public PeerReport Peer(string name) => world.Wait(world.Grains.GetPeer(name).GetReport());
+
+        /// <param name="id">A range of the plan, or the name that the chain gave another one.</param>
+        public RangeReport Range(string id = "r0") => world.Plan.Ranges.Any(r => r.Id == id)
+            ? world.Poster.Ask(id) : world.Wait(world.Grains.GetRange(Scenario.ChainId, id).GetReport());
+
+        public RangePosted Offer(RangePost post) => world.Wait(world.ChainGrain.PostRange(post));
+
+        /// <summary>Posts a range that must be taken.</summary>
+        public string Post(RangePost post)
+        {
+            RangePosted posted = world.Offer(post);
+            Assert.Null(posted.Refusal);
+            return posted.RangeId!;
+        }
+
+        public AnchorPosted Anchor(ulong number, TrustRank rank, ulong fork = 0) =>
+            world.Wait(world.ChainGrain.PostAnchor(new Anchor(Id(number, fork), rank)));
+
+        /// <summary>Lets time pass until an answer is as expected; gives that answer.</summary>
+        public T Until<T>(Func<T> ask, Func<T, bool> isSo)
+        {
+            TimeSpan begun = world.Elapsed;
+            for (T answer = ask(); ; answer = ask())
+            {
+                if (isSo(answer)) return answer;
+                Assert.True(world.Elapsed - begun < s_patience, $"{answer}\n{world.Trace}");
+                world.RunOn(TimeSpan.FromMilliseconds(10) + ((world.Elapsed - begun) / 20));
+            }
+        }
+
+        public void Until(Func<bool> isSo) => world.Until(isSo, static so => so);
+
+        public RangeReport Until(string range, Func<RangeReport, bool> isSo) => world.Until(() => world.Range(range), isSo);
+
+        public RangeReport End(string range) => world.Until(range, static r => r.State >= RangeState.Complete);
+
+        public void Completes(params string[] ranges) =>
+            Assert.All(ranges, range => Assert.Equal(RangeState.Complete, world.End(range).State));
+
+        public void Pass(double seconds) => world.RunOn(TimeSpan.FromSeconds(seconds));
+
+        /// <summary>Kills the process and starts it again.</summary>
+        public void Restart() => world.Disturb(DisturbanceKind.Restart);
+
+        /// <summary>Ends the activation of a grain.</summary>
+        public void Deactivate(IAddressable grain)
+        {
+            world.Silo.Deactivate(id => id == SimSilo.IdOf(grain));
+            world.Until(() => !world.IsActive(grain));
+        }
+
+        public bool IsActive(IAddressable grain) => world.Silo.Peek(SimSilo.IdOf(grain)) is not null;
+
+        /// <summary>These blocks are canonical, with this rank at least.</summary>
+        public void Holds(ulong first, ulong last, TrustRank rank = TrustRank.Configured, ulong fork = 0)
+        {
+            for (ulong number = first; number <= last; number++)
+            {
+                Assert.Equal(world.Plan.Chains[0].Hash(number, fork), world.Store().At(number)?.Hash);
+                Assert.InRange(world.Store().At(number)!.Value.Rank, rank, TrustRank.Finalized);
+            }
+        }
+
+        /// <summary>Requests for blocks by number so far, of all peers.</summary>
+        public int Requests => world.Records.Sum(static r => r.Requests);
+    }
+}
