@@ -13,7 +13,6 @@ namespace OpSync.Abuse;
 
 /// <summary>What strangers send to the UDP port of an <c>opsync up</c> that takes part in discovery.</summary>
 [Collection(TargetCollection.Name)]
-[Trait("Length", "Varies")]
 public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
 {
     /// <summary>Resident memory that a flood may leave behind, as with <see cref="Target"/>.</summary>

@@ -10,7 +10,6 @@ namespace OpSync.Abuse;
 
 /// <summary>What strangers do to <c>opsync serve</c> as execution clients.</summary>
 [Collection(TargetCollection.Name)]
-[Trait("Length", "Varies")]
 public sealed class ExecutionAbuseTests(Target target)
 {
     /// <summary>The target counts by subnets, so these are of no other test.</summary>

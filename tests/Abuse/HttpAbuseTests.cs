@@ -11,7 +11,6 @@ namespace OpSync.Abuse;
 
 /// <summary>What callers over HTTP can do to a running service: each ends with a clear error, and the next caller is served.</summary>
 [Collection(TargetCollection.Name)]
-[Trait("Length", "Varies")]
 public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<GatewayTarget>
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;

@@ -7,7 +7,6 @@ namespace OpSync.Abuse;
 
 /// <summary>What strangers with a connection do to <c>opsync serve</c> by streams.</summary>
 [Collection(TargetCollection.Name)]
-[Trait("Length", "Varies")]
 public sealed class StreamAbuseTests(Target target)
 {
     private static CancellationToken Ct => TestContext.Current.CancellationToken;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.Cluster.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
@@ -11,7 +12,8 @@ public sealed class CrashTests(ClusterFixture fixture)
     [Fact]
     public async Task Process_killed_again_and_again_loses_nothing_it_acknowledged_and_fetches_nothing_durable_again()
     {
-        const int blocks = 6_000, kills = 10, step = 270;   // far more than the kills need, however late they come
+        const int step = 270;
+        int kills = Rounds.Of(3, 10), blocks = 600 * (kills + 1);   // far more than the kills need, however late they come
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3);
         Member process = deployment.Silos[0];
         Assert.Equal([deployment.HttpPort], process.Ports);   // Orleans needs none in a process that is alone

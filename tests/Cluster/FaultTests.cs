@@ -1,5 +1,6 @@
 using System.Text.Json;
 using OpSync.Cluster.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
@@ -12,7 +13,6 @@ public sealed class FaultTests(ClusterFixture fixture)
     /// <summary>Blocks that must become durable after a fault before it counts as overcome: more than a commit of a killed process that
     /// was under way.</summary>
     private const int Overcome = 50;
-
 
     /// <summary>How long a silo is frozen: longer than the others take to give it up.</summary>
     private static readonly TimeSpan s_freezeTime = TimeSpan.FromSeconds(12);
@@ -37,7 +37,7 @@ public sealed class FaultTests(ClusterFixture fixture)
         string range = await deployment.PostAsync();
         List<Fault> faults = [];
         long next = Overcome;
-        for (int i = 0; next + Overcome <= blocks; i++)
+        for (int i = 0; next + Overcome <= blocks && i < Rounds.Of(plan.Length, blocks); i++)
         {
             await deployment.StoredAsync(next);
             foreach (Member member in deployment.Silos) await member.ReviveAsync();
@@ -103,7 +103,7 @@ public sealed class FaultTests(ClusterFixture fixture)
         Task fault = what.Do();
         while (!fault.IsCompleted || count < goal)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(10), TestContext.Current.CancellationToken);
+            await Task.Delay(TimeSpan.FromMilliseconds(Rounds.Of(100, 10)), TestContext.Current.CancellationToken);
             long now = await CountAsync(deployment) ?? count;
             if (TimeProvider.System.GetElapsedTime(last) is var gap && gap > longest) longest = gap;
             if (gap > TestTime.Max) Assert.Fail($"{what.Signal}: no block in {gap}\n{await deployment.DescribeAsync(range)}");

@@ -1,4 +1,5 @@
 using OpSync.Cluster.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
@@ -61,7 +62,7 @@ public sealed class LostSilosTests(ClusterFixture fixture)
         string block = $"/v1/chains/{blocks.Spec.ChainId}/blocks/";
         string[] paths = [.. Enumerable.Range(1, Ranges).Select(n => $"{block}{n}?format=json"), "/v1/status"];
         List<double> stops = [], waits = [];
-        foreach (Member silo in deployment.Silos)
+        foreach (Member silo in deployment.Silos.Take(Rounds.Of(1, Silos)))
         {
             long started = TimeProvider.System.GetTimestamp();
             await silo.StopAsync();

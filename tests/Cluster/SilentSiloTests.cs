@@ -29,7 +29,7 @@ public sealed class SilentSiloTests
         string[] ranges = new string[Ranges];
         for (int i = 0; i < Ranges; i++) ranges[i] = await deployment.PostAsync(first: i + 1);   // so many that each silo has some
 
-        await SaturateAsync(TimeSpan.FromSeconds(30));
+        await SaturateAsync(TimeSpan.FromSeconds(Rounds.Of(10, 30)));
         Assert.Empty(await deployment.SuspectsAsync());
 
         long silent = TimeProvider.System.GetTimestamp();

@@ -1,4 +1,5 @@
 using OpSync.Cluster.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
@@ -14,7 +15,8 @@ public sealed class StopTests(ClusterFixture fixture)
     [Fact]
     public async Task Process_told_to_stop_stores_what_was_in_flight_and_the_next_one_fetches_none_of_it_again()
     {
-        const int blocks = 5_000, stops = 4, step = 300;   // far more than the stops need, however late they come
+        const int step = 300;
+        int stops = Rounds.Of(2, 4), blocks = 1_250 * stops;   // far more than the stops need, however late they come
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3, gapEvery: 8);
         string range = await deployment.PostAsync();
         List<int[]> askedBefore = [];

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.Cluster.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
@@ -12,10 +13,12 @@ public sealed class UpgradeTests(ClusterFixture fixture)
 {
     private const int Silos = 2, Gateway = Silos, Step = 400;
 
+    /// <summary>In the first one, each gateway meets both kinds of silo.</summary>
+    public static TheoryData<int[]> Orders => new(((int[][])[[1, Gateway, 0], [0, 1, Gateway]])[..Rounds.Of(1, 2)]);
+
     [Theory]
-    [InlineData(0, 1, Gateway)]
-    [InlineData(1, Gateway, 0)]
-    public async Task Silos_of_the_last_release_and_of_today_work_side_by_side(params int[] order)
+    [MemberData(nameof(Orders))]
+    public async Task Silos_of_the_last_release_and_of_today_work_side_by_side(int[] order)
     {
         ReleasedProgram program = await ReleasedProgram.GetAsync("b6754b9c");
         SampleBlocks blocks = new(Step * order.Length);

@@ -10,7 +10,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>The data of a running service, copied, and trimmed.</summary>
-[Trait("Length", "Varies")]
 public sealed class BackupTests(SharedChains chains) : IDisposable
 {
     private readonly TempDirectory _temp = new();

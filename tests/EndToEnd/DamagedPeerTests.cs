@@ -9,7 +9,6 @@ namespace OpSync.EndToEnd;
 
 /// <summary>What is stored of a configured peer and of a node cannot be read: the service starts, and goes on.</summary>
 [Long]
-[Trait("Length", "Varies")]
 public sealed class DamagedPeerTests(SharedChains chains)
 {
     [Fact]

@@ -4,7 +4,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>A data directory that cannot be used is refused with words that help, and one in use survives whatever its user does.</summary>
-[Trait("Length", "Varies")]
 public sealed class DataDirectoryTests(SharedChains chains)
 {
     [Long]

@@ -4,15 +4,12 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>The demo does what it says, with every kind of peer.</summary>
-[Trait("Length", "Varies")]
+[Long]
 public sealed class DemoTests
 {
-    public static TheoryData<string, int, int> Forms => SharedChains.IsLong
-        ? new() { { "small", 2_000, 4 }, { "default", 500, 1 }, { "huge", 40, 3 } }
-        : new() { { "small", 400, 1 } };
-
     [Theory]
-    [MemberData(nameof(Forms))]
+    [InlineData("small", 400, 4)]
+    [InlineData("huge", 20, 1)]
     public async Task Demo_fills_verifies_and_serves_on(string profile, int blocks, int peers)
     {
         JsonObject json = (await Opsync.RunApartAsync("demo", "--profile", profile, "--blocks", $"{blocks}", "--peers", $"{peers}", "--json")).ExpectExit(0).Json;

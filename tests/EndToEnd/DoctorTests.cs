@@ -11,7 +11,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary><c>opsync doctor</c> names each link that does not work, and what to change.</summary>
-[Trait("Length", "Varies")]
 public sealed class DoctorTests : IDisposable
 {
     private readonly TempDirectory _temp = new();

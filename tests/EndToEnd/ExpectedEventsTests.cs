@@ -9,7 +9,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>What is to be expected is told in a line that says what to do, and nothing of anybody's is lost without a word.</summary>
-[Trait("Length", "Varies")]
 public sealed class ExpectedEventsTests(SharedChains chains)
 {
     [Theory]

@@ -9,7 +9,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>What is missing between stored blocks is found and filled in, and what goes is said first.</summary>
-[Trait("Length", "Varies")]
 public sealed class GapsTests(SharedChains chains)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

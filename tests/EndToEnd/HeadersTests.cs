@@ -4,7 +4,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>OpSync fills itself from OpSync: headers first, then bodies in any order.</summary>
-[Trait("Length", "Varies")]
 public sealed class HeadersTests(SharedChains chains)
 {
     /// <summary>Blocks are asked for slowly enough that headers, which have a rate of their own, come first.</summary>

@@ -8,7 +8,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary><c>opsync init</c> makes a configuration of what nodes say, and asks for what they cannot tell.</summary>
-[Trait("Length", "Varies")]
 public sealed class InitTests : IDisposable
 {
     private readonly TempDirectory _temp = new();

@@ -1,18 +1,18 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.EndToEnd;
 
 /// <summary>A killed sync continues where it was.</summary>
-[Trait("Length", "Varies")]
 public sealed class KillTests(SharedChains chains)
 {
     [Long]
     [Fact]
     public async Task A_sync_killed_again_and_again_completes_and_fetches_nothing_durable_twice()
     {
-        const int kills = 8;
+        int kills = Rounds.Of(3, 8);
         ServedChain chain = await chains.SmallAsync();
         using TempDirectory temp = new();
         string[] sync = chain.Sync(temp["target"]);

@@ -14,7 +14,7 @@ namespace OpSync.EndToEnd;
 /// <summary>The configuration changes while a service runs, and its clients notice nothing.</summary>
 public sealed class LiveConfigurationTests : IDisposable
 {
-    private const int Changes = 1_000;
+    private static int Changes => Rounds.Of(250, 1_000);
 
     private readonly TempDirectory _temp = new();
     private readonly List<ScriptedEngine> _engines = [];

@@ -10,7 +10,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>Metrics and traces over OTLP, with a collector that takes them and with one that does not.</summary>
-[Trait("Length", "Varies")]
 public sealed class OtlpTests(SharedChains chains)
 {
     [Long]

@@ -5,7 +5,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>Blocks in PostgreSQL, seen and trimmed by <c>opsync blocks</c>.</summary>
-[Trait("Length", "Varies")]
 public sealed class PostgresBlocksTests(SharedChains chains)
 {
     [Long]

@@ -11,7 +11,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>An import whose process is killed completes when it is run again.</summary>
-[Trait("Length", "Varies")]
 public sealed class StateKillTests
 {
     private const int Accounts = 20_000;

@@ -9,7 +9,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>A running service answers from a state that a command has imported, wherever that is kept.</summary>
-[Trait("Length", "Varies")]
 public sealed class StateServiceTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

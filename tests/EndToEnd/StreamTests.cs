@@ -10,7 +10,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>Many clients stream the same range from a service while it is filled, one of them a hundred times slower than the rest.</summary>
-[Trait("Length", "Varies")]
 public sealed class StreamTests
 {
     private const int Clients = 10;

@@ -5,7 +5,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>What <c>opsync sync</c> says and does when something is not as it should be.</summary>
-[Trait("Length", "Varies")]
 public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 {
     private readonly TempDirectory _temp = new();

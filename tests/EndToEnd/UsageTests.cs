@@ -6,7 +6,6 @@ using Xunit;
 namespace OpSync.EndToEnd;
 
 /// <summary>Bad input: exit 2, the value named, nothing written.</summary>
-[Trait("Length", "Varies")]
 public sealed class UsageTests
 {
     private const string Peer = "/ip4/127.0.0.1/tcp/9/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";

@@ -9,6 +9,7 @@ using OpSync.Codec.Receipts;
 using OpSync.Demo.Samples;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -18,13 +19,17 @@ namespace OpSync.Gateway.Rpc.Tests;
 [Long]
 public sealed class LogFigures(ITestOutputHelper output)
 {
-    private const int Blocks = 10_000, Batch = 250, Runs = 5;
+    private const int Batch = 250;
 
     /// <summary>In one block of a thousand, one contract more writes a log.</summary>
     private const int RareEvery = 1_000;
 
     private static readonly byte[] s_transfer = Keccak256.Hash("Transfer(address,address,uint256)"u8).ToArray();
     private static readonly byte[] s_rare = [.. Enumerable.Repeat((byte)0xab, Address.Size)];
+
+    private static int Blocks => Rounds.Of(1_000, 10_000);
+
+    private static int Runs => Rounds.Of(1, 5);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -112,7 +117,7 @@ public sealed class LogFigures(ITestOutputHelper output)
         byte[] header = new byte[BlockHeaderView.SizeMax];
         List<string> found = [];
         foreach ((ExecutionPayload Payload, PayloadVersion Version, Receipt[] Receipts)[] some in
-            LoggedChain.Link(samples, Blocks, p => LoggedChain.Execute(p, i => Logs(p.BlockNumber, i))).Chunk(256))
+            LoggedChain.Link(samples, (ulong)Blocks, p => LoggedChain.Execute(p, i => Logs(p.BlockNumber, i))).Chunk(256))
         {
             List<AppendItem> items = [];
             List<StoredReceipts> receipts = [];
@@ -130,7 +135,7 @@ public sealed class LogFigures(ITestOutputHelper output)
             }
 
             await store.AppendAsync(items, Token);
-            await store.Receipts!.AppendAsync(receipts, Blocks, Token);
+            await store.Receipts!.AppendAsync(receipts, (ulong)Blocks, Token);
         }
 
         return found;

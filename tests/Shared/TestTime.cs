@@ -17,8 +17,11 @@ internal static class TestTime
         for (T answer = await ask(); ; answer = await ask())
         {
             if (isSo(answer)) return answer;
-            Xunit.Assert.True(TimeProvider.System.GetElapsedTime(started) < Max, tell?.Invoke(answer) ?? $"{answer}");
-            await Task.Delay(20, Xunit.TestContext.Current.CancellationToken);
+            TimeSpan waited = TimeProvider.System.GetElapsedTime(started);
+            if (waited >= Max) Xunit.Assert.Fail(tell?.Invoke(answer) ?? $"{answer}");
+
+            // The pause grows with the wait: to ask a service 50 times a second takes a quarter of a core from it.
+            await Task.Delay((int)Math.Clamp(waited.TotalMilliseconds / 8, 20, 200), Xunit.TestContext.Current.CancellationToken);
         }
     }
 }

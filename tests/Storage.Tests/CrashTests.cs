@@ -8,7 +8,6 @@ using Xunit;
 namespace OpSync.Storage.Tests;
 
 /// <summary>Acknowledged means durable: seen by killing the writer, and by what a power cut could leave of its files.</summary>
-[Trait("Length", "Varies")]
 public sealed class CrashTests : IDisposable
 {
     private const int ChainSeed = 1;

@@ -4,7 +4,6 @@ using Xunit;
 
 namespace OpSync.Storage.Tests;
 
-[Trait("Length", "Varies")]
 public sealed class StoreSimulationTests
 {
     /// <summary>No acknowledged block is missing above what was to be deleted, and the disk has at most twice what they need.

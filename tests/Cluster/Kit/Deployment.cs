@@ -341,13 +341,6 @@ internal sealed class Deployment : IAsyncDisposable
         _gateways.Add(new Member(["gateway", .. cluster, .. http], LauncherOf(silos)));
     }
 
-    private static async Task UntilAsync(Func<Task<bool>> condition, Func<string> problem)
-    {
-        long started = TimeProvider.System.GetTimestamp();
-        while (!await condition())
-        {
-            Assert.True(TimeProvider.System.GetElapsedTime(started) < TestTime.Max, problem());
-            await Task.Delay(TimeSpan.FromMilliseconds(20), Token);
-        }
-    }
+    private static Task UntilAsync(Func<Task<bool>> condition, Func<string> problem) =>
+        TestTime.UntilAsync(condition, static isSo => isSo, _ => problem());
 }

@@ -7,7 +7,6 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
 
-[Trait("Length", "Varies")]
 public class RealBlockTests
 {
     /// <summary>Set to 1 to take no shortcuts with the largest blocks.</summary>

@@ -11,7 +11,6 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Transactions;
 
-[Trait("Length", "Varies")]
 public class TransactionTests
 {
     private const int MutationsPerTransaction = 400;

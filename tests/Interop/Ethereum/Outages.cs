@@ -36,15 +36,18 @@ internal sealed class Outages : IAsyncDisposable
     /// <summary>For files of the test.</summary>
     public TempDirectory Directory => _directory;
 
-    public static async Task<Outages> StartAsync()
+    /// <param name="blocks">Blocks with events that the service has before anybody asks it.</param>
+    public static async Task<Outages> StartAsync(int blocks = 0)
     {
         Anvil anvil = await Anvil.StartAsync("--no-mining");
         Outages started = new(anvil, await EventContract.DeployAsync(anvil));
+        await started.Contract.MineAsync(blocks);
         ChainSpec chain = AnvilTests.Chain(await anvil.CallAsync("eth_getBlockByNumber", "0x0", false));
         await File.WriteAllBytesAsync(
             started._directory["rollup.json"], RollupConfig.Write(chain), TestContext.Current.CancellationToken);
         started._service = await Service.StartAsync(started._arguments);
-        await AnvilTests.UntilAsync(started._service, static c => c["stored"] is not null && (int)c["missing"]! == 0);
+        await AnvilTests.UntilAsync(
+            started._service, c => c["stored"] is not null && (int)c["blocks"]! > blocks && (int)c["missing"]! == 0);
         return started;
     }
 

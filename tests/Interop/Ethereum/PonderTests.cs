@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using OpSync.Codec.OpStack;
-using OpSync.EndToEnd;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;
@@ -17,21 +15,11 @@ public sealed class PonderTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Ponder_takes_blocks_and_events_from_the_first_one_to_the_tip_and_over_replaced_ones()
+    public async Task Ponder_takes_blocks_and_events_from_the_first_one_to_the_tip_over_replaced_ones_and_outages()
     {
-        await using Anvil anvil = await Anvil.StartAsync("--no-mining");
-        EventContract contract = await EventContract.DeployAsync(anvil);
-        await contract.MineAsync(BlocksBefore);
-        using TempDirectory temp = new();
-        ChainSpec chain = AnvilTests.Chain(await anvil.CallAsync("eth_getBlockByNumber", "0x0", false));
-        await File.WriteAllBytesAsync(temp["rollup.json"], RollupConfig.Write(chain), Token);
-        await using Service service = await Service.StartAsync(
-            "--rollup", temp["rollup.json"], "--source", $"{anvil.Url}", "--set", "chains[0].sourceKind=execution",
-            "--endpoint", $"{anvil.Url}", "--set", "chains[0].follow.depth=all", "--data-dir", temp["service"]);
-        await AnvilTests.UntilAsync(service, static c => (int)c["blocks"]! > BlocksBefore && (int)c["missing"]! == 0);
-
-        await using Ponder ponder = await Ponder.StartAsync(
-            $"{service.Address.TrimEnd('/')}/rpc", contract.Address, temp["tables"]);
+        await using Outages service = await Outages.StartAsync(BlocksBefore);
+        (Anvil anvil, EventContract contract) = (service.Anvil, service.Contract);
+        await using Ponder ponder = await Ponder.StartAsync(service.Url, contract.Address, service.Directory["tables"]);
         await UntilSameAsync(anvil, ponder);
         await contract.MineAsync(1);
         await UntilSameAsync(anvil, ponder);
@@ -43,10 +31,15 @@ public sealed class PonderTests
         }
 
         Assert.DoesNotMatch("ERROR|Failed", ponder.Log);
+
+        await service.LoseClientAsync(40);
+        await UntilSameAsync(anvil, ponder);
+        await service.RestartAsync(20);
+        await UntilSameAsync(anvil, ponder);
     }
 
     /// <summary>Waits until it has every block and event of the node, and nothing else.</summary>
-    internal static async Task UntilSameAsync(Anvil anvil, Ponder ponder)
+    private static async Task UntilSameAsync(Anvil anvil, Ponder ponder)
     {
         JsonArray blocks = [], transfers = [];
         int last = Convert.ToInt32((string)(await anvil.CallAsync("eth_blockNumber"))!, 16);

@@ -39,19 +39,6 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public async Task Ponder_has_them_after_outages()
-    {
-        await using Outages service = await Outages.StartAsync();
-        await using Ponder ponder = await Ponder.StartAsync(
-            service.Url, service.Contract.Address, service.Directory["tables"]);
-        await PonderTests.UntilSameAsync(service.Anvil, ponder);
-        await service.LoseClientAsync(40);
-        await PonderTests.UntilSameAsync(service.Anvil, ponder);
-        await service.RestartAsync(20);
-        await PonderTests.UntilSameAsync(service.Anvil, ponder);
-    }
-
-    [Fact]
     public async Task Receipts_are_fetched_before_anybody_asks_and_outlive_the_client_and_the_process()
     {
         await using Outages service = await Outages.StartAsync();

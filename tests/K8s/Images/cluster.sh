@@ -32,7 +32,8 @@ mkdir -p "$work"/base/{etc,root,tmp,usr,var/lib}
 chmod 1777 "$work/base/tmp"
 cp -P /bin /sbin /lib /lib64 "$work/base"
 cp /etc/{passwd,group} "$work/base/etc"
-environment=(PATH=/usr/bin DOTNET_NOLOGO=1 NUGET_CERT_REVOCATION_MODE=offline RunAnalyzers=false)
+# Analyzers and compiling ahead take most of the time, and the gate has both elsewhere.
+environment=(PATH=/usr/bin DOTNET_NOLOGO=1 NUGET_CERT_REVOCATION_MODE=offline RunAnalyzers=false PublishReadyToRun=false)
 tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
 # Only this format knows health checks.
 pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base \
