@@ -44,7 +44,7 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     [Alias("pause")]
     Task Pause(bool on);
 
-    /// <summary>Ends the range; what is durable stays.</summary>
+    /// <summary>Ends the range, and fails if that cannot be written down. What is durable stays.</summary>
     [Alias("cancel")]
     Task Cancel();
 

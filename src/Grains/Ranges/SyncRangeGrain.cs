@@ -47,6 +47,8 @@ internal sealed partial class SyncRangeGrain(
     private long _bytes;
     private readonly RangeTrace _trace = new();
     private bool _raiseRank;
+    private Task _endWrite = Task.CompletedTask;
+    private RangeState _beforeEnd;
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
@@ -168,13 +170,9 @@ internal sealed partial class SyncRangeGrain(
 
     public async Task Cancel()
     {
-        if (_runner is null && IsOpen)
-        {
-            Document.State = RangeState.Cancelled;
-            await WriteAsync();
-        }
-
         Step(new RangeEvent.Cancel());
+        if (_runner is null && IsOpen && !await TryAsync(WriteEndAsync(RangeState.Cancelled))) DeactivateOnIdle();
+        await _endWrite;
     }
 
     public Task<RangeReport> GetReport() => Task.FromResult(MakeReport());
@@ -253,14 +251,13 @@ internal sealed partial class SyncRangeGrain(
             }
 
             // After a crash before this write, the next poke starts the range again. It finds its blocks in the store and ends.
-            document.State = result.ToState();
             document.Ended = time.GetUtcNow();
             document.EndText = text;   // even if complete: other blocks may stay canonical at its heights
             document.Stored = end?.Stored ?? 0;
             document.Shares = [.. (end?.Shares ?? []).Select(RangeDocument.ShareEntry.From)];
             document.Contradictions = [.. _contradictions];
             (document.Priority, document.Bytes) = (_runner?.Priority ?? 0, _bytes);
-            await WriteAsync();
+            await WriteEndAsync(result.ToState());
             if (_runner is not null) Tell();   // an activation that ended meanwhile can call nobody; the chain will ask
         }
         catch (Exception e)
@@ -271,6 +268,13 @@ internal sealed partial class SyncRangeGrain(
             Log.EndNotWritten(log, _key.RangeId, e);
             DeactivateOnIdle();
         }
+    }
+
+    /// <summary>Nobody hears of an end before it is written: the chain would forget the range for good.</summary>
+    private Task WriteEndAsync(RangeState end)
+    {
+        (_beforeEnd, Document.State) = (Document.State, end);
+        return _endWrite = WriteAsync();
     }
 
     /// <summary>Tells the chain the range's state. One-way: if the chain misses it, it asks for a report by itself.</summary>
@@ -291,7 +295,7 @@ internal sealed partial class SyncRangeGrain(
     {
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
         RangeStatus? status = _runner?.Status;
-        RangeState where = Document.State;
+        RangeState where = _endWrite.IsCompletedSuccessfully ? Document.State : _beforeEnd;
         bool done = where == RangeState.Complete;
         return new RangeReport
         {

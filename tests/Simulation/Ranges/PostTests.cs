@@ -117,7 +117,7 @@ public sealed class PostTests
         world.Completes(world.Post(new RangePost(first, last, anchor, Caller, null, 0)));
 
         world.Holds(first, top, rank);
-        Assert.Null(world.Store().At(top + 1));
+        Assert.Equal((rank, null), (world.Store().At(top)?.Rank, world.Store().At(top + 1)));
     }
 
     [Fact]
@@ -188,5 +188,32 @@ public sealed class PostTests
         world.Disk.Unwritable.Clear();
         world.Pass(10);
         Assert.Equal((0, 0), (world.ChainReport.RangeIds.Length, world.Requests));
+    }
+
+    /// <summary>A chain forgets a range that says it has ended. Nobody would start that one again to end it for good.</summary>
+    [Theory]
+    [InlineData(RangeState.Complete)]
+    [InlineData(RangeState.DeadlinePassed)]
+    [InlineData(RangeState.Cancelled)]
+    public void Range_says_that_it_has_ended_only_once_that_is_written(RangeState end)
+    {
+        World world = end == RangeState.Complete ? Start(Honest()) : Start();
+        DateTimeOffset? deadline = end == RangeState.DeadlinePassed ? world.Now.AddSeconds(1) : null;
+        string range = world.Post(Wish(1, 40) with { Deadline = deadline });
+        world.Disk.Unwritable.Add("syncrange");
+
+        if (end == RangeState.Cancelled) Assert.ThrowsAny<OrleansException>(Cancel);
+        DateTimeOffset until = world.Now.AddSeconds(3);
+        while (world.Now < until)
+        {
+            Assert.Equal(RangeState.Running, world.Range(range).State);
+            world.Pass(0.0001);   // less than a write takes
+        }
+
+        world.Disk.Unwritable.Clear();
+        if (end == RangeState.Cancelled) Cancel();
+        Assert.Equal(end, world.End(range).State);
+
+        void Cancel() => world.Wait(world.ChainGrain.CancelRange(range));
     }
 }
