@@ -272,7 +272,7 @@ internal sealed partial class PeerGrain(
             // Together these close the connection and stop the dialling, and keep nobody out afterwards.
             links.KeepOut(Key, time.GetUtcNow(), []);
             links.Readmit(Key);
-            _link = _link with { Connected = false, Problem = "removed" };
+            (_link, _isDialled) = (_link with { Connected = false, Problem = "removed" }, false);
         }
 
         await FlushAsync();

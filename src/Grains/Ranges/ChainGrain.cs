@@ -231,6 +231,7 @@ internal sealed partial class ChainGrain(
         if (LetPass(reports)) await TellRangesAsync();
         if (Document.Ranges.Count > 0) await WakePeersAsync();
         await RaiseAsync();
+        if (IsUnwritten) await TryAsync(WriteAsync());   // else a peer that is known by now is never written down
     }
 
     private async Task<RangeReport> ReviewAsync(ChainDocument.OpenRange range)

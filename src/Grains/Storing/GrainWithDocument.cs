@@ -49,6 +49,9 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     /// <summary>True if the document is sealed with keys that are gone. It stays as it is until another one is written.</summary>
     protected bool IsLocked { get; private set; }
 
+    /// <summary>True if the last write failed, so that the stored document may lack something.</summary>
+    protected bool IsUnwritten => _writing.IsFaulted;
+
     private string Name => this.GetGrainId().ToString();
 
     private static JsonTypeInfo<T> Json => (JsonTypeInfo<T>)StateJson.Default.GetTypeInfo(typeof(T))!;

@@ -133,6 +133,23 @@ public sealed class AskingTests
     }
 
     [Fact]
+    public void Peer_that_its_chain_could_not_write_down_at_first_is_asked_after_a_kill()
+    {
+        World world = Start();
+        world.Add(Honest("peer")).IsKnown = true;
+        world.Restart();
+        world.Disk.Unwritable.Add("chain");
+        Task added = world.ChainGrain.AddPeer("peer", ["somewhere"], configured: false);
+        world.Until(() => added.IsFaulted);
+        world.Disk.Unwritable.Clear();
+        world.Pass(15);
+
+        world.Restart();
+
+        world.Completes(world.Post(Wish(1, 50)));
+    }
+
+    [Fact]
     public void Word_of_a_link_that_another_activation_commands_is_not_taken()
     {
         World world = Start(Honest("peer"));
