@@ -244,7 +244,7 @@ internal sealed class HeadGrain(
         _isDue = false;
         if (!_source.IsAny && time.GetElapsedTime(_offersAwaited.Since) >= _offersAwaited.For) _look.ForgetSources();
         _look.IsUnheard = _silos.AreUnheard(isNew: !_look.Record.Evidence.HasSpoken);
-        foreach (string range in _look.Record.Filling.Keys)
+        foreach (string range in _look.Record.Filling.Keys.Order(StringComparer.Ordinal))
         {
             if ((await _ranges.FindAsync(range)).IsOver) _look.Wake();
         }

@@ -225,7 +225,7 @@ internal sealed class SyncManagerGrain(
     {
         IReadOnlyList<StoredBlock> stored = await StoredRuns.ReadOffChainAsync(store, hash, count);
         if (stored.Count > 0) return (TargetState.Running, stored);
-        Random random = new(hash.GetHashCode());
+        Random random = new(BitConverter.ToInt32(hash.Bytes));
         InquiryRules rules = s_rules with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
         await foreach ((PeerKey source, Answer answer) in inquiries.AskAsync(
             ChainId, new AncestorsQuestion(hash, number, count), rules, FindSourcesAsync))

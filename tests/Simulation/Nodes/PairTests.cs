@@ -1,4 +1,5 @@
 using OpSync.Contracts.Nodes;
+using OpSync.GrainKit.Hosting;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Nodes;
@@ -13,6 +14,10 @@ public sealed class PairTests
     {
         _back.To = _one = new World(Plan with { Pair = _there });
         _there.To = _other = new World(Plan with { Pair = _back }, beside: _one);
+
+        // Each would draw its name by chance, and the names say which one is the first.
+        _one.Disk.Put(SimSilo.IdOf(_one.Grains.GetPair()), 1, """{"Id":"1","Decisions":[]}"""u8.ToArray());
+        _other.Disk.Put(SimSilo.IdOf(_other.Grains.GetPair()), 1, """{"Id":"2","Decisions":[]}"""u8.ToArray());
         foreach (World world in Both) world.Wait(world.Grains.GetPair().Look("All is well.", []));   // as the watch does
     }
 
@@ -72,21 +77,24 @@ public sealed class PairTests
         AreAtBoth(isConfigured, null);
     }
 
-    [Fact]
-    public void Node_that_one_service_restarts_in_turn_is_known_as_that_to_the_other()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Node_that_one_service_restarts_in_turn_is_known_as_that_to_the_other(int which)
     {
-        _one.AddNode("a");
+        (World one, World other) = (Both[which], Both[1 - which]);
+        one.AddNode("a");
         AreAtBoth(false, null);
         TurnPost post = new() { Command = "first", Drain = 0, Settle = 0 };
-        Assert.Null(_one.Wait(_one.Turn.Begin(post)).Refusal);
+        Assert.Null(one.Wait(one.Turn.Begin(post)).Refusal);
 
-        _one.Until(() =>
+        one.Until(() =>
         {
-            _one.Wait(_one.Turn.Step(new TurnStepPost { Command = "first" }));
-            return _other.Wait(_other.Turn.GetReport()).Restarts("a");
+            one.Wait(one.Turn.Step(new TurnStepPost { Command = "first" }));
+            return other.Wait(other.Turn.GetReport()).Restarts("a");
         });
 
-        Assert.NotNull(_other.Wait(_other.Turn.Begin(post with { Command = "second" })).Refusal);
+        Assert.NotNull(other.Wait(other.Turn.Begin(post with { Command = "second" })).Refusal);
     }
 
     [Theory]
