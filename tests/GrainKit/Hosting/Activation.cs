@@ -80,6 +80,7 @@ internal sealed class Activation(SimSilo silo, GrainId id) : SynchronizationCont
         {
             Turn turn = _waiting[at];
             _waiting.RemoveAt(at);
+            if (turn.Call?.Answer.IsCompleted == true) continue;   // Orleans begins no call whose caller has given up
             _running++;
             _isBusy |= !turn.Interleaves;
             Enter(() => _ = RunAsync(turn));

@@ -28,7 +28,7 @@ public enum Fate
 {
     Usual,
 
-    /// <summary>It is done, and later ones overtake it.</summary>
+    /// <summary>It is done, and later ones overtake it and its answer.</summary>
     Late,
 
     /// <summary>It is not done, and the caller hears so at once.</summary>

@@ -51,7 +51,6 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
 
     private object? Do(string what, object?[] arguments)
     {
-        Dictionary<GrainId, string> reminders = _silo.Disk.Reminders;
         switch (what)
         {
             case "get_TimerRegistry":
@@ -65,14 +64,18 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
                 _activation.KeepFor((TimeSpan)arguments[1]!);
                 return null;
             case nameof(IReminderRegistry.RegisterOrUpdateReminder):
-                reminders[_activation.Id] = (string)arguments[1]!;
-                return Task.FromResult(Reminder());
+                return RegisterAsync();
             case nameof(IReminderRegistry.GetReminder):
-                return Task.FromResult(reminders.ContainsKey(_activation.Id) ? Reminder() : null);
+                return Task.FromResult(_silo.Disk.Reminders.ContainsKey(_activation.Id) ? Reminder() : null);
             case nameof(IReminderRegistry.UnregisterReminder):
-                reminders.Remove(_activation.Id);
-                return Task.CompletedTask;
+                return _silo.Disk.RemindAsync(_activation.Id, null);
             default: throw new NotSupportedException(what);
+        }
+
+        async Task<IGrainReminder> RegisterAsync()
+        {
+            await _silo.Disk.RemindAsync(_activation.Id, (string)arguments[1]!);
+            return Reminder();
         }
 
         static IGrainReminder Reminder() => StandIn.Of<IGrainReminder>(static (_, _) => "");

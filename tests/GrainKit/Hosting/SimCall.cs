@@ -36,7 +36,7 @@ public abstract class SimCall
         return call;
     }
 
-    /// <summary>Gives the caller the result of a task that has ended, or its exception.</summary>
+    /// <summary>Gives the caller the result of a task that has ended, or its exception. Only the first one counts.</summary>
     public abstract void Complete(Task ended);
 
     private static Func<SimCall> FindMaker(MethodInfo method)
@@ -60,8 +60,8 @@ public abstract class SimCall
         public override void Complete(Task ended)
         {
             if (!ended.IsCompletedSuccessfully)
-                _answer.SetException(ended.Exception?.InnerException ?? new OperationCanceledException());
-            else _answer.SetResult(ended is Task<T> typed ? typed.GetAwaiter().GetResult() : default!);
+                _answer.TrySetException(ended.Exception?.InnerException ?? new OperationCanceledException());
+            else _answer.TrySetResult(ended is Task<T> typed ? typed.GetAwaiter().GetResult() : default!);
         }
     }
 }

@@ -161,11 +161,20 @@ public sealed class SimSilo
     private void Send(SimCall call)
     {
         Fate fate = _chance.OfCall();
-        if (fate is Fate.Usual or Fate.Late) call.Ended = ended => Answer(_chance.CallTime(), ended);
-        else if (fate == Fate.Refused) Answer(_chance.CallTime(), Task.FromException(new SiloUnavailableException()));
-        else Answer(s_answerMax, Task.FromException(new TimeoutException()));
-        if (fate is not (Fate.Refused or Fate.Lost))
-            Agenda.After(fate == Fate.Late ? _chance.LateTime() : _chance.CallTime(), () => Deliver(call));
+        if (fate is Fate.Usual or Fate.Late) call.Ended = ended => Answer(Way(), ended);
+        else if (fate == Fate.Refused) Answer(Way(), Task.FromException(new SiloUnavailableException()));
+        if (fate is not (Fate.Refused or Fate.Lost)) Agenda.After(Way(), () => Deliver(call));
+
+        // The caller gives up, though a call that has begun goes on.
+        if (!call.IsOneWay)
+        {
+            Agenda.After(s_answerMax, () =>
+            {
+                if (!call.Answer.IsCompleted) call.Complete(Task.FromException(new TimeoutException()));
+            });
+        }
+
+        TimeSpan Way() => fate == Fate.Late ? _chance.LateTime() : _chance.CallTime();
 
         void Answer(TimeSpan time, Task ended)
         {

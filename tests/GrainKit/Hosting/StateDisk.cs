@@ -24,25 +24,39 @@ public sealed class StateDisk(Agenda agenda, Chance chance)
     /// <summary>The state of a grain, as Orleans hands it to a new activation.</summary>
     public IPersistentState<StateBlob> Read(GrainId grain) => new GrainState(this, grain, _rows.GetValueOrDefault(grain));
 
+    /// <summary>Sets a grain's reminder. It is a write of its own, so a crash can come between the state and it.</summary>
+    /// <param name="name">Null to delete it.</param>
+    internal Task RemindAsync(GrainId grain, string? name) => ChangeAsync(chance.OfWrite(), () =>
+    {
+        if (name is null) Reminders.Remove(grain);
+        else Reminders[grain] = name;
+        return true;
+    });
+
     /// <summary>Replaces a row, unless somebody else has done so since it was read.</summary>
     /// <param name="next">Null to delete it.</param>
     private Task WriteAsync(GrainId grain, Row? expected, Row? next)
     {
         string type = $"{grain.Type}";
-        Fate fate = Unwritable.Contains(type) ? Fate.Refused : chance.OfWrite();
+        return ChangeAsync(Unwritable.Contains(type) ? Fate.Refused : chance.OfWrite(), () =>
+        {
+            if (_rows.GetValueOrDefault(grain)?.Tag != expected?.Tag) return false;
+            if (next is null) _rows.Remove(grain);
+            else _rows[grain] = next;
+            Writes[type] = Writes.GetValueOrDefault(type) + 1;
+            return true;
+        });
+    }
+
+    /// <param name="change">Gives false if somebody else was quicker.</param>
+    private Task ChangeAsync(Fate fate, Func<bool> change)
+    {
         TaskCompletionSource done = new();
         agenda.After(fate == Fate.Late ? chance.LateTime() : chance.CallTime(), () =>
         {
-            bool isOvertaken = _rows.GetValueOrDefault(grain)?.Tag != expected?.Tag;
-            if (!isOvertaken && fate is not (Fate.Refused or Fate.Lost))
-            {
-                if (next is null) _rows.Remove(grain);
-                else _rows[grain] = next;
-                Writes[type] = Writes.GetValueOrDefault(type) + 1;
-            }
-
+            bool isDone = fate is not (Fate.Refused or Fate.Lost) && change();
             if (fate is not (Fate.Usual or Fate.Late)) done.SetException(new OrleansException("The state cannot be written."));
-            else if (isOvertaken) done.SetException(new InconsistentStateException("Somebody else has written."));
+            else if (!isDone) done.SetException(new InconsistentStateException("Somebody else has written."));
             else done.SetResult();
         });
         return done.Task;
