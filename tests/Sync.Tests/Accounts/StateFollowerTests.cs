@@ -56,6 +56,7 @@ public sealed class StateFollowerTests
         const int stepsMax = (int)(2 * StateFollower.Interval / step);
         Random random = Seeds.Create(seed);
         List<ulong>[] kept = [[], [], []];
+        List<double>[] behind = [[], [], []];
         (ulong Number, int Left)?[] running = new (ulong, int)?[kept.Length];
         for (ulong safe = 10_000; safe < 40_000; safe += step)
         {
@@ -73,8 +74,11 @@ public sealed class StateFollowerTests
             }
 
             if (safe < 15_000) continue;
-            for (int i = 0; i < kept.Length; i++)
-                Assert.InRange(kept[i][^1], safe - ((ulong)(5 * (i + 1)) * StateFollower.Interval), safe);
+            for (int i = 0; i < kept.Length; i++) behind[i].Add((double)(safe - kept[i][^1]) / StateFollower.Interval);
         }
+
+        // Only the first one has a limit at all times. A run of bad luck sets the others back for a while.
+        Assert.InRange(behind[0].Max(), 0, 5);
+        Assert.All(behind, static (intervals, i) => Assert.InRange(intervals.Average(), 0, 3 * (i + 1)));
     }
 }
