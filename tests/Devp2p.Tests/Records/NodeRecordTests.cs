@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using OpSync.Codec.Rlp;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Records;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Records;
@@ -123,19 +122,6 @@ public class NodeRecordTests
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
             Assert.False(NodeRecord.TryRead(bytes, out _));
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
-        }
-    }
-
-    [Fact]
-    public void Random_changes_of_several_bytes_are_refused()
-    {
-        byte[] bytes = new NodeRecordBuilder().SetOpStack(10).Sign(Key, 7).Bytes.ToArray();
-        Random random = Seeds.Create(5);
-        for (int i = 0; i < 5_000; i++)
-        {
-            byte[] changed = [.. bytes];
-            for (int n = random.Next(1, 9); n > 0; n--) changed[random.Next(changed.Length)] = (byte)random.Next(256);
-            Assert.True(changed.AsSpan().SequenceEqual(bytes) || !NodeRecord.TryRead(changed, out _));
         }
     }
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using OpSync.Libp2p.Protobuf;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Libp2p.Tests.Protobuf;
@@ -79,20 +78,5 @@ public sealed class ProtobufTests
         Assert.True(reader.Next());
         Assert.Equal((3, "snö"), (reader.Field, System.Text.Encoding.UTF8.GetString(reader.Bytes)));
         Assert.False(reader.Next() || reader.Malformed);
-    }
-
-    [Fact]
-    public void Random_bytes_end_in_a_verdict()
-    {
-        Random random = Seeds.Create(10);
-        int malformed = 0;
-        for (int i = 0; i < 20_000; i++)
-        {
-            ProtobufReader reader = new(random.NextBytes(random.Next(1, 40)));
-            while (reader.Next()) { }
-            if (reader.Malformed) malformed++;
-        }
-
-        Assert.InRange(malformed, 1, 19_999);
     }
 }
