@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using OpSync.Cluster.Kit;
-using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;
@@ -13,11 +12,9 @@ public sealed class UpgradeTests(ClusterFixture fixture)
 {
     private const int Silos = 2, Gateway = Silos, Step = 400;
 
-    /// <summary>In the first one, each gateway meets both kinds of silo.</summary>
-    public static TheoryData<int[]> Orders => new(((int[][])[[1, Gateway, 0], [0, 1, Gateway]])[..Rounds.Of(1, 2)]);
-
     [Theory]
-    [MemberData(nameof(Orders))]
+    [InlineData(new[] { 1, Gateway, 0 })]   // each gateway meets both kinds of silo
+    [InlineData(new[] { 0, 1, Gateway })]
     public async Task Silos_of_the_last_release_and_of_today_work_side_by_side(int[] order)
     {
         ReleasedProgram program = await ReleasedProgram.GetAsync("b6754b9c");

@@ -51,7 +51,7 @@ public sealed partial class LogTests(SharedChains chains)
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();
 
-        string log = (await Opsync.RunAsync([.. chain.Sync(temp["target"]), "--verbose"])).ExpectExit(0).Error;
+        string log = (await Opsync.RunApartAsync([.. chain.Sync(temp["target"]), "--verbose"])).ExpectExit(0).Error;
 
         Assert.Contains(" starts: ", log, StringComparison.Ordinal);
         Assert.DoesNotMatch(Libraries, Frame().Replace(log, ""));

@@ -28,7 +28,7 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         await MismatchAsync([_chain.Server.Address, second.Address]);
 
         // The word of one alone takes the time in which others could be heard.
-        if (SharedChains.IsLong) await MismatchAsync([_chain.Server.Address]);
+        await MismatchAsync([_chain.Server.Address]);
 
         // The mistake costs nothing: the right anchor then works on the same directory.
         (await SyncAsync(["--peer", _chain.Server.Address, "--anchor", _chain.Anchor])).ExpectExit(0);

@@ -27,10 +27,11 @@ public sealed class PayloadByNumberTests : IDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Each kind of key on each side; in long runs every pair.</summary>
-    public static TheoryData<string, string> Identities => Rounds.AreMany
-        ? new() { { "secp256k1", "secp256k1" }, { "secp256k1", "ed25519" }, { "ed25519", "secp256k1" }, { "ed25519", "ed25519" } }
-        : new() { { "secp256k1", "ed25519" }, { "ed25519", "secp256k1" } };
+    /// <summary>Each kind of key with each.</summary>
+    public static TheoryData<string, string> Identities => new()
+    {
+        { "secp256k1", "secp256k1" }, { "secp256k1", "ed25519" }, { "ed25519", "secp256k1" }, { "ed25519", "ed25519" },
+    };
 
     [Theory]
     [MemberData(nameof(Identities))]

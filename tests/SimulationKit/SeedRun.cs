@@ -21,8 +21,8 @@ public static class SeedRun
     /// <summary>A long run plays worlds of each kind for this time.</summary>
     private static readonly TimeSpan s_long = TimeSpan.FromSeconds(40);
 
-    /// <summary>Plays the worlds of one kind that the environment asks for: one seed, that many, for a time in a long run, or the
-    /// usual ones.</summary>
+    /// <summary>Plays the worlds of one kind that the environment asks for: one seed, that many, or the usual number. A long
+    /// run goes on with more for a time.</summary>
     /// <param name="usual">How many, where nothing else is said.</param>
     /// <param name="run">Runs one, and says what went wrong.</param>
     /// <returns>What failed, at most three of them in full.</returns>
@@ -31,9 +31,7 @@ public static class SeedRun
         if (Number(SeedVariable) is { } one) return run(one) ?? "";
         int first = Number(FirstVariable) ?? 0;
         if (Number(CountVariable) is { } count) return Faults(first, count, run);
-        return Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1"
-            ? Faults(first, int.MaxValue - first, run, s_long)
-            : Faults(first, usual, run);
+        return Faults(first, usual, run, Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? s_long : TimeSpan.Zero);
     }
 
     /// <summary>Says what went wrong in a world, how to play it again, and what happened last.</summary>
@@ -51,19 +49,23 @@ public static class SeedRun
 
     /// <summary>Runs seeds of any kind of world on all cores.</summary>
     /// <param name="first">First seed.</param>
-    /// <param name="count">How many.</param>
+    /// <param name="count">How many at least.</param>
     /// <param name="run">Runs one, and says what went wrong.</param>
-    /// <param name="time">None begins later than this.</param>
+    /// <param name="time">Further ones begin until this is over.</param>
     /// <returns>What failed, at most three of them in full.</returns>
-    public static string Faults(int first, int count, Func<int, string?> run, TimeSpan? time = null)
+    public static string Faults(int first, int count, Func<int, string?> run, TimeSpan time = default)
     {
         long began = Stopwatch.GetTimestamp();
         ConcurrentDictionary<int, string> faults = [];
-        ParallelOptions all = new() { MaxDegreeOfParallelism = Environment.ProcessorCount };
-        Parallel.For(first, first + count, all, (seed, loop) =>
+        int begun = 0;
+        Parallel.For(0, Environment.ProcessorCount, _ =>
         {
-            if (run(seed) is { } fault) faults[seed] = fault;
-            if (faults.Count >= FailuresMax || Stopwatch.GetElapsedTime(began) > time) loop.Stop();
+            while (faults.Count < FailuresMax)
+            {
+                int index = Interlocked.Increment(ref begun) - 1;
+                if (index >= count && Stopwatch.GetElapsedTime(began) >= time) break;
+                if (run(first + index) is { } fault) faults[first + index] = fault;
+            }
         });
         return string.Join('\n', faults.OrderBy(f => f.Key).Select(f => f.Value));
     }

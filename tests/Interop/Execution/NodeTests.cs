@@ -12,10 +12,9 @@ public sealed class NodeTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public static TheoryData<bool> Forks => Rounds.AreMany ? [true, false] : [true];
-
     [Theory]
-    [MemberData(nameof(Forks))]
+    [InlineData(true)]
+    [InlineData(false)]
     public async Task Ten_clients_follow_a_chain_that_is_fetched_once(bool isPrague)
     {
         using TempDirectory directory = new();
