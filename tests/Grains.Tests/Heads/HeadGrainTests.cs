@@ -37,6 +37,15 @@ public sealed class HeadGrainTests
         Assert.Equal((100UL, 0UL, HeadSource.Signature), (report.From, report.Missing, report.Unsafe?.By));
     }
 
+    [Fact]
+    public async Task Signer_that_was_read_from_l1_reaches_the_grain()
+    {
+        await using World world = await World.StartAsync(
+            new WorldOptions { Following = Signed.Following with { IsNetworkSigner = true } });
+        await Heads(world).SignerRead(new SignerNews($"{Sequencer.Address}"));
+        Assert.Equal("L1", (await Heads(world).GetReport()).SignerFrom);
+    }
+
     /// <summary>What ae2fa5ad wrote while source and sequencer disagreed and no peer had the blocks of the source: 17 open
     /// ranges, which overlap. Each line has the grain, its key, the name of the state, and its JSON.</summary>
     [Fact]

@@ -29,9 +29,6 @@ internal sealed class Crowd
     /// <summary>Blocks given by hash so far.</summary>
     public (string Peer, ulong Number)[] ByHash => [.. _byHash];
 
-    /// <summary>How long each question by hash was to take, in order.</summary>
-    public ConcurrentQueue<TimeSpan> TimeLimits { get; } = new();
-
     public void NoteByHash(string peer, ulong number) => _byHash.Enqueue((peer, number));
 
     public void Add(ScriptedPeer peer) => _peers[peer.Id] = peer;

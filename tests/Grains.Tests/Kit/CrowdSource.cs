@@ -67,7 +67,6 @@ internal sealed class CrowdSource(
 
     private async Task<Answer> AnswerAsync(TestChain chain, AncestorsQuestion question)
     {
-        crowd.TimeLimits.Enqueue(question.TimeLimit);
         ulong at = TestChain.Last;
         while (at > 0 && chain.HashAt(at) != question.Hash) at--;
         if (at == 0) return new Answer(FetchOutcome.NotFound);
@@ -82,19 +81,17 @@ internal sealed class CrowdSource(
         return new Answer(FetchOutcome.Good, blocks.ToArray());
     }
 
-    private byte[] Write(TestChain chain, HeadersQuestion question)
+    private static byte[] Write(TestChain chain, HeadersQuestion question)
     {
-        scripted.NoteHeaders();
-        int count = Math.Min(question.Count, scripted.HeadersMax);
         byte[] target = new byte[HeadersWriter.SizeMax(question.Count)];
         HeadersWriter writer = new(target);
-        for (int i = 0; i < count; i++)
+        for (int i = 0; i < question.Count; i++)
         {
             BlockId id = chain.IdAt(question.Number - (ulong)i);
             writer.Commit(HeaderExtractor.Extract(chain.Spec, chain.WireAt(id.Number), id, writer.Next));
         }
 
-        writer.End(count < question.Count ? BulkEnd.Capped : BulkEnd.Complete, TimeSpan.Zero);
+        writer.End(BulkEnd.Complete, TimeSpan.Zero);
         return target[..writer.Written];
     }
 }

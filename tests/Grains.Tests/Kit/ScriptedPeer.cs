@@ -13,7 +13,7 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
 {
     private volatile TaskCompletionSource? _gate;
     private int _open;
-    private int _late, _headersAsked;
+    private int _late;
     private int _inFlight;
     private int _inFlightMost;
 
@@ -39,19 +39,8 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
     /// <summary>Whether a dial succeeds.</summary>
     public bool IsReachable { get; set; } = true;
 
-    /// <summary>Chains it says it serves; null before it said anything.</summary>
-    public ulong[]? Chains { get; set; } = [TestChain.Id];
-
     /// <summary>The chain whose headers it gives; null if it gives none.</summary>
     public TestChain? Headers { get; set; }
-
-    /// <summary>Headers in one of its answers at most.</summary>
-    public int HeadersMax { get; set; } = int.MaxValue;
-
-    /// <summary>Questions for headers that it answered.</summary>
-    public int HeadersAsked => Volatile.Read(ref _headersAsked);
-
-    public void NoteHeaders() => Interlocked.Increment(ref _headersAsked);
 
     /// <summary>The chain whose blocks it gives by hash; null if it gives none so.</summary>
     public TestChain? Ancestors { get; set; }
@@ -79,11 +68,6 @@ internal sealed class ScriptedPeer(string id, Func<ulong, CancellationToken, Tas
         await Task.Delay(TimeSpan.FromMilliseconds(200), token);
         return new PeerAnswer(null, FetchOutcome.Timeout);
     });
-
-    /// <summary>Gives no answer to the first requests.</summary>
-    public static ScriptedPeer Busy(string id, int requests) => new(id, (number, _) => Task.FromResult(
-        Interlocked.Decrement(ref requests) >= 0
-            ? new PeerAnswer(null, FetchOutcome.Timeout) : new PeerAnswer(TestChain.Right.WireAt(number))));
 
     public static ScriptedPeer Lacking(string id, Func<ulong, bool> lacks) =>
         Of(id, number => lacks(number) ? [(byte)ResultCode.NotFound] : TestChain.Right.WireAt(number));

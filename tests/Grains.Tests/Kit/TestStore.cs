@@ -27,12 +27,6 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     /// <summary>Set: the next raising of ranks fails, once.</summary>
     public volatile bool FailRaiseOnce;
 
-    /// <summary>Set: done once, right after ranks were raised.</summary>
-    public Func<Task>? AfterRaise;
-
-    /// <summary>Set: ranks cannot be lowered.</summary>
-    public Func<Exception?>? FailLower { get; set; }
-
     /// <summary>Set: the islands of some heights cannot be looked up.</summary>
     public Func<BlockRange, Exception?>? FailIslands { get; set; }
 
@@ -96,7 +90,7 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         Alive().RepointAsync(blocks, rank, cancellationToken);
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken) =>
-        FailLower?.Invoke() is { } failure ? throw failure : Alive().LowerRankAsync(range, most, cancellationToken);
+        Alive().LowerRankAsync(range, most, cancellationToken);
 
     public async ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken)
     {
@@ -107,7 +101,6 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         }
 
         await Alive().RaiseRankAsync(anchor, first, cancellationToken);
-        if (Interlocked.Exchange(ref AfterRaise, null) is { } then) await then();
     }
 
     public ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken) =>

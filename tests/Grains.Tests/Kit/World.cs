@@ -117,15 +117,7 @@ internal sealed class World : IAsyncDisposable
         foreach (IServiceProvider silo in Silos.Services) silo.GetRequiredService<CrowdLinks>().Lose(new PeerKey(peer));
     }
 
-    /// <summary>What the links know of a peer changed.</summary>
-    public void Tell(string peer)
-    {
-        foreach (IServiceProvider silo in Silos.Services) silo.GetRequiredService<CrowdLinks>().Tell(new PeerKey(peer));
-    }
-
     public IPeerGrain Peer(string id) => Grains.GetPeer(id);
-
-    public IBlockGrain Block(ulong number) => Grains.GetBlock(TestChain.Id, number);
 
     public ISyncRangeGrain Range(string id) => Grains.GetRange(TestChain.Id, id);
 

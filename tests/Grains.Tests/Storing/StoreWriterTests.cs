@@ -129,6 +129,26 @@ public sealed class StoreWriterTests
         Assert.Equal(facts.Id, (await done.Task)!.Value.Block);
     }
 
+    [Fact]
+    public async Task Block_that_a_full_queue_refuses_stays_with_its_owner_and_is_taken_later()
+    {
+        await using World world = await World.StartAsync(new WorldOptions { Writer = new StoreWriterOptions { QueueMax = 1 } });
+        StoreWriter writer = world.Service<StoreWriter>();
+        Buffer owner = new();
+        StoreJob third = JobOf(world, 3, owner);
+        world.Store.Hold();
+        Assert.True(writer.TryEnqueue(JobOf(world, 1, new Buffer())));
+        await World.UntilAsync(() => Task.FromResult(world.Store.AppendsTried == 1), "The writer does not begin.");
+        Assert.True(writer.TryEnqueue(JobOf(world, 2, new Buffer())));
+
+        Assert.False(writer.TryEnqueue(third));
+        Assert.Equal((false, false), (writer.IsQueued(TestChain.Id, TestChain.Right.HashAt(3)), owner.IsBack));
+
+        world.Store.Release();
+        await World.UntilAsync(() => Task.FromResult(writer.TryEnqueue(third)), "The queue stays full.");
+        await World.UntilAsync(() => Task.FromResult(world.Store.Durable.Count == 3), "The third block is not stored.");
+    }
+
     /// <summary>A disk that has no room for ranges takes the newest blocks for a while.</summary>
     [Fact]
     public async Task Block_that_somebody_waits_for_does_not_queue_behind_a_range_that_the_store_refuses()
@@ -156,8 +176,8 @@ public sealed class StoreWriterTests
         StoreWriter writer = world.Service<StoreWriter>();
         Buffer first = new(), second = new();
         world.Store.Hold();
-        Enqueue(first);
-        Enqueue(second);
+        Assert.True(writer.TryEnqueue(JobOf(world, 7, first)));
+        Assert.True(writer.TryEnqueue(JobOf(world, 7, second)));
         await World.UntilAsync(() => Task.FromResult(world.Store.AppendsTried == 1), "The writer does not begin.");
         Assert.Equal((false, true), (first.IsBack, second.IsBack));
 
@@ -166,15 +186,6 @@ public sealed class StoreWriterTests
         StoredHeader header = Assert.Single(
             await world.Store.ReadHeadersAsync(7, TrustRank.Signed, 10, TestContext.Current.CancellationToken));
         Assert.Equal(TestChain.Right.HashAt(7), Keccak256.Hash(header.Rlp));
-
-        void Enqueue(Buffer owner)
-        {
-            var facts = TestChain.Right[7];
-            StoredBlock block = new(7, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(7));
-            PaidBytes paid = new(world.Budget, urgent: false, owner);
-            Assert.True(paid.TryGrow(block.Wire.Length));
-            Assert.True(writer.TryEnqueue(new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid)));
-        }
     }
 
     [Fact]
@@ -231,6 +242,15 @@ public sealed class StoreWriterTests
             StoreJob job = new(TestChain.Id, new AppendItem(block, rank), null, paid);
             Assert.True(writer.TryEnqueue(isAwaited ? job with { Done = static _ => { } } : job));
         }
+    }
+
+    private static StoreJob JobOf(World world, ulong number, Buffer owner)
+    {
+        var facts = TestChain.Right[number];
+        StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
+        PaidBytes paid = new(world.Budget, urgent: false, owner);
+        Assert.True(paid.TryGrow(block.Wire.Length));
+        return new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid);
     }
 
     private sealed class Buffer : IDisposable

@@ -80,14 +80,16 @@ public sealed class BanTests
         Assert.Empty(_world.ChainReport.BannedPeerIds);
     }
 
-    /// <param name="slept">Seconds that the process was frozen just before.</param>
+    /// <summary>The block is for some seconds. The process is frozen for some, and then the operator ends the block.</summary>
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(10, false)]
-    [InlineData(10, true)]
-    public void Peer_whose_block_ends_is_dialled(int slept, bool failsToWrite)
+    [InlineData(5, 0, false)]
+    [InlineData(5, 10, false)]
+    [InlineData(5, 10, true)]
+    [InlineData(60, 10, false)]
+    [InlineData(60, 10, true)]
+    public void Peer_whose_block_ends_is_dialled(int seconds, int slept, bool failsToWrite)
     {
-        _world.Wait(Grain.Block(_world.Now.AddSeconds(5)));
+        _world.Wait(Grain.Block(_world.Now.AddSeconds(seconds)));
         if (failsToWrite) _world.Disk.Unwritable.Add("peer");
         _world.Time.Slept += TimeSpan.FromSeconds(slept);
 

@@ -51,6 +51,19 @@ public sealed class QuarantineTests
         Assert.Equal((PromoteVerdict.Busy, 3), (Promote(0), Held));
         _world.Pass(1);
         Assert.Equal(PromoteVerdict.Queued, Promote(0));
+        _world.Pass(1);
+        _world.Holds(Number, Number);
+        Assert.Equal(0, Held);
+    }
+
+    [Fact]
+    public void Block_that_two_ranges_promote_waits_for_the_store_once()
+    {
+        for (int range = 0; range < 2; range++)
+        {
+            Hold(0);
+            Assert.Equal((PromoteVerdict.Queued, 1), (Promote(0), Held));
+        }
     }
 
     [Fact]

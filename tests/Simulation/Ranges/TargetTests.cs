@@ -111,12 +111,12 @@ public sealed class TargetTests
     }
 
     [Fact]
-    public void Busy_source_is_asked_again()
+    public void Silent_source_is_asked_again()
     {
-        Add(Giving("busy") with { Manner = Manner.Silent });
+        Add(Giving("silent") with { Manner = Manner.Silent });
         Post(To(405) with { Number = null });
-        _world.Until(() => _world.Record("busy").Questions.Count == 2);
-        _world.Record("busy").Plan = Giving("busy");
+        _world.Until(() => _world.Record("silent").Questions.Count == 2);
+        _world.Record("silent").Plan = Giving("silent");
         UntilAllAreComplete();
     }
 
