@@ -23,6 +23,9 @@ public sealed class SimStore(SimChain chain) : IBlockStore
     /// may throw.</summary>
     public Action<string, ulong> Before { get; set; } = static (_, _) => { };
 
+    /// <summary>A call that raises ranks is answered once this is done.</summary>
+    public Task Raising { get; set; } = Task.CompletedTask;
+
     public bool Has(Hash32 hash) => _blocks.ContainsKey(hash);
 
     /// <summary>The canonical entry of a height, or null.</summary>
@@ -67,7 +70,7 @@ public sealed class SimStore(SimChain chain) : IBlockStore
     {
         Before(nameof(RaiseRankAsync), first);
         _rows.Raise(anchor, first);
-        return default;
+        return new ValueTask(Raising);
     }
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken)

@@ -118,7 +118,7 @@ internal sealed class StateSyncGrain(
         {
             await store.AddRootAsync(new StateRoot(block.Value, root), CancellationToken.None);
             (entry.State, entry.Ended) = (StateSyncState.Complete, entry.Began);
-            if (_book.Keep(entry.Hash)) await WriteAsync();
+            if (_book.Keep(entry.Hash) || IsUnwritten) await WriteAsync();
             return new StatePosted(ReportOf(entry));
         }
 

@@ -146,9 +146,7 @@ internal sealed partial class ChainGrain(
     {
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return false;
         await TakeCommandAsync();
-        if (range.Paused && !on) PutLast(range);   // those that took over from it keep what they have begun
-        range.Paused = on;
-        await WriteAsync();
+        await NotePauseAsync(range, on);
         await GrainFactory.GetRange(ChainId, rangeId).Pause(on);
         await TellRangesAsync();
         return true;
@@ -237,9 +235,18 @@ internal sealed partial class ChainGrain(
     private async Task<RangeReport> ReviewAsync(ChainDocument.OpenRange range)
     {
         RangeReport report = await StartAsync(range, await FollowAnchorAsync(range));
+        bool isPaused = report.State == RangeState.Paused;
         if (report.State.HasEnded()) await CloseAsync(range.Id);
+        else if (isPaused != range.Paused) await NotePauseAsync(range, isPaused);   // an order failed before the range had it
         else if (Shared.Before(range.Id).Any()) await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
+    }
+
+    private Task NotePauseAsync(ChainDocument.OpenRange range, bool on)
+    {
+        if (range.Paused && !on) PutLast(range);   // those that took over from it keep what they have begun
+        range.Paused = on;
+        return WriteAsync();
     }
 
     private async Task RaiseAsync()

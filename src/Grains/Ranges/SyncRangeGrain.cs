@@ -58,6 +58,9 @@ internal sealed partial class SyncRangeGrain(
     /// <summary>True once the range was ordered, until it has ended.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
 
+    /// <summary>Nobody hears of an end before it is written: the chain would forget the range for good.</summary>
+    private RangeState WrittenState => _endWrite.IsCompletedSuccessfully ? Document.State : _beforeEnd;
+
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         bool isStop = reason.ReasonCode == DeactivationReasonCode.ShuttingDown;
@@ -71,7 +74,7 @@ internal sealed partial class SyncRangeGrain(
         shares.Leave(_key);
 
         // The service orders ranges for itself all day: what became of one interests nobody after its end.
-        return Document.IsOwn && Document.State.HasEnded() ? TryAsync(ForgetAsync()) : Task.CompletedTask;
+        return Document.IsOwn && WrittenState.HasEnded() ? TryAsync(ForgetAsync()) : Task.CompletedTask;
     }
 
     public async Task<RangeReport> Start(RangeOrder order)
@@ -163,15 +166,17 @@ internal sealed partial class SyncRangeGrain(
     {
         if (!IsOpen) return;
         Document.State = on ? RangeState.Paused : RangeState.Running;
-        await WriteAsync();
         _trace.Note(on ? "paused" : "resumed");
         Step(new RangeEvent.Pause(on));
+        await WriteAsync();
     }
 
     public async Task Cancel()
     {
         Step(new RangeEvent.Cancel());
-        if (_runner is null && IsOpen && !await TryAsync(WriteEndAsync(RangeState.Cancelled))) DeactivateOnIdle();
+
+        // It is still open if it has no core, or if that has ended already and the store is being put in order.
+        if (IsOpen && !await TryAsync(WriteEndAsync(RangeState.Cancelled))) DeactivateOnIdle();
         await _endWrite;
     }
 
@@ -250,6 +255,8 @@ internal sealed partial class SyncRangeGrain(
                 if (_raiseRank) await store.RaiseRankAsync(document.ToTarget().Anchor, document.First, CancellationToken.None);
             }
 
+            if (!IsOpen) return;   // cancelled meanwhile
+
             // After a crash before this write, the next poke starts the range again. It finds its blocks in the store and ends.
             document.Ended = time.GetUtcNow();
             document.EndText = text;   // even if complete: other blocks may stay canonical at its heights
@@ -270,7 +277,6 @@ internal sealed partial class SyncRangeGrain(
         }
     }
 
-    /// <summary>Nobody hears of an end before it is written: the chain would forget the range for good.</summary>
     private Task WriteEndAsync(RangeState end)
     {
         (_beforeEnd, Document.State) = (Document.State, end);
@@ -295,7 +301,7 @@ internal sealed partial class SyncRangeGrain(
     {
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
         RangeStatus? status = _runner?.Status;
-        RangeState where = _endWrite.IsCompletedSuccessfully ? Document.State : _beforeEnd;
+        RangeState where = WrittenState;
         bool done = where == RangeState.Complete;
         return new RangeReport
         {

@@ -216,4 +216,23 @@ public sealed class PostTests
 
         void Cancel() => world.Wait(world.ChainGrain.CancelRange(range));
     }
+
+    [Fact]
+    public void Range_that_is_cancelled_while_it_raises_ranks_stays_cancelled()
+    {
+        World world = Start(Honest());
+        world.Store().Import(1, 40, Signed);
+        TaskCompletionSource raised = new();
+        world.Store().Raising = raised.Task;
+        string range = world.Post(Wish(1, 40));
+        world.Pass(1);
+
+        world.Wait(world.ChainGrain.CancelRange(range));
+        Assert.Equal(RangeState.Cancelled, world.Range(range).State);
+        raised.SetResult();
+        world.Pass(1);
+
+        world.Restart();
+        Assert.Equal(RangeState.Cancelled, world.Range(range).State);
+    }
 }

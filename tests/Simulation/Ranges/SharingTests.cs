@@ -107,6 +107,21 @@ public sealed class SharingTests
     }
 
     [Fact]
+    public void Nobody_waits_for_a_paused_range_that_could_not_be_resumed()
+    {
+        World world = Start(Honest());
+        string paused = world.Post(Wish(1, 300));
+        world.Wait(world.ChainGrain.PauseRange(paused, on: true));
+        world.Disk.Unwritable.Add("chain");
+        Assert.ThrowsAny<OrleansException>(() => world.Wait(world.ChainGrain.PauseRange(paused, on: false)));
+        world.Disk.Unwritable.Clear();
+
+        world.Completes(world.Post(Wish(100, 300)));
+
+        Assert.Equal(RangeState.Paused, world.Range(paused).State);
+    }
+
+    [Fact]
     public void Urgent_range_lends_its_priority_to_the_one_it_waits_for()
     {
         World world = Start();
