@@ -64,7 +64,7 @@ public sealed class EndpointLinkTests : IAsyncDisposable
             Assert.Equal("it is asked too much, and left alone for 3 s", state.Problem);
 
             _refusal = null;
-            await _time.WhenArmedAsync(1, Token);
+            await WhenPausedAsync();
             _time.Advance(TimeSpan.FromSeconds(3));
             await WhenToldAsync(isConnected: true);
         }
@@ -78,13 +78,16 @@ public sealed class EndpointLinkTests : IAsyncDisposable
         _refusal = (401, 0);
         await AskAsync();
         await WhenToldAsync(isConnected: false);
-        await _time.WhenArmedAsync(1, Token);
+        await WhenPausedAsync();
         int before = _endpoint.Requests;
         for (int i = 0; i < 5; i++) await AskAsync();
         _time.Advance(TimeSpan.FromSeconds(1.25));
         await WhenToldAsync(isConnected: false);
         Assert.Equal(before + 5 + 1, _endpoint.Requests);
     }
+
+    /// <summary>The link's loop has a timer all the time, so the pause is the second one.</summary>
+    private Task WhenPausedAsync() => _time.WhenArmedAsync(2, Token);
 
     private async Task AskAsync()
     {

@@ -157,9 +157,8 @@ public sealed class NodeFinderTests
         {
             await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), static n => n > 0);
             int before = Volatile.Read(ref _asked);
+            _time.Advance(TimeSpan.FromSeconds(3));   // while it waits for the answer, so the next look follows at once
             _answers.Writer.TryWrite(addresses);
-            await _time.WhenArmedAsync(1, Token);   // the pause until the next look
-            _time.Advance(TimeSpan.FromSeconds(3));
             await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), n => n > before);
         }
 
