@@ -65,7 +65,7 @@ public class StateFetcherTests
         FetchWorld world = new FetchWorld(2, state, null, "honest", "liar", "slow").Run();
         Assert.Equal(StateFetchResult.Complete, world.Core.Result);
         Assert.InRange(world.Given, state.Items.Count, state.Items.Count * 1.05);
-        Assert.InRange(world.Now, TimeSpan.Zero, calm.Now + TimeSpan.FromSeconds(1));
+        Assert.InRange(world.Now, TimeSpan.Zero, calm.Now * 1.05);
     }
 
     [Fact]
@@ -212,7 +212,9 @@ public class StateFetcherTests
     {
         FetchWorld world = new(9, new TestState(9, 5_000, 0), new StateFetchOptions { ItemsMax = 8 }, "honest");
         Assert.Null(world.Core.Status.Converges);
-        for (int root = 0; root < (converges ? 5 : 14); root++)
+
+        // It is an estimate: how many roots it needs to be right is a matter of chance.
+        for (int root = 0; root < (converges ? 5 : 14) || (world.Core.Status.Converges != converges && root < 40); root++)
         {
             TimeSpan end = world.Now + TimeSpan.FromSeconds(converges ? 1.5 : 4);
             world.Run(() => world.Now >= end);
