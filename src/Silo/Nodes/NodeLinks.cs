@@ -135,11 +135,13 @@ internal sealed class NodeLinks(
     private static async Task<NodeReply> ChooseAsync(
         EngineCalls calls, StoredView stored, NodeStep.Choose choose, CancellationToken cancellationToken)
     {
-        bool isRight = await stored.VouchAsync(choose.Head, TrustRank.Signed, cancellationToken).ConfigureAwait(false) is not null
-            && await stored.VouchAsync(choose.Safe, TrustRank.Safe, cancellationToken).ConfigureAwait(false) == choose.Safe
-            && await stored.VouchAsync(
-                choose.Finalized, TrustRank.Finalized, cancellationToken).ConfigureAwait(false) == choose.Finalized;
-        return isRight ? await calls.ChooseAsync(choose).ConfigureAwait(false) : new NodeReply.Outdated();
+        foreach ((BlockId? block, TrustRank rankMin) in choose.Claims())
+        {
+            if (await stored.VouchAsync(block, rankMin, cancellationToken).ConfigureAwait(false) != block)
+                return new NodeReply.Outdated();
+        }
+
+        return await calls.ChooseAsync(choose).ConfigureAwait(false);
     }
 
     private static EarlyBlocks Listen(NewestBlocks newest)

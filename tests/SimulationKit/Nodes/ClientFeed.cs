@@ -47,9 +47,7 @@ public sealed class ClientFeed(IFedChain chain, ClientModel model, ClientPlan pl
                 NodeReply.Pushed pushed = Push(push, model.NewPayload);
                 return (pushed, ((pushed.Count + 1) * plan.Delay) + ((model.SidePayloads - sides) * s_sideBlock));
             case NodeStep.Choose choose:
-                bool isRight = Vouched(choose.Head, TrustRank.Signed) is not null
-                    && Vouched(choose.Safe, TrustRank.Safe) == choose.Safe
-                    && Vouched(choose.Finalized, TrustRank.Finalized) == choose.Finalized;
+                bool isRight = choose.Claims().All(c => Vouched(c.Block, c.RankMin) == c.Block);
                 if (plan.IsClamped) choose = choose with { Safe = choose.Safe ?? choose.Head };
                 else if (!isRight) return (new NodeReply.Outdated(), default);
                 World.OnChoose(choose, said);
