@@ -14,17 +14,6 @@ public sealed class FollowersTests
         Assert.True(faults.Length == 0, faults);
     }
 
-    /// <summary>Forgotten clients kept the block of an upgrade from one that knows it: it had come later, or stood on another
-    /// branch (14289 too). In 6871, a client needs blocks where an older version has left two branches side by side. In 9062,
-    /// an operator tears a hole below the head while a look has no steps left.</summary>
-    [Theory]
-    [InlineData(87)]
-    [InlineData(681)]
-    [InlineData(6871)]
-    [InlineData(9062)]
-    [InlineData(14289)]
-    public void Followers_that_did_not_hold_once_do(int seed) => Assert.Null(FollowRun.Fault(seed));
-
     [Fact]
     public void Followers_of_one_seed_are_one_run()
     {

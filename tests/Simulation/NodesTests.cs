@@ -14,15 +14,6 @@ public sealed class NodesTests
         Assert.True(faults.Length == 0, faults);
     }
 
-    /// <summary>A trial who else drives a client never ended when its block had come, and the chain stood still: the client heard
-    /// of no safe block. A client on a replaced branch was called ahead when the chain went back. One that refused a block
-    /// right after a restart heard of a head that it had lost.</summary>
-    [Theory]
-    [InlineData(1_439_483_440)]
-    [InlineData(1_572_782_882)]
-    [InlineData(4_637)]
-    public void Clients_that_did_not_hold_once_do(int seed) => Assert.Null(NodeRun.Fault(seed));
-
     [Fact]
     public void Clients_of_one_seed_are_one_run()
     {

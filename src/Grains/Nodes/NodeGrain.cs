@@ -15,7 +15,8 @@ using Orleans.Runtime.Placement;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Carries out what a <see cref="NodeFeed"/> decides for one node. The silo makes the calls.</summary>
+/// <summary>Keeps the settings of one node, and gives its <see cref="NodeRunner"/> what it needs. The silo makes the
+/// calls.</summary>
 /// <remarks>Where to go on is no state of this grain: the node says which blocks it has. So after a crash another silo goes on
 /// there.</remarks>
 [GrainType("node")]
@@ -23,19 +24,15 @@ internal sealed class NodeGrain(
     [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     SecretBox box, INodeLinks links, ChainNews news, INodeHomes homes, IHeadWatch watch, TimeProvider time,
     ILogger<NodeGrain> log)
-    : GrainWithDocument<NodeDocument>(state, new Epoch(time)), INodeGrain, IRemindable
+    : GrainWithDocument<NodeDocument>(state, new Epoch(time)), INodeGrain, IRemindable, INodeWorld
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan WritePeriod = TimeSpan.FromMinutes(1);
-
-    /// <summary>The chain hears this often what the client has executed, and that nothing has changed.</summary>
-    private static readonly TimeSpan SayPeriod = TimeSpan.FromSeconds(2), SayAgainPeriod = TimeSpan.FromSeconds(30);
 
     /// <summary>It moves to another silo no more often than this.</summary>
     private static readonly TimeSpan StayMin = TimeSpan.FromMinutes(5);
 
     private NodeFeed? _feed;
+    private (NodeAddress Node, ChainSpec Chain) _fed;   // by this feed
     private NodeTip? _tip;
     private HeadsReport? _heads;
     private readonly SteadyTime _steady = new(time);
@@ -43,22 +40,18 @@ internal sealed class NodeGrain(
     private readonly PauseEnd _ofAll = new(new SteadyTime(BootTime.Of(time)));
     private (NodeStep Step, Instant Since)? _doing;
     private string? _fault;
-    private ClientStanding? _said;
-    private long _saidAt;
     private Task _running = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
     private IGrainTimer? _timer;
     private string? _rangeId;
     private readonly long _cameAt = time.GetTimestamp();
-    private long _writtenAt;
     private long _failedCalls;
-    private int _returns;   // of this feed, as far as they are written down
     private BlockPace _pace;
 
     private string Name => this.GetPrimaryKeyString();
 
     /// <summary>For the feed: nobody is left alone for longer when the machine's clock is set.</summary>
-    private Instant Now => _steady.Now;
+    public Instant Now => _steady.Now;
 
     private bool IsKnown => Document.ChainId != 0;
 
@@ -276,27 +269,14 @@ internal sealed class NodeGrain(
                 Document.ChainId, Document.Kind, new Uri(Document.Url),
                 Document.JwtSecret is { } secret ? new JwtSecret(secret) : null, Document.SkipsStartCheck,
                 Document.Rpc is { } rpc ? new Uri(rpc) : null);
-            NodeFeed feed = _feed = MakeFeed(chain.Spec);
-            _said = null;
-            while (!stop.IsCancellationRequested)
+            (_feed, _fed) = (MakeFeed(chain.Spec), (node, chain.Spec));
+            NodeMemory memory = new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns);
+            await new NodeRunner(Name, _feed, memory, this)
             {
-                // Before each step: the chain may have changed.
-                (_heads, NodeTip? tip) = await news.FindAsync(Document.ChainId).WaitAsync(stop);
-                _tip = Trail is { } trail ? await FindTipAsync(trail, tip, chain.Spec, stop) : tip;
-                _fault = null;
-                switch (feed.Next(_tip, Now))
-                {
-                    case NodeStep.Wait { IsForNews: true } wait:
-                        using (wait.Taken is { } taken && Trail is null ? links.ExpectBlock(node, taken, stop) : null)
-                            await news.WaitAsync(Document.ChainId, _heads.Sequence, wait.Most, stop);
-                        break;
-                    case NodeStep.Wait pause: await Task.Delay(pause.Most, time, stop); break;
-                    case NodeStep.Fetch fetch: feed.On(await OrderAsync(fetch), Now); break;
-                    case var step: feed.On(await AskAsync(node, step, stop), Now); break;
-                }
-
-                await NoteAsync(feed);
-            }
+                IsPaused = Document.IsHalted,
+                PausedAt = Document.PausedAt,
+                IsKeptSafe = Trail?.Rank > TrustRank.Signed,
+            }.RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -306,6 +286,43 @@ internal sealed class NodeGrain(
         {
             Log.CallFailed(log, $"node {Name}", e);   // nobody awaits this task, and the next tick begins again
             _fault = $"OpSync cannot go on with it for now: {e.GetBaseException().Message}";
+        }
+    }
+
+    async Task<NodeTip?> INodeWorld.FindTipAsync(CancellationToken stop)
+    {
+        (_heads, NodeTip? tip) = await news.FindAsync(Document.ChainId).WaitAsync(stop);
+        _tip = Trail is { } trail ? await FindTipAsync(trail, tip, _fed.Chain, stop) : tip;
+        _fault = null;
+        return _tip;
+    }
+
+    async Task INodeWorld.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
+    {
+        using IDisposable? early = wait.Taken is { } taken && Trail is null ? links.ExpectBlock(_fed.Node, taken, stop) : null;
+        await (wait.IsForNews
+            ? news.WaitAsync(Document.ChainId, _heads!.Sequence, wait.Most, stop) : Task.Delay(wait.Most, time, stop));
+    }
+
+    Task<NodeReply> INodeWorld.DoAsync(NodeStep step, CancellationToken stop) =>
+        step is NodeStep.Fetch fetch ? OrderAsync(fetch) : AskAsync(_fed.Node, step, stop);
+
+    Task INodeWorld.KeepAsync(NodeMemory memory)
+    {
+        (Document.Head, Document.Refused, Document.IsAlone, Document.Returns) = memory;
+        return WriteAsync();
+    }
+
+    async Task INodeWorld.SayAsync(ClientWord word)
+    {
+        try
+        {
+            await GrainFactory.GetHeads(Document.ChainId).ClientStands(
+                new ClientStanding(word.Node, word.Client, word.Machine, word.Executed, word.Refused, word.Run, word.IsWitness));
+        }
+        catch (Exception e) when (Outage.Is(e))
+        {
+            // It is said again soon. The node gets its blocks meanwhile.
         }
     }
 
@@ -336,7 +353,6 @@ internal sealed class NodeGrain(
 
     private NodeFeed MakeFeed(ChainSpec chain)
     {
-        _returns = 0;
         if (Document.IsHalted || Document.HasSupernode) return new Onlooker(Document.Kind, Document.Refused, Now);
         if (Document.Kind == NodeKind.OpNode) return new OpNodeQueue(Now, Document.Head?.Number, chain.Genesis.Number);
         ulong newest = chain.ExpectedNumberAt((ulong)time.GetUtcNow().ToUnixTimeSeconds()) ?? chain.Genesis.Number;
@@ -375,41 +391,6 @@ internal sealed class NodeGrain(
         _rangeId = posted.RangeId;
         return new NodeReply.Ordered(
             posted.Refusal is { } refusal ? $"{blocks}: {refusal}" : $"{blocks} yet. They are being fetched.");
-    }
-
-    /// <summary>Writes down what must not be forgotten, and now and then where the node stands.</summary>
-    private async Task NoteAsync(NodeFeed feed)
-    {
-        BlockId? head = feed.Head ?? Document.Head;   // while it is away, it is where it was
-        bool isAlone = feed is Onlooker ? Document.IsAlone : feed.IsAlone;
-        bool isDue = head != Document.Head && time.GetElapsedTime(_writtenAt) >= WritePeriod;
-        if (feed.Refused != Document.Refused || isAlone != Document.IsAlone || feed.Returns != _returns || isDue)
-        {
-            (Document.Refused, Document.IsAlone) = (feed.Refused, isAlone);
-            (Document.Returns, _returns) = (Document.Returns + feed.Returns - _returns, feed.Returns);
-            (Document.Head, _writtenAt) = (head, time.GetTimestamp());
-            await WriteAsync();
-        }
-
-        // The chain hears of it too: if others agree, a block is wrong for everybody. What any node has executed is right.
-        // Who is paused and away is forgotten: so a person silences a client that takes what it should not.
-        if (feed.Client is not { } client || (Document.IsHalted && feed.Word.Executed is null)) return;
-        bool isJudge = feed is EngineQueue;
-        ClientStanding standing = new(
-            Name, client, feed.Server?.Address, feed.Word.Executed, isJudge ? feed.Word.Refused : null,
-            Run: $"{feed.Program?.Version} {Document.PausedAt:O} {Document.Returns}",
-            IsWitness: !isJudge || Trail?.Rank > TrustRank.Signed);
-        TimeSpan pause = standing == _said ? SayAgainPeriod : SayPeriod;
-        if (_said?.Refused == standing.Refused && _said is not null && time.GetElapsedTime(_saidAt) < pause) return;
-        (_said, _saidAt) = (standing, time.GetTimestamp());
-        try
-        {
-            await GrainFactory.GetHeads(Document.ChainId).ClientStands(standing);
-        }
-        catch (Exception e) when (Outage.Is(e))
-        {
-            // It is said again soon. The node gets its blocks meanwhile.
-        }
     }
 
     private NodeReport Locked() => new()

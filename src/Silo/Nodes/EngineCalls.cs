@@ -24,11 +24,6 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         return (new NodeHeads(head, Known(safe), Known(finalized), ProgressOf(syncing), client), null);
     }
 
-    public override Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong number) => BlockAsync(Hex(number));
-
-    /// <summary>The newest block.</summary>
-    public Task<(BlockId? Block, NodeAnswer? Trouble)> NewestAsync() => BlockAsync("latest");
-
     public override PayloadForm FormOf(StoredBlock block) => PayloadForm.Engine;
 
     public override async Task<NodeAnswer> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
@@ -72,7 +67,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
 
     private static BlockId? Known(BlockId? block) => block is { Hash: var hash } && hash != default ? block : null;
 
-    private async Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which)
+    protected override async Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which)
     {
         (JsonElement block, NodeAnswer? trouble) = await Rpc.CallAsync(
             "eth_getBlockByNumber", $"[\"{which}\",false]").ConfigureAwait(false);

@@ -13,13 +13,13 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
 
     protected ChainSpec Chain { get; } = chain;
 
-    /// <summary>The heads that it has; neither heads nor trouble if it knows none until a block comes.</summary>
+    /// <inheritdoc cref="INodeCalls.LookAsync"/>
     /// <param name="client">Its program.</param>
     public abstract Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync(string client);
 
-    /// <summary>Its block of a height. If it has none there, the trouble is <see cref="NodeStatusCode.Lacking"/>, and nothing
-    /// else.</summary>
-    public abstract Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong number);
+    /// <inheritdoc cref="INodeCalls.BlockAsync"/>
+    public Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong? number) =>
+        BlockAsync(number is null ? "latest" : string.Create(CultureInfo.InvariantCulture, $"0x{number:x}"));
 
     /// <summary>The call that hands a block over.</summary>
     public abstract PayloadForm FormOf(StoredBlock block);
@@ -28,6 +28,6 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
     /// <param name="body">The call, as <see cref="PayloadCall"/> writes it.</param>
     public abstract Task<NodeAnswer> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body);
 
-    /// <summary>A height as these calls take it.</summary>
-    protected static string Hex(ulong number) => string.Create(CultureInfo.InvariantCulture, $"0x{number:x}");
+    /// <summary>Its block of a height in hex, or of a tag.</summary>
+    protected abstract Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which);
 }

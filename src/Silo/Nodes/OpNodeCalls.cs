@@ -46,8 +46,6 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         return (heads with { Named = head ?? newest, TellsExecuted = executed is not null }, null);
     }
 
-    public override Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong number) => BlockAsync(Hex(number));
-
     public override PayloadForm FormOf(StoredBlock block) =>
         old.ContainsKey(url) && !HasEnvelope(block) ? PayloadForm.BareOpNode : PayloadForm.OpNode;
 
@@ -97,7 +95,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// <summary>op-node knows the envelope since it knows Ecotone. Older ones are only of use before that.</summary>
     private bool HasEnvelope(StoredBlock block) => Chain.VersionAt(block.Timestamp).HasEnvelope();
 
-    private async Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which)
+    protected override async Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which)
     {
         (JsonElement output, NodeAnswer? trouble) = await Rpc.CallAsync(
             "optimism_outputAtBlock", $"[\"{which}\"]").ConfigureAwait(false);

@@ -5,33 +5,19 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>The stored chain as nodes hear of it. The first block of a chain is never stored, and always right.</summary>
-internal readonly struct StoredView(ServedChain chain)
+/// <summary>The stored chain as it is read for nodes.</summary>
+internal sealed class StoredView(ServedChain chain, NewestBlocks newest, CancellationToken cancellationToken) : INodeStore
 {
-    /// <summary>The first block of the chain.</summary>
+    /// <summary>Bytes of stored blocks in memory for one node.</summary>
+    private const long PageBytesMax = 4 << 20;
+
     public BlockId Genesis => chain.Spec.Genesis;
 
-    /// <summary>The block if the chain vouches for it with a rank; else null.</summary>
-    public async Task<BlockId?> VouchAsync(BlockId? block, TrustRank rankMin, CancellationToken cancellationToken) =>
-        block is { } named && (named == chain.Spec.Genesis || NodeTip.Has(
-            named, await chain.Store.GetCanonicalAsync(named.Number, cancellationToken).ConfigureAwait(false), rankMin))
-            ? block : null;
+    public ValueTask<CanonicalEntry?> FindAsync(ulong number) => chain.Store.GetCanonicalAsync(number, cancellationToken);
 
-    /// <summary>The block of a height, or null.</summary>
-    public async Task<BlockId?> FindAsync(ulong number, CancellationToken cancellationToken)
-    {
-        if (number == chain.Spec.Genesis.Number) return chain.Spec.Genesis;
-        return await chain.Store.GetCanonicalAsync(number, cancellationToken).ConfigureAwait(false) is
-        { Rank: >= TrustRank.Signed } entry ? new BlockId(number, entry.Hash) : null;
-    }
+    public async ValueTask<bool> HasAsync(Hash32 hash) =>
+        await chain.Store.GetAsync(hash, cancellationToken).ConfigureAwait(false) is not null;
 
-    /// <summary>What a block of a node is to the chain.</summary>
-    public async Task<StoredPlace> PlaceAsync(BlockId block, CancellationToken cancellationToken)
-    {
-        if (block == chain.Spec.Genesis) return StoredPlace.Canonical;
-        CanonicalEntry? stands = await chain.Store.GetCanonicalAsync(block.Number, cancellationToken).ConfigureAwait(false);
-        bool isOpen = stands is not { Rank: >= TrustRank.Signed };
-        return NodeTip.PlaceOf(
-            block, stands, isOpen && await chain.Store.GetAsync(block.Hash, cancellationToken).ConfigureAwait(false) is not null);
-    }
+    public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range) =>
+        newest.ReadAsync(chain, range, PageBytesMax, cancellationToken);
 }

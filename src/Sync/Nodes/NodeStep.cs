@@ -30,12 +30,7 @@ public abstract record NodeStep
     /// <summary>Make a block the node's head. All three must stand on the stored chain when the node hears of them.</summary>
     /// <param name="Safe">Its safe block; null leaves it as it is.</param>
     /// <param name="Finalized">Its finalized block; null leaves it as it is.</param>
-    public sealed record Choose(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep
-    {
-        /// <summary>Each head with the rank that the stored chain must have it with.</summary>
-        public (BlockId? Block, TrustRank RankMin)[] Claims() =>
-            [(Head, TrustRank.Signed), (Safe, TrustRank.Safe), (Finalized, TrustRank.Finalized)];
-    }
+    public sealed record Choose(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep;
 
     /// <summary>Have an op-node find its heads anew, from what L1 supports.</summary>
     public sealed record Reset : NodeStep;

@@ -1,6 +1,5 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Nodes;
 
@@ -29,20 +28,6 @@ public readonly record struct NodeTip(BlockId Top, BlockId? Safe = null, BlockId
         BlockId? Lower(BlockId? head, TrustRank rankMin) =>
             head is null || head.Value.Number < block.Number ? head : rank >= rankMin ? block : null;
     }
-
-    /// <summary>True if the stored chain has a block and vouches for it with a rank. Asked again immediately before a client
-    /// hears of the block: a client that took a dead block for final may lose its database.</summary>
-    /// <param name="stands">The canonical entry of its height, or null.</param>
-    public static bool Has(BlockId block, CanonicalEntry? stands, TrustRank rankMin) =>
-        stands is { } entry && entry.Hash == block.Hash && entry.Rank >= rankMin;
-
-    /// <summary>What a block of a node is to the stored chain.</summary>
-    /// <param name="stands">The canonical entry of its height, or null.</param>
-    /// <param name="isStored">True if the block itself is stored, canonical or not.</param>
-    public static StoredPlace PlaceOf(BlockId block, CanonicalEntry? stands, bool isStored) =>
-        Has(block, stands, TrustRank.Signed) ? StoredPlace.Canonical
-            : stands is { Rank: >= TrustRank.Signed } ? StoredPlace.Replaced
-            : isStored ? StoredPlace.Left : StoredPlace.Unknown;
 }
 
 /// <summary>Heads of a node.</summary>

@@ -1,7 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Nodes;
-using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 
@@ -14,7 +13,6 @@ public sealed class FollowClient : IFedChain, IFeedWorld
     private readonly GossipWorld _world;
     private readonly FollowNode _node;
     private readonly string _name;
-    private int _returns, _counted;
 
     public FollowClient(GossipWorld world, FollowNode node, string name)
     {
@@ -30,7 +28,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         Feed = new ClientFeed(this, Model, plan, this, name)
         {
             Options = new EngineQueueOptions { BlockTime = world.Plan.BlockTime },
-            Stepped = Say,
+            Said = node.Take,
             Ordered = Fetch,
         };
     }
@@ -70,36 +68,20 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         }
     }
 
-    /// <summary>The service begins to feed it.</summary>
-    public void Start()
-    {
-        _counted = 0;
-        Feed.Start();
-    }
-
     /// <summary>It dies, loses its newest blocks, and comes back after a time.</summary>
     public void Kill(TimeSpan time)
     {
         Trace.Add(Agenda.Now, "killed", _name, 0, time);
-        (Feed.IsUp, Feed.Deaths) = (false, Feed.Deaths + 1);
+        Feed.Calls.Die();
         Model.Restart(_world.Random.Next(4));
-        Agenda.AfterAnyway(time, () => Feed.IsUp = true);
+        Agenda.AfterAnyway(time, () => Feed.Calls.IsUp = true);
     }
 
     /// <summary>It gets a version that knows the upgrade.</summary>
     public void Upgrade()
     {
-        (Model.OutdatedFrom, Feed.Program) = (null, new NodeProgram(Model.Name, "new"));
+        (Model.OutdatedFrom, Feed.Calls.Program) = (null, new NodeProgram(Model.Name, "new"));
         Kill(TimeSpan.FromSeconds(_world.Random.Next(1, 20)));
-    }
-
-    private void Say()
-    {
-        NodeFeed feed = Feed.Queue;
-        (_returns, _counted) = (_returns + feed.Returns - _counted, feed.Returns);
-        if (feed.Client is not { } client) return;
-        string run = $"{feed.Program?.Version} {_returns}";
-        _node.Take(new ClientWord(_name, client, _name, feed.Word.Executed, feed.Word.Refused, run));
     }
 
     /// <summary>A range gets what it needs from below the stored blocks.</summary>

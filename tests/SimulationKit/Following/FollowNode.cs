@@ -97,7 +97,7 @@ public sealed class FollowNode
         After(_world.Short(), Tick);
         if (_plan.SourceLag is not null) After(_world.Short(), AskSources);
         if (_world.Plan.HasOthers) After(_world.Others.Pause(), Meddle);
-        foreach (FollowClient client in Clients) client.Start();
+        foreach (FollowClient client in Clients) client.Feed.Start();
     }
 
     /// <summary>Ends the process, wherever it is. What was stored and written remains.</summary>

@@ -38,8 +38,7 @@ public sealed partial class FedClient
     /// <summary>It dies, and loses its newest blocks.</summary>
     public void Kill()
     {
-        Feed.IsUp = false;
-        Feed.Deaths++;
+        Feed.Calls.Die();
         int lost = _world.Random.Next(3) == 0 ? _world.Random.Next(70) : _world.Random.Next(3);
         Model.Restart(lost, isFrozen: _plan.Kind == ClientKind.Geth && lost > 0 && _world.Random.Next(3) == 0);
     }
@@ -47,7 +46,7 @@ public sealed partial class FedClient
     /// <summary>Somebody else brings it to a block of the chain as it is, and names its heads.</summary>
     public void Drive()
     {
-        if (!Feed.IsUp || Model.Progress is not null) return;
+        if (!Feed.Calls.IsUp || Model.Progress is not null) return;
         _hasStrangeBlocks = true;
         DerivedChain chain = _world.Chain;
         ulong from = Math.Min(Model.Head.Number, chain.Tip.Number);
@@ -76,12 +75,11 @@ public sealed partial class FedClient
     /// <summary>A person corrects what made it call good blocks invalid, and resumes it.</summary>
     public void Correct()
     {
-        if (Model.Bad.Count == 0 && Feed.Refused is null) return;
+        if (Model.Bad.Count == 0 && Feed.Memory.Refused is null) return;
         Model.Bad.Clear();
         Model.Restart(0);
         Model.Mistakes.Clear();
-        Feed.Refused = null;
-        Feed.Start();
+        Feed.Resume();
     }
 
     /// <summary>What it was never given by anybody else, it cannot be ahead of us with, nor be driven by others for. And one that

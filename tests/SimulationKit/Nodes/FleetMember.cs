@@ -8,7 +8,7 @@ internal abstract class FleetMember(FleetWorld world, string name)
 {
     public string Name => name;
 
-    public abstract FeedShell Feed { get; }
+    public abstract SimFeed Feed { get; }
 
     protected FleetWorld World => world;
 
@@ -44,10 +44,9 @@ internal abstract class FleetMember(FleetWorld world, string name)
     /// <summary>It is away, and comes back.</summary>
     protected void Leave(Action act)
     {
-        Feed.IsUp = false;
-        Feed.Deaths++;
+        Feed.Calls.Die();
         act();
-        world.Act(TimeSpan.FromSeconds(world.Random.Next(1, 20)), () => Feed.IsUp = true);
+        world.Act(TimeSpan.FromSeconds(world.Random.Next(1, 20)), () => Feed.Calls.IsUp = true);
     }
 }
 
@@ -76,7 +75,7 @@ internal sealed class FleetClient : FleetMember
         _feed.Start();
     }
 
-    public override FeedShell Feed => _feed;
+    public override SimFeed Feed => _feed;
 
     protected override BlockId Head => _model.Head;
 
@@ -125,6 +124,7 @@ internal sealed class FleetOpNode : FleetMember
     private readonly OpNodeModel _model;
     private readonly OpNodeFeed _feed;
     private readonly bool _isBase;
+    private int _racesWon;
 
     public FleetOpNode(FleetWorld world, string name) : base(world, name)
     {
@@ -134,18 +134,20 @@ internal sealed class FleetOpNode : FleetMember
         _feed.Start();
     }
 
-    public override FeedShell Feed => _feed;
+    public override SimFeed Feed => _feed;
 
     protected override BlockId Head => _model.Executed;
 
     public override void Gossip((BlockId Id, Hash32 Parent) block)
     {
-        if (Feed.IsUp && World.Random.Next(4) > 0) _model.Take(block.Id, block.Parent);
-    }
+        // A dead block that only it has heard looks like a new one, until the chain is as high again.
+        if (Head.Number >= block.Id.Number && World.Chain.ParentOf(Head.Hash) is null) World.Note(TimeSpan.Zero);
+        if (!Feed.Calls.IsUp || World.Random.Next(4) == 0) return;
 
-    /// <summary>A dead block that only it has heard looks like a new one, until the chain is as high again.</summary>
-    public override string? FindLack(DerivedChain chain, ulong late) =>
-        Head.Number > chain.Tip.Number && chain.ParentOf(Head.Hash) is null ? null : base.FindLack(chain, late);
+        // Gossip may be quicker than the service after a reset, and the wait for the next one begins. It cannot always be.
+        if (_model.IsLeavingSync && _model.Head == Head && ++_racesWon <= 3) World.Note(TimeSpan.Zero);
+        _model.Take(block.Id, block.Parent);
+    }
 
     public override void Bury(BlockId[] blocks, bool isDead)
     {
@@ -159,6 +161,7 @@ internal sealed class FleetOpNode : FleetMember
         int lost = World.Random.Next(30);
         Leave(() =>
         {
+            _model.Work();   // it has not waited for a look
             _model.Lose(lost);
             _model.Restart();
             _model.IsLeavingSync = isLeaving;

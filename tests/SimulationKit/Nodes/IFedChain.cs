@@ -1,13 +1,12 @@
 using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Nodes;
 
 /// <summary>A chain as one service knows it when it feeds nodes: its store, and the last word of its trusted source.</summary>
-public interface IFedChain
+public interface IFedChain : INodeStore
 {
-    BlockId Genesis { get; }
-
     /// <summary>The highest stored block up to which the chain is whole.</summary>
     BlockId? Stored { get; }
 
@@ -22,4 +21,16 @@ public interface IFedChain
 
     /// <summary>The parent of a stored block, canonical or not; null if it is not stored.</summary>
     Hash32? ParentOf(Hash32 hash);
+
+    ValueTask<CanonicalEntry?> INodeStore.FindAsync(ulong number) => new(At(number));
+
+    ValueTask<bool> INodeStore.HasAsync(Hash32 hash) => new(ParentOf(hash) is not null);
+
+    Task<IReadOnlyList<StoredBlock>> INodeStore.ReadAsync(BlockRange range)
+    {
+        List<StoredBlock> blocks = [];
+        for (ulong n = range.First; n <= range.Last && At(n) is { Rank: >= TrustRank.Signed } row; n++)
+            blocks.Add(new StoredBlock(n, row.Hash, ParentOf(row.Hash)!.Value, 0, default));
+        return Task.FromResult<IReadOnlyList<StoredBlock>>(blocks);
+    }
 }

@@ -131,7 +131,7 @@ public sealed class NodeWorld : IFeedWorld
         Trace.Add(Agenda.Now, "calm");
         foreach (FedClient client in Clients)
         {
-            client.Feed.IsUp = true;
+            client.Feed.Calls.IsUp = true;
             client.Correct();
         }
 
@@ -154,7 +154,7 @@ public sealed class NodeWorld : IFeedWorld
                 Trace.Add(Agenda.Now, "killed", $"{client}", 0, time);
                 client.Kill();
                 TimeSpan down = time > s_restartMin && Random.Next(2) == 0 ? time : s_restartMin;
-                Agenda.AfterAnyway(down, () => client.Feed.IsUp = true);
+                Agenda.AfterAnyway(down, () => client.Feed.Calls.IsUp = true);
                 break;
             case 1 when _isUp:
                 Trace.Add(Agenda.Now, "the service is down", "", 0, time);

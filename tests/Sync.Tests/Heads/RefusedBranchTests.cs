@@ -190,6 +190,19 @@ public sealed class RefusedBranchTests
         Assert.Equal(world.Block(107).Id, world.Record.Solid);
     }
 
+    /// <summary>Only a client that stands there can show that the block is right.</summary>
+    [Fact]
+    public void Parent_of_an_invalid_block_is_taken_before_another_block_of_its_height()
+    {
+        FollowWorld world = Signed(100, 107);
+        L2BlockRef parent = world.Block(107, fork: 1, splitAt: 107), bad = world.Block(108, fork: 1, splitAt: 107);
+        foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, bad.Id);
+        world.At(120, () => world.Hear(parent));
+        world.Hear(bad);
+        world.FillAll();
+        Assert.Equal(parent.Id, world.Record.Solid);
+    }
+
     [Fact]
     public void Client_vouches_for_a_block_below_the_highest_one_that_it_ever_had()
     {

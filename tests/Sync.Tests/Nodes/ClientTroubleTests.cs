@@ -40,6 +40,38 @@ public sealed class ClientTroubleTests
         Assert.Equal([199UL], world.Choices.Select(static c => c.Head.Number));
     }
 
+    /// <summary>Told of a head that it has lost, it would go to its peers.</summary>
+    [Fact]
+    public void Client_that_refuses_a_block_right_after_a_restart_hears_of_no_head_that_it_has_lost()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, HasPeers = true };
+        world.RunUntilTip();
+        world.Steps.Clear();
+        world.RunUntil(() => world.Steps is [NodeStep.Look]);   // the next one is far
+        world.Engine.Restart(lost: 70);
+        world.Engine.Bad.Add(world.At(401).Hash);
+        world.Top = 401;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal((world.At(400), 470), (world.Engine.Head, world.Engine.Payloads));
+    }
+
+    [Fact]
+    public void Client_on_a_replaced_branch_is_not_called_ahead_when_the_chain_goes_back()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, SafeLag = null };
+        world.RunUntilTip();
+        world.Reorganise(391);
+        world.Steps.Clear();
+        world.RunUntil(() => world.Steps is [NodeStep.Look]);
+        world.Top = 390;
+        world.RunFor(TimeSpan.FromSeconds(1));
+        Assert.NotEqual(NodeState.Ahead, world.Queue.Status.State);
+    }
+
+    /// <summary>An older version has left two branches side by side.</summary>
+    [Fact]
+    public void Break_among_the_stored_blocks_is_fetched_anew() => new EngineWorld { BrokenAt = 200 }.RunUntilTip();
+
     /// <summary>op-geth after some kills: every new block is valid, and its head stays where it is.</summary>
     [Fact]
     public void Client_whose_head_does_not_move_is_named_within_half_a_minute()

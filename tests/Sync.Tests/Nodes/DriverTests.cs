@@ -54,6 +54,19 @@ public sealed class DriverTests
         Assert.InRange(world.Choices.Count(static c => c.Head.Number > 300), 0, 10);
     }
 
+    /// <summary>The chain then stands still.</summary>
+    [Fact]
+    public void Trial_ends_if_the_chain_leaves_the_block_that_was_held_back()
+    {
+        EngineWorld world = Start();
+        world.RunUntilTip();
+        world.Top++;
+        world.RunFor(TimeSpan.FromMilliseconds(100));
+        (world.Top, world.SafeLag) = (300, 10);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal((world.At(300), world.At(290)), (world.Engine.Head, world.Engine.Safe));
+    }
+
     /// <summary>Of an OpSync that was alone, a restart costs its clients two seconds.</summary>
     [Theory]
     [InlineData(true, 4)]

@@ -18,6 +18,7 @@ internal static partial class SourceRules
         // They carry out what the pure choice beside them says, through two ports alone, so that worlds can run them as they are.
         "src/Sync/Heads/Choosing/HeadLook.cs", "src/Sync/Heads/Choosing/HeadFetch.cs", "src/Sync/Heads/Choosing/HeadStore.cs",
         "src/Sync/Heads/Choosing/StoredBranches.cs",
+        "src/Sync/Nodes/NodeRunner.cs", "src/Sync/Nodes/NodeSteps.cs",
     ];
 
     /// <summary>Where a time of day is remembered and compared later, all the same.</summary>
@@ -47,7 +48,7 @@ internal static partial class SourceRules
         "src/Demo/DemoEngine.cs",                                        // as long as an act, which fails without it
         "src/Gateway/Live/", "src/Gateway/Rpc/Sockets/",                 // as long as somebody listens, who comes again
         "src/Gateway/Telemetry/ChainFigures.cs",                         // looks once more at the stop
-        "src/Grains/Nodes/NodeGrain.cs",                                 // its timer begins it anew
+        "src/Sync/Nodes/NodeRunner.cs",                                  // the timer of its grain begins it anew
         "src/Silo/Heads/SourceWatch.cs",                                 // each tick of its grain begins it anew
         "src/Silo/Storing/StoreWriter.cs", "src/Silo/Asking/Verifier.cs",   // the process ends with them
     ];

@@ -129,17 +129,22 @@ public sealed class HeadLookTests
     }
 
     /// <summary>The way down a long branch takes several looks.</summary>
-    [Fact]
-    public async Task Look_that_cannot_choose_yet_names_no_block_that_readers_have_lost()
+    /// <param name="last">Readers lose the blocks from 590 up to here.</param>
+    [Theory]
+    [InlineData(ulong.MaxValue)]
+    [InlineData(590UL)]
+    public async Task Look_that_cannot_choose_yet_calls_nothing_whole_that_readers_have_lost(ulong last)
     {
         L2BlockRef tip = Grow(_chain.Genesis, 600);
         HeadLook look = Make(TimeOf(tip));
+        await look.HearAsync(_tree.Ancestor(tip, 580), TimeOf(tip));
+        await look.TickAsync(TimeOf(tip));
         await look.HearAsync(tip, TimeOf(tip));
         await look.TickAsync(TimeOf(tip));
         L2BlockRef other = Grow(_tree.Ancestor(tip, 10).Id, 591), safe = _tree.Ancestor(tip, 5);
         await look.HearAsync(other, TimeOf(other));
         look.Tell(new SourceAgreement(safe, safe, null));
-        _rows.Lower(new BlockRange(590, ulong.MaxValue), TrustRank.None);
+        _rows.Lower(new BlockRange(590, last), TrustRank.None);
         await look.TickAsync(TimeOf(other));
         Assert.Null(look.Heads.Whole);
     }

@@ -1,0 +1,123 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
+
+namespace OpSync.SimulationKit.Nodes;
+
+/// <summary>The calls of a simulated node, without JSON and HTTP.</summary>
+public abstract class SimCalls : INodeCalls
+{
+    private static readonly NodeAnswer s_unreachable = new(NodeStatusCode.Unreachable);
+
+    private int _deaths;
+
+    /// <summary>True while the node can be reached.</summary>
+    public bool IsUp { get; set; } = true;
+
+    /// <summary>Lets the time of a call pass, and the time that the node works at it.</summary>
+    public Func<TimeSpan, Task> Pass { get; set; } = static _ => Task.CompletedTask;
+
+    /// <summary>The node dies. A call that is under way gets no answer, even if the node is back by then.</summary>
+    public void Die() => (IsUp, _deaths) = (false, _deaths + 1);
+
+    public Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync() =>
+        CallAsync<(NodeHeads?, NodeAnswer?)>(() => ((Look(), null), default), (null, s_unreachable));
+
+    public Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeAnswer?)>(
+        () => (!Tells(number) ? (null, new NodeAnswer(NodeStatusCode.Failed))
+            : At(number) is { } block ? (block, null) : (null, new NodeAnswer(NodeStatusCode.Lacking)), default),
+        (null, s_unreachable));
+
+    public Task<NodeAnswer> PushAsync(StoredBlock block, StoredBlock? following) => CallAsync(() => Take(block), s_unreachable);
+
+    public Task<NodeReply> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeReply.Failed(s_unreachable));
+
+    /// <summary>Null if it knows no heads.</summary>
+    protected abstract NodeHeads? Look();
+
+    /// <summary>False if it fails when it is asked for a block.</summary>
+    protected abstract bool Tells(ulong? number);
+
+    /// <param name="number">Null for its newest block.</param>
+    protected abstract BlockId? At(ulong? number);
+
+    protected abstract (NodeAnswer Answer, TimeSpan Work) Take(StoredBlock block);
+
+    protected abstract (NodeReply Reply, TimeSpan Work) Do(NodeStep step);
+
+    private async Task<T> CallAsync<T>(Func<(T Answer, TimeSpan Work)> call, T lost)
+    {
+        int deaths = _deaths;
+        (T answer, TimeSpan work) = IsUp ? call() : (lost, default);
+        await Pass(work);
+        return deaths == _deaths ? answer : lost;
+    }
+}
+
+/// <summary>The Engine API of a <see cref="ClientModel"/>.</summary>
+public sealed class SimEngineCalls(ClientModel model) : SimCalls
+{
+    /// <summary>On a branch that is not that of its head, a client takes so much longer for a block.</summary>
+    private static readonly TimeSpan s_sideBlock = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>To give up a block for another one takes a client this long.</summary>
+    private static readonly TimeSpan s_replacing = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>What the client says of its program; null for nothing.</summary>
+    public NodeProgram? Program { get; set; }
+
+    /// <summary>Sees the heads of which the client is about to hear.</summary>
+    public Action<NodeStep.Choose> Hears { get; init; } = static _ => { };
+
+    protected override NodeHeads Look()
+    {
+        model.Work();
+        return new NodeHeads(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Program: Program);
+    }
+
+    protected override bool Tells(ulong? number) => model.Tells(number ?? model.Head.Number);
+
+    protected override BlockId? At(ulong? number) => model.At(number ?? model.Head.Number);
+
+    protected override (NodeAnswer Answer, TimeSpan Work) Take(StoredBlock block)
+    {
+        int sides = model.SidePayloads;
+        return (model.NewPayload(block.Id, block.ParentHash), (model.SidePayloads - sides) * s_sideBlock);
+    }
+
+    protected override (NodeReply Reply, TimeSpan Work) Do(NodeStep step)
+    {
+        NodeStep.Choose heads = (NodeStep.Choose)step;
+        Hears(heads);
+        return (new NodeReply.Chosen(model.Choose(heads.Head, heads.Safe, heads.Finalized)), model.Replaced * s_replacing);
+    }
+}
+
+/// <summary>The RPC of an <see cref="OpNodeModel"/>.</summary>
+/// <param name="reset">Resets it, and gives the time for which it reads L1 then.</param>
+public sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : SimCalls
+{
+    /// <summary>True if it does not say which blocks its execution client has. op-node still names the newest one.</summary>
+    public bool IsSilent { get; init; }
+
+    protected override NodeHeads? Look()
+    {
+        model.Work();
+        BlockId? head = model.Name.Length > 0 || !IsSilent ? model.Executed : model.HasSafe ? model.Head : null;
+        return head is { } newest ? new NodeHeads(newest, Client: model.Name) { Named = model.Head ?? newest } : null;
+    }
+
+    protected override bool Tells(ulong? number) => !IsSilent;
+
+    protected override BlockId? At(ulong? number) => model.At(number ?? model.Executed.Number);
+
+    protected override (NodeAnswer Answer, TimeSpan Work) Take(StoredBlock block)
+    {
+        model.Take(block.Id, block.ParentHash);
+        return (new NodeAnswer(NodeStatusCode.Valid), default);
+    }
+
+    /// <summary>The other programs have no such method.</summary>
+    protected override (NodeReply Reply, TimeSpan Work) Do(NodeStep step) =>
+        (new NodeReply.WasReset(), model.Name.Length > 0 ? reset() : default);
+}

@@ -1,0 +1,63 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Storing;
+using OpSync.TestKit;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>A stored chain that a test changes by hand.</summary>
+internal class ListStore : INodeStore
+{
+    private readonly HashSet<Hash32> _left = [];
+    private int _forks;
+
+    /// <summary>All blocks by height, stored or not.</summary>
+    public List<BlockId> Chain { get; } = DevnetBlocks.Ids;
+
+    /// <summary>The lowest block that is stored.</summary>
+    public ulong Lowest { get; set; }
+
+    /// <summary>The highest one.</summary>
+    public ulong Top { get; set; } = 460;
+
+    /// <summary>The block of this height does not hang on the one below; null if all do.</summary>
+    public ulong? BrokenAt { get; set; }
+
+    public Func<ulong, TrustRank> RankAt { get; init; } = static _ => TrustRank.Finalized;
+
+    public BlockId Genesis => Chain[0];
+
+    public BlockId At(ulong number) => Chain[(int)number];
+
+    /// <summary>The chain gets other blocks from a height on. The former ones stay stored.</summary>
+    public virtual void Reorganise(int first)
+    {
+        _left.UnionWith(Chain.Where(b => Has(b.Number)).Select(static b => b.Hash));
+        _forks++;
+        for (int n = first; n < Chain.Count; n++)
+        {
+            byte[] other = Chain[n].Hash.Bytes.ToArray();
+            other[0] ^= (byte)_forks;
+            other[1]++;
+            Chain[n] = new BlockId((ulong)n, new Hash32(other));
+        }
+    }
+
+    /// <summary>Carries a step out as the product does. Nothing waits here.</summary>
+    public NodeReply Do(NodeStep step, INodeCalls node) => new NodeSteps(this).DoAsync(step, node).GetAwaiter().GetResult();
+
+    public ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
+        new(Has(number) ? new CanonicalEntry(number, At(number).Hash, RankAt(number)) : null);
+
+    public ValueTask<bool> HasAsync(Hash32 hash) => new(_left.Contains(hash));
+
+    public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range)
+    {
+        List<StoredBlock> blocks = [];
+        for (ulong n = range.First; n <= range.Last && Has(n); n++)
+            blocks.Add(new StoredBlock(n, At(n).Hash, n == BrokenAt ? default : At(n - 1).Hash, 0, default));
+        return Task.FromResult<IReadOnlyList<StoredBlock>>(blocks);
+    }
+
+    private bool Has(ulong number) => number >= Lowest && number <= Top;
+}

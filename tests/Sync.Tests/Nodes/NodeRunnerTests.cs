@@ -1,0 +1,76 @@
+using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>What is written down of a client and said to its chain, and how often.</summary>
+public sealed class NodeRunnerTests : INodeWorld
+{
+    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+
+    private readonly ListStore _store = new();
+    private readonly List<(double At, NodeMemory Memory)> _kept = [];
+    private readonly List<(double At, ClientWord Word)> _said = [];
+    private readonly ClientModel _client;
+
+    public NodeRunnerTests() => _client = new ClientModel(_store.Genesis, ClientKind.Reth);
+
+    public Instant Now { get; private set; } = s_start;
+
+    private double Seconds => (Now - s_start).TotalSeconds;
+
+    [Fact]
+    public async Task Head_is_written_once_a_minute_and_said_every_two_seconds_while_it_moves()
+    {
+        await RunAsync();
+
+        Assert.Equal([0, 60, 120], _kept.Select(static k => (int)k.At));
+        Assert.InRange(_said.Count(static s => s.At < 100), 40, 51);
+        Assert.InRange(_said.Count(static s => s.At > 110), 5, 7);   // that nothing has changed
+    }
+
+    [Fact]
+    public async Task Refusal_is_written_and_said_at_once()
+    {
+        _client.Bad.Add(_store.At(25).Hash);
+
+        await RunAsync();
+
+        Assert.InRange(_kept.First(k => k.Memory.Refused == _store.At(25)).At, 5, 5.2);
+        Assert.InRange(_said.First(s => s.Word.Refused == _store.At(25)).At, 5, 5.2);
+    }
+
+    /// <summary>Five blocks a second for 92 s, and then none.</summary>
+    Task<NodeTip?> INodeWorld.FindTipAsync(CancellationToken cancellationToken) => Seconds > 300
+        ? throw new TimeoutException()
+        : Task.FromResult<NodeTip?>(new NodeTip(_store.At(Math.Min(_store.Top, (ulong)(5 * Seconds)))));
+
+    Task INodeWorld.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken)
+    {
+        Now += TimeSpan.FromMilliseconds(100);
+        return Task.CompletedTask;
+    }
+
+    Task<NodeReply> INodeWorld.DoAsync(NodeStep step, CancellationToken cancellationToken) =>
+        Task.FromResult(_store.Do(step, new SimEngineCalls(_client)));
+
+    Task INodeWorld.KeepAsync(NodeMemory memory)
+    {
+        _kept.Add((Seconds, memory));
+        return Task.CompletedTask;
+    }
+
+    Task INodeWorld.SayAsync(ClientWord word)
+    {
+        _said.Add((Seconds, word));
+        return Task.CompletedTask;
+    }
+
+    private Task<TimeoutException> RunAsync()
+    {
+        EngineQueue feed = new(new EngineQueueOptions { IsAlone = true, BlockTime = TimeSpan.FromSeconds(0.2) }, Now);
+        NodeRunner runner = new("replica", feed, new NodeMemory(null, null, IsAlone: true, 0), this);
+        return Assert.ThrowsAsync<TimeoutException>(() => runner.RunAsync(CancellationToken.None));
+    }
+}
