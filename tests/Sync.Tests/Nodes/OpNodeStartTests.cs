@@ -57,6 +57,19 @@ public sealed class OpNodeStartTests
         Assert.Equal(resets, world.Node.Resets);
     }
 
+    /// <summary>The new branch is there, and stays below the block where both parted at first.</summary>
+    [Fact]
+    public void Node_follows_a_chain_that_goes_back_twice()
+    {
+        OpNodeWorld world = new(OpNodeKind.OpNode, has: 440) { Top = 440 };
+        world.Reorganise(430);
+        world.Top = 429;
+        world.RunFor(TimeSpan.FromSeconds(5));
+        world.Reorganise(410);
+        world.Top = 420;
+        Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(25));
+    }
+
     /// <summary>The sequencer signed others, and L1 still supports the former ones: no reset helps.</summary>
     [Fact]
     public void Node_that_a_reset_does_not_help_is_reset_once()
