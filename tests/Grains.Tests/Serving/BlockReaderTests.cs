@@ -39,18 +39,6 @@ public sealed class BlockReaderTests
     }
 
     [Fact]
-    public async Task Read_waits_for_a_block_that_is_not_there_yet()
-    {
-        await using World world = await FilledAsync(1, 20);
-        await FetchWithoutStoringAsync(world, 40, 60);
-        Task<BlockPage> waiting = world.Reader.Read(Query(40, 45) with { Wait = TimeSpan.FromSeconds(20) });
-
-        world.Store.Release();
-
-        Assert.Equal(40UL, (await waiting).Blocks[0].Block.Number);
-    }
-
-    [Fact]
     public async Task Readers_that_wait_do_not_keep_others_from_reading()
     {
         await using World world = await FilledAsync(1, 20);

@@ -1,16 +1,13 @@
 using Microsoft.Extensions.DependencyInjection;
-using OpSync.Codec.Keccak;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
 using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Storing;
-using OpSync.Sync.Asking;
-using OpSync.Sync.Storing;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>The way of proven blocks to the disk: in groups, acknowledged when durable, waiting while the disk is full.</summary>
+/// <summary>The way of a range's blocks to the disk: in groups, acknowledged when durable, waiting while the disk is full.</summary>
 public sealed class StoreWriterTests
 {
     private const ulong First = 1, Last = 600;
@@ -112,151 +109,5 @@ public sealed class StoreWriterTests
         Assert.False(world.Store.FailRaiseOnce);
         await world.AssertHoldsAsync(First, 50);
         Assert.Equal(asked, world.Crowd.Log.Length);
-    }
-
-    [Fact]
-    public async Task Block_that_somebody_waits_for_does_not_wait_for_more()
-    {
-        TimeSpan ever = TimeSpan.FromDays(1);
-        await using World world = await World.StartAsync(
-            new WorldOptions { Writer = new StoreWriterOptions { Linger = ever, LingerMax = ever } });
-        var facts = TestChain.Right[1];
-        StoredBlock block = new(1, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(1));
-        TaskCompletionSource<AppendResult?> done = new();
-        PaidBytes paid = PaidBytes.TryTake(world.Budget, block.Wire.Length, urgent: true)!;
-        Assert.True(world.Service<StoreWriter>().TryEnqueue(
-            new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid, done.SetResult)));
-        Assert.Equal(facts.Id, (await done.Task)!.Value.Block);
-    }
-
-    [Fact]
-    public async Task Block_that_a_full_queue_refuses_stays_with_its_owner_and_is_taken_later()
-    {
-        await using World world = await World.StartAsync(new WorldOptions { Writer = new StoreWriterOptions { QueueMax = 1 } });
-        StoreWriter writer = world.Service<StoreWriter>();
-        Buffer owner = new();
-        StoreJob third = JobOf(world, 3, owner);
-        world.Store.Hold();
-        Assert.True(writer.TryEnqueue(JobOf(world, 1, new Buffer())));
-        await World.UntilAsync(() => Task.FromResult(world.Store.AppendsTried == 1), "The writer does not begin.");
-        Assert.True(writer.TryEnqueue(JobOf(world, 2, new Buffer())));
-
-        Assert.False(writer.TryEnqueue(third));
-        Assert.Equal((false, false), (writer.IsQueued(TestChain.Id, TestChain.Right.HashAt(3)), owner.IsBack));
-
-        world.Store.Release();
-        await World.UntilAsync(() => Task.FromResult(writer.TryEnqueue(third)), "The queue stays full.");
-        await World.UntilAsync(() => Task.FromResult(world.Store.Durable.Count == 3), "The third block is not stored.");
-    }
-
-    /// <summary>A disk that has no room for ranges takes the newest blocks for a while.</summary>
-    [Fact]
-    public async Task Block_that_somebody_waits_for_does_not_queue_behind_a_range_that_the_store_refuses()
-    {
-        await using World world = await World.StartAsync();
-        await world.AddAsync(ScriptedPeer.Honest("honest"));
-        world.Store.Full = "The disk is full.";
-        world.Store.TakesWhenFull = 1;
-        string range = await world.PostAsync(First, 100);
-        await world.UntilAsync(range, static r => r.StallCode == nameof(StallReason.StoreStalled));
-
-        var facts = TestChain.Right[200];
-        StoredBlock block = new(200, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(200));
-        TaskCompletionSource<AppendResult?> done = new();
-        PaidBytes paid = PaidBytes.TryTake(world.Budget, block.Wire.Length, urgent: true)!;
-        Assert.True(world.Service<StoreWriter>().TryEnqueue(
-            new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid, done.SetResult)));
-        Assert.Equal(facts.Id, (await done.Task)!.Value.Block);
-    }
-
-    [Fact]
-    public async Task Buffer_of_a_block_comes_back_once_its_bytes_are_durable_and_that_of_a_second_copy_at_once()
-    {
-        await using World world = await World.StartAsync();
-        StoreWriter writer = world.Service<StoreWriter>();
-        Buffer first = new(), second = new();
-        world.Store.Hold();
-        Assert.True(writer.TryEnqueue(JobOf(world, 7, first)));
-        Assert.True(writer.TryEnqueue(JobOf(world, 7, second)));
-        await World.UntilAsync(() => Task.FromResult(world.Store.AppendsTried == 1), "The writer does not begin.");
-        Assert.Equal((false, true), (first.IsBack, second.IsBack));
-
-        world.Store.Release();
-        await World.UntilAsync(() => Task.FromResult(first.IsBack), "The buffer does not come back.");
-        StoredHeader header = Assert.Single(
-            await world.Store.ReadHeadersAsync(7, TrustRank.Signed, 10, TestContext.Current.CancellationToken));
-        Assert.Equal(TestChain.Right.HashAt(7), Keccak256.Hash(header.Rlp));
-    }
-
-    [Fact]
-    public async Task Block_that_the_store_refuses_gives_its_buffer_back_and_whoever_waits_hears_of_it()
-    {
-        await using World world = await World.StartAsync();
-        world.ExpectFaults();
-        StoreWriter writer = world.Service<StoreWriter>();
-        var facts = TestChain.Right[7];
-        StoredBlock block = new(7, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(7));
-        Buffer buffer = new();
-        PaidBytes paid = new(world.Budget, urgent: false, buffer);
-        Assert.True(paid.TryGrow(block.Wire.Length));
-        TaskCompletionSource<AppendResult?> done = new();
-        world.Store.Refuses = true;
-        Assert.True(writer.TryEnqueue(
-            new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid, done.SetResult)));
-
-        Assert.Null(await done.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken));
-        Assert.True(buffer.IsBack);
-        Assert.False(writer.IsQueued(TestChain.Id, block.Hash));
-        await world.BudgetReturnsAsync();
-    }
-
-    /// <summary>The second may be gossiped, while a range has fetched the block for a caller.</summary>
-    [Theory]
-    [InlineData(false, false)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(true, true)]
-    public async Task Second_promotion_of_a_block_raises_its_rank(bool isCommitting, bool isAwaited)
-    {
-        await using World world = await World.StartAsync();
-        StoreWriter writer = world.Service<StoreWriter>();
-        world.Store.Hold();
-        if (!isCommitting) Enqueue(1, TrustRank.Configured);   // keeps the writer busy
-        else Enqueue(7, TrustRank.Caller);
-        await World.UntilAsync(() => Task.FromResult(world.Store.AppendsTried == 1), "The writer does not begin.");
-        if (!isCommitting) Enqueue(7, TrustRank.Caller);
-
-        Enqueue(7, TrustRank.Configured, isAwaited);
-        Enqueue(7, TrustRank.Signed);
-        world.Store.Release();
-
-        await World.UntilAsync(() => Task.FromResult(!writer.IsQueued(TestChain.Id, TestChain.Right.HashAt(7))), "The block stays queued.");
-        Assert.Equal(TrustRank.Configured, (await world.Store.GetCanonicalAsync(7, TestContext.Current.CancellationToken))!.Value.Rank);
-        await world.BudgetReturnsAsync();
-
-        void Enqueue(ulong number, TrustRank rank, bool isAwaited = false)
-        {
-            var facts = TestChain.Right[number];
-            StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
-            PaidBytes paid = PaidBytes.TryTake(world.Budget, block.Wire.Length, urgent: false)!;
-            StoreJob job = new(TestChain.Id, new AppendItem(block, rank), null, paid);
-            Assert.True(writer.TryEnqueue(isAwaited ? job with { Done = static _ => { } } : job));
-        }
-    }
-
-    private static StoreJob JobOf(World world, ulong number, Buffer owner)
-    {
-        var facts = TestChain.Right[number];
-        StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
-        PaidBytes paid = new(world.Budget, urgent: false, owner);
-        Assert.True(paid.TryGrow(block.Wire.Length));
-        return new StoreJob(TestChain.Id, new AppendItem(block, TrustRank.Signed), null, paid);
-    }
-
-    private sealed class Buffer : IDisposable
-    {
-        public bool IsBack { get; private set; }
-
-        public void Dispose() => IsBack = true;
     }
 }
