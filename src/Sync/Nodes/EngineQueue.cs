@@ -110,8 +110,10 @@ public sealed class EngineQueue : NodeFeed
         if (_heads.Known is not { } heads || _mustLook) return new NodeStep.Look();
         if (tip is not { } known)
         {
+            // Its own refusal may be why. Only a look shows that it was upgraded since.
             Say(NodeState.Waiting, "No block that it may have is stored here yet.", now);
-            return new NodeStep.Wait(LookEvery, IsForNews: true);
+            TimeSpan left = LookEvery - (now - _lookedAt);
+            return left > TimeSpan.Zero ? new NodeStep.Wait(left, IsForNews: true) : new NodeStep.Look();
         }
 
         bool isOff = _heads.Place is StoredPlace.Left or StoredPlace.Replaced;

@@ -62,6 +62,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
         if (!_isLooked) return new NodeStep.Look();
         if (tip is not { } known)
         {
+            _isLooked = false;
             Say(NodeState.Waiting, "No block that it may have is stored here yet.", now);
             return new NodeStep.Wait(WaitMax, IsForNews: true);
         }

@@ -173,4 +173,26 @@ public sealed class BadDayTests
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(25));
         Assert.Equal(world.At(460), world.Node.Executed);
     }
+
+    /// <summary>Outdated clients may have stopped the chain below its first stored block. It goes on only once the service sees
+    /// that one of them is upgraded.</summary>
+    [Theory]
+    [InlineData(NodeKind.Engine)]
+    [InlineData(NodeKind.OpNode)]
+    public void Node_is_looked_at_while_there_is_no_block_for_it(NodeKind kind)
+    {
+        Instant now = (Instant)DateTimeOffset.UnixEpoch, end = now + TimeSpan.FromMinutes(1);
+        NodeFeed feed = kind == NodeKind.Engine ? new EngineQueue(new EngineQueueOptions(), now) : new OpNodeQueue(now);
+        NodeHeads heads = new(new ListStore().At(41));
+        int looks = 0;
+        while (now < end && looks < 100)
+        {
+            NodeStep step = feed.Next(null, now);
+            if (step is NodeStep.Wait wait) now += wait.Most;
+            else feed.On(new NodeReply.Looked(heads with { Client = $"look {++looks}" }, StoredPlace.Unknown), now);
+        }
+
+        Assert.InRange(looks, 6, 30);
+        Assert.Equal((NodeState.Waiting, $"look {looks}"), (feed.Status.State, feed.Client));
+    }
 }
