@@ -48,8 +48,9 @@ internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
         if (!_common.IsOver) return new NodeStep.Compare(_common.Next(top.Number));
 
         // One that does not say what it has shares its safe block.
-        if ((_common.IsAssumed ? safe ?? _common.Found : _common.Found ?? safe) is not { } fork) return Wait(now);
-        if (fork.Number >= top.Number) return null;   // the new branch has yet to come
+        BlockId? shared = _common.IsAssumed ? safe ?? _common.Found : _common.Found ?? safe;
+        if (shared is not { } fork || fork.Number > top.Number) return Wait(now);
+        if (fork.Number == top.Number) return null;   // the new branch has yet to come
         _handedAt = now;
         return new NodeStep.Push(
             fork.Number + 1, Math.Min(top.Number, fork.Number + OpNodeQueue.WindowMax), fork.Hash);

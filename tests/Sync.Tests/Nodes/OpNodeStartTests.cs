@@ -1,4 +1,5 @@
 using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
@@ -68,6 +69,20 @@ public sealed class OpNodeStartTests
         world.Reorganise(410);
         world.Top = 420;
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(25));
+    }
+
+    /// <summary>L1 has taken back its safe block, and it does not say which blocks it has.</summary>
+    [Fact]
+    public void Node_whose_safe_block_is_above_the_chain_is_reset()
+    {
+        ListStore store = new();
+        Instant now = (Instant)DateTimeOffset.UnixEpoch;
+        WayBack back = new(store.At(440), safe: store.At(430), genesis: 0);
+        Assert.Equal(new NodeStep.Compare(420), back.Next(store.At(420), now));
+        back.Take(new NodeReply.Untold(420, store.At(420)));
+
+        Assert.Null(back.Next(store.At(420), now));
+        Assert.IsType<NodeStep.Reset>(back.Next(store.At(420), now + TimeSpan.FromSeconds(3)));
     }
 
     /// <summary>The sequencer signed others, and L1 still supports the former ones: no reset helps.</summary>
