@@ -51,13 +51,7 @@ internal sealed class StateBook(StatesDocument document, TimeProvider time)
     }
 
     /// <summary>Somebody ordered a state that is here. If it was followed, it stays from now on.</summary>
-    /// <returns>True if that has changed something.</returns>
-    public bool Keep(Hash32 block)
-    {
-        if (document.States.Find(s => s.Hash == block && s.IsFollowed) is not { } followed) return false;
-        followed.IsFollowed = false;
-        return true;
-    }
+    public void Keep(Hash32 block) => document.States.Find(s => s.Hash == block && s.IsFollowed)?.IsFollowed = false;
 
     /// <summary>Forgets states that are not being fetched.</summary>
     public void Forget(Hash32[] roots)

@@ -118,7 +118,8 @@ internal sealed class StateSyncGrain(
         {
             await store.AddRootAsync(new StateRoot(block.Value, root), CancellationToken.None);
             (entry.State, entry.Ended) = (StateSyncState.Complete, entry.Began);
-            if (_book.Keep(entry.Hash) || IsUnwritten) await WriteAsync();
+            _book.Keep(entry.Hash);
+            await WriteAsync();   // also if nothing has changed: the write of the same order before may fail yet
             return new StatePosted(ReportOf(entry));
         }
 

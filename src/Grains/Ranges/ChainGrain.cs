@@ -146,8 +146,10 @@ internal sealed partial class ChainGrain(
     {
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return false;
         await TakeCommandAsync();
+        ISyncRangeGrain grain = GrainFactory.GetRange(ChainId, rangeId);
+        if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post has failed halfway
         await NotePauseAsync(range, on);
-        await GrainFactory.GetRange(ChainId, rangeId).Pause(on);
+        await grain.Pause(on);
         await TellRangesAsync();
         return true;
     }

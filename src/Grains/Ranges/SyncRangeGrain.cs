@@ -182,10 +182,11 @@ internal sealed partial class SyncRangeGrain(
 
     public Task<RangeReport> GetReport() => Task.FromResult(MakeReport());
 
-    private Task ContinueAsync(RangeContext context)
+    private async Task ContinueAsync(RangeContext context)
     {
-        if (!IsOpen) return Task.CompletedTask;
-        return _runner is null ? BeginAsync(context) : SetContext(context);
+        if (!IsOpen) return;
+        await (_runner is null ? BeginAsync(context) : SetContext(context));
+        if (IsOpen && IsUnwritten) await TryAsync(WriteAsync());   // else a restart takes back a pause or its end
     }
 
     /// <summary>Starts the core. Before anything is asked, raises the generation by conditional write, so that only one of two

@@ -27,6 +27,41 @@ public sealed class LifeTests
         world.Completes(range);
     }
 
+    /// <summary>The process died after the chain had written the range down, and before the range had.</summary>
+    [Fact]
+    public void Range_that_has_not_begun_yet_can_be_paused()
+    {
+        World world = Start();
+        world.Disk.Unwritable.Add("syncrange");
+        Assert.ThrowsAny<OrleansException>(() => world.Offer(Wish(1, 50)));
+        world.Restart();
+        string range = Assert.Single(world.ChainReport.RangeIds);
+        world.Disk.Unwritable.Clear();
+        world.Deactivate(world.Grains.GetRange(Scenario.ChainId, range));
+
+        Assert.True(world.Wait(world.ChainGrain.PauseRange(range, on: true)));
+
+        world.Pass(120);
+        Assert.Equal(RangeState.Paused, world.Range(range).State);
+    }
+
+    [Fact]
+    public void Range_that_runs_after_a_failed_resume_is_not_paused_again_by_a_kill()
+    {
+        World world = Start();
+        string range = world.Post(Wish(1, 50));
+        world.Wait(world.ChainGrain.PauseRange(range, on: true));
+        world.Disk.Unwritable.Add("syncrange");
+        Assert.ThrowsAny<OrleansException>(() => world.Wait(world.ChainGrain.PauseRange(range, on: false)));
+        world.Disk.Unwritable.Clear();
+        world.Pass(120);
+        Assert.Equal(RangeState.Running, world.Range(range).State);
+
+        world.Restart();
+
+        Assert.Equal(RangeState.Running, world.Range(range).State);
+    }
+
     [Fact]
     public void Cancelled_range_leaves_nothing_in_quarantine()
     {
