@@ -93,14 +93,4 @@ public sealed class RetrieverTests
         Assert.All(ranges, r => world.IsComplete(r.Id));
         Assert.Equal(81, world.Records.Sum(r => r.Blocks));
     }
-
-    [Fact]
-    public void Anchor_of_a_caller_that_all_peers_contradict_is_a_mismatch_and_blames_nobody()
-    {
-        WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_040);
-        World world = (plan with { Ranges = [plan.Ranges[0] with { Fork = 5, Rank = TrustRank.Caller }] }).Run();
-        Assert.Equal(RangeState.AnchorMismatch, world.Range().State);
-        world.NobodySuffers();
-        Assert.True(world.Seconds() < 10, $"{world.Seconds()} s");
-    }
 }

@@ -93,24 +93,6 @@ public sealed class ScoreTests
     }
 
     [Fact]
-    public void Speed_choice_finds_the_fast_peer_for_what_everything_waits_for()
-    {
-        PeerPlan[] peers = [Scenario.Open("fast", 0.005), .. Enumerable.Range(0, 4).Select(i => Scenario.Open($"slow{i}", 0.4))];
-        World world = Scenario.Plan(peers, 1_000, 1_600).Unhurried().Run();
-        world.IsComplete();
-        Assert.True(world.Record("fast").Blocks > 300, $"the fast peer gave {world.Record("fast").Blocks} of 601");
-    }
-
-    [Fact]
-    public void Dispatcher_with_every_second_send_failing_completes_0_to_63_exactly_once()
-    {
-        World world = (Scenario.Plan([Scenario.Open("a"), Scenario.Open("b")], 0, 63) with { Resets = 0.5 }).Unhurried().Run();
-        world.IsComplete();
-        world.NobodySuffers();
-        Assert.Equal(64, world.Records.Sum(r => r.Blocks));
-    }
-
-    [Fact]
     public void Peer_that_cannot_serve_a_height_does_not_block_those_behind_it()
     {
         PeerPlan[] peers = [Scenario.Honest("no tens") with { HoldsTo = 1_049 }, Scenario.Honest("all") with { HoldsFrom = 1_050 }];

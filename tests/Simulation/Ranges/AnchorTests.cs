@@ -72,13 +72,14 @@ public sealed class AnchorTests
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public void Anchor_that_peers_contradict_ends_the_range_with_both_hashes_and_charges_nobody(int peers)
+    [InlineData(1, Configured)]
+    [InlineData(3, Configured)]
+    [InlineData(2, Caller)]
+    public void Anchor_that_peers_contradict_ends_the_range_with_both_hashes_and_charges_nobody(int peers, TrustRank rank)
     {
         World world = Start([.. Enumerable.Range(1, peers).Select(static n => Honest($"honest-{n}"))]);
 
-        RangeReport report = world.End(world.Post(Wish(300, 400, Configured, Nobodys)));
+        RangeReport report = world.End(world.Post(Wish(300, 400, rank, Nobodys)));
 
         Assert.Equal((RangeState.AnchorMismatch, 0UL), (report.State, report.Stored));
         Contradiction found = Assert.Single(report.Contradictions);

@@ -42,7 +42,7 @@ public sealed class RangeSyncLinkingTests
             random.Shuffle(numbers);
             script.Ack(numbers);
             Assert.Equal(RangeResult.Complete, script.Core.Result);
-            Assert.Equal(600UL, script.Status.Stored);
+            Assert.Equal((600UL, 600), (script.Status.Stored, script.Asked.Count));
         }
     }
 

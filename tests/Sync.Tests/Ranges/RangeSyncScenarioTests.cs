@@ -78,21 +78,6 @@ public sealed class RangeSyncScenarioTests
     }
 
     [Fact]
-    public void Out_of_order_replies_in_any_order_end_in_the_same_chain()
-    {
-        Random random = new(1);
-        for (int round = 0; round < 20; round++)
-        {
-            Script script = new Script(1, 64).Peers("a", "b");
-            ulong[] order = [.. Enumerable.Range(1, 64).Select(n => (ulong)n)];
-            random.Shuffle(order);
-            foreach (ulong number in order) script.Good(number);
-            Assert.Equal(Enumerable.Range(1, 64).Select(n => 65 - (ulong)n), script.Promoted.Select(b => b.Number));
-            Assert.Equal(64, script.Asked.Count);
-        }
-    }
-
-    [Fact]
     public void Pause_while_the_store_is_offline_costs_no_peer_anything()
     {
         Script script = new Script(1, 50).Peers("a").Step(new RangeEvent.StoreState("disk full"));
