@@ -36,6 +36,29 @@ public sealed class FollowersTests
         Assert.Throws<SimulationException>(() => store.Append(forged.Id, forged.ParentHash, TrustRank.Signed));
     }
 
+    /// <summary>The worlds test nothing of forgotten clients unless the word of those counts.</summary>
+    [Fact]
+    public void Two_clients_that_miss_an_upgrade_stop_their_service_below_it()
+    {
+        GossipWorld world = new(FollowPlan.FromSeed(1) with
+        {
+            Followers = [new FollowerPlan(Depth: 0, SourceLag: null, SafeLag: 0, Sources: 1, Clients: 2)],
+            BlockTime = TimeSpan.FromSeconds(2),
+            BlocksBefore = 100,
+            Blocks = 400,
+            Reorganised = 0,
+            HasInvalid = false,
+            HasOthers = false,
+            DisturbedEvery = int.MaxValue,
+        });
+        foreach (FollowClient client in world.Nodes[0].Clients) client.Model.OutdatedFrom = 130;
+        while (world.Agenda.TryStep(TimeSpan.FromMinutes(5)))
+        {
+        }
+
+        Assert.Equal(129UL, world.Nodes[0].Record.Solid?.Number);
+    }
+
     /// <summary>A store that looks at the height of a block alone lets branches mix.</summary>
     [Fact]
     public void Store_that_does_not_look_at_neighbours_is_noticed()

@@ -60,10 +60,6 @@ internal sealed class HeadGrain(
 
     private ulong ChainId => unchecked((ulong)this.GetPrimaryKeyLong());
 
-    /// <summary>True while signed blocks are refused, or that is not known yet.</summary>
-    private bool IsCareful => _look.Heads.Choice?.IsCareful ?? (_look.Record.Evidence.Replaced.Count > 0
-        || _look.Record.Evidence.Clients.Values.Any(static c => !c.Invalid.IsEmpty));
-
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         if (watch.Find(ChainId) is not var (chain, following) || stores.Find(ChainId) is not { } store) return Task.CompletedTask;
@@ -115,7 +111,7 @@ internal sealed class HeadGrain(
         }
 
         if (heard.Blocks.Length > 0) Look();
-        return Task.FromResult(_signers.Set with { OnlyLinked = IsCareful });
+        return Task.FromResult(_signers.Set with { OnlyLinked = _look.IsCareful });
     }
 
     public Task SourceTold(SourceNews news)

@@ -11,6 +11,8 @@ public sealed class BlockTree(ChainSpec chain)
     private readonly Dictionary<Hash32, L2BlockRef> _blocks = [];
     private ulong _made;
 
+    public ChainSpec Chain => chain;
+
     public L2BlockRef? Find(Hash32 hash) => _blocks.TryGetValue(hash, out L2BlockRef block) ? block : null;
 
     /// <summary>Makes one more block.</summary>

@@ -27,6 +27,7 @@ public sealed class FollowNode
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
     private bool _hasLooked;   // false while the last look has failed: what it knows is old
     private BlockId? _solid;
+    private Hash32 _taken;
     private int _life;
 
     public FollowNode(GossipWorld world, FollowerPlan plan, string name)
@@ -82,7 +83,7 @@ public sealed class FollowNode
         if (IsUp) return;
         IsUp = true;
         _signers = new SignerBook(_writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
-        _seen = new SeenBlocks();
+        (_seen, _taken) = (new SeenBlocks(), default);
         _tracker = new SyncTracker(SilenceMin);
         _votes = new SourceVotes(_world.Agenda.Now);
         _votes.Name([.. Sources.Select(static s => s.Name)]);
@@ -123,10 +124,15 @@ public sealed class FollowNode
 
         After(_world.Short(), () =>
         {
-            // While anything is refused, silos store only what hangs on a block that readers have.
-            bool isProven = _look.Heads.Choice?.IsCareful != true
+            // While anything is refused, silos store only what hangs on a block that readers have, or on the last one stored.
+            bool isLinked = block.ParentHash == _taken
                 || (Store.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below && below.Hash == block.ParentHash);
-            if (isProven) Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
+            if (isLinked || !_look.IsCareful)
+            {
+                _taken = block.Id.Hash;
+                Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
+            }
+
             After(_world.Short(), () => Take(block));
         });
     }

@@ -4,10 +4,32 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>The store of a simulated service. It follows the rules of the real ones, and may go away before any call.</summary>
-/// <param name="replacements">Blocks that hold deposits alone.</param>
-public sealed class SimHeadStore(StoredChain rows, BlockTree tree, IReadOnlySet<Hash32> replacements) : IHeadStore
+/// <summary>The product's <see cref="HeadStore"/> over a simulated store, which may go away before any call.</summary>
+public sealed class SimHeadStore : HeadStore, IHeadStore
 {
+    private readonly StoredChain _rows;
+    private readonly BlockTree _tree;
+    private readonly IReadOnlySet<Hash32> _replacements;
+    private readonly Dictionary<TrustRank, Anchor> _anchors = [];   // as the chain grain keeps them: blocks may come later
+
+    /// <param name="replacements">Blocks that hold deposits alone.</param>
+    public SimHeadStore(StoredChain rows, BlockTree tree, IReadOnlySet<Hash32> replacements)
+        : this(new TreeStore(rows, tree), rows, tree, replacements)
+    {
+    }
+
+    private SimHeadStore(TreeStore store, StoredChain rows, BlockTree tree, IReadOnlySet<Hash32> replacements)
+        : base(store, tree.Chain)
+    {
+        (_rows, _tree, _replacements) = (rows, tree, replacements);
+        store.Before = (call, _) =>
+        {
+            Call();
+            if (call != nameof(ReadChangesAsync)) return;
+            foreach (Anchor anchor in _anchors.Values) _rows.Raise(anchor);
+        };
+    }
+
     public bool IsAway { get; set; }
 
     /// <summary>Calls until the process dies; null if it lives.</summary>
@@ -18,10 +40,6 @@ public sealed class SimHeadStore(StoredChain rows, BlockTree tree, IReadOnlySet<
 
     public long Calls { get; private set; }
 
-    private const int PageMax = 16;   // a small one: worlds are small, too
-
-    private readonly Dictionary<TrustRank, Anchor> _anchors = [];   // as the chain grain keeps them: blocks may come later
-
     /// <summary>Counts a call, and fails if the store is away.</summary>
     public void Call()
     {
@@ -31,72 +49,37 @@ public sealed class SimHeadStore(StoredChain rows, BlockTree tree, IReadOnlySet<
         Meddle();
     }
 
-    public ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after)
+    /// <summary>These blocks have no bytes that could be read.</summary>
+    ValueTask<KnownBlock?> IHeadStore.FindAsync(BlockId block)
     {
         Call();
-        foreach (Anchor anchor in _anchors.Values) rows.Raise(anchor);
-        rows.ChangesSeen = after;
-        return new(rows.TakeChange() is { } change ? [change] : []);
+        return new(_rows.Has(block.Hash)
+            ? new KnownBlock(_tree.Find(block.Hash)!.Value, _replacements.Contains(block.Hash)) : null);
     }
 
-    public ValueTask<IReadOnlyList<Island>> ReadRunsAsync(ulong first, TrustRank rankMin = TrustRank.Signed)
-    {
-        Call();
-        return new(rows.Islands(new BlockRange(first, ulong.MaxValue), rankMin));
-    }
-
-    public ValueTask<BlockId?> FindBelowAsync(BlockId block, ulong lowest, TrustRank rankMin)
-    {
-        Call();
-        return new(rows.Islands(new BlockRange(lowest, block.Number), rankMin) is [.., var run]
-            && new BlockId(run.Range.Last, run.LastHash) == block ? new BlockId(run.Range.First - 1, run.FirstParentHash) : null);
-    }
-
-    public ValueTask<KnownBlock?> FindAsync(BlockId block)
-    {
-        Call();
-        return new(rows.Has(block.Hash) ? new KnownBlock(tree.Find(block.Hash)!.Value, replacements.Contains(block.Hash)) : null);
-    }
-
-    public ValueTask<IReadOnlyList<(BlockId Block, Hash32 Parent)>> ReadHiddenAsync(BlockId block, ulong lowest)
-    {
-        Call();
-        List<(BlockId Block, Hash32 Parent)> page = [];
-        for (BlockId at = block; page.Count < PageMax && at.Number >= lowest && rows.Has(at.Hash);)
-        {
-            bool isIndexed = rows.Find(at.Number) is { } entry && entry.Hash == at.Hash;
-            if (page.Count > 0 && (!isIndexed || rows.Find(at.Number) is { Rank: >= TrustRank.Signed })) break;
-            Hash32 parent = tree.Find(at.Hash)!.Value.ParentHash;
-            page.Add((at, parent));
-            if (!isIndexed) break;
-            at = new BlockId(at.Number - 1, parent);
-        }
-
-        return new(page);
-    }
-
-    public ValueTask<CanonicalEntry?> ShowAsync(IReadOnlyList<BlockId> blocks)
-    {
-        Call();
-        if (blocks.All(b => rows.Has(b.Hash)) && rows.Repoint(blocks, TrustRank.Signed)) return new((CanonicalEntry?)null);
-        BlockRange heights = new(blocks[0].Number - 1, blocks[^1].Number + 1);
-        return new(
-            rows.Islands(heights, TrustRank.Configured) is [var run, ..] ? rows.Find(run.Range.First) : default(CanonicalEntry));
-    }
-
-    public ValueTask LowerAsync(BlockRange heights, TrustRank most)
+    public override ValueTask LowerAsync(BlockRange heights, TrustRank most)
     {
         Call();
         bool isSafeLowered = _anchors.TryGetValue(TrustRank.Safe, out Anchor safe) && heights.Contains(safe.Number);
         if (isSafeLowered) _anchors.Remove(TrustRank.Safe);
-        rows.Lower(heights, most);
+        _rows.Lower(heights, most);
         return default;
     }
 
-    public ValueTask RaiseAsync(Anchor anchor)
+    public override ValueTask RaiseAsync(Anchor anchor)
     {
         Call();
-        rows.Raise(_anchors[anchor.Rank] = anchor);
+        _rows.Raise(_anchors[anchor.Rank] = anchor);
         return default;
+    }
+
+    private sealed class TreeStore(StoredChain rows, BlockTree tree) : RowStore(rows)
+    {
+        public override ulong ChainId => tree.Chain.ChainId;
+
+        public override Hash32 GenesisHash => tree.Chain.Genesis.Hash;
+
+        protected override StoredBlock? Find(Hash32 hash) => Rows.Has(hash) && tree.Find(hash) is { } block
+            ? new StoredBlock(block.Id.Number, hash, block.ParentHash, block.Timestamp, default) : null;
     }
 }

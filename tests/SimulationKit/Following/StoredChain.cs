@@ -24,9 +24,6 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     /// <summary>Where neighbours do not link that a former version has left. Whoever opens the store has to mend them.</summary>
     public HashSet<ulong> OldBreaks { get; } = [];
 
-    /// <summary>The last change that <see cref="TakeChange"/> gave. A service that forgets hears the later ones again.</summary>
-    public long ChangesSeen { get; set; }
-
     public bool Has(Hash32 hash) => _parents.ContainsKey(hash);
 
     /// <summary>Stores a block.</summary>
@@ -96,14 +93,6 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
 
     /// <summary>What readers have lost since a change.</summary>
     public BranchChange[] ChangesAfter(long sequence) => [.. _changes.Where(c => c.Sequence > sequence)];
-
-    /// <summary>What has changed for readers since the last call; null for nothing.</summary>
-    public BranchChange? TakeChange()
-    {
-        BranchChange? change = BranchChange.Merge(ChangesAfter(ChangesSeen));
-        ChangesSeen = change?.Sequence ?? ChangesSeen;
-        return change;
-    }
 
     /// <summary>The canonical entry of a height, refused ones too.</summary>
     public CanonicalEntry? Find(ulong number) => Row(number) is { } row ? new CanonicalEntry(number, row.Hash, row.Rank) : null;

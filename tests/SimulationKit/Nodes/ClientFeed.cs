@@ -18,6 +18,7 @@ public sealed class ClientFeed : SimFeed
         _mode = plan.Mode;
         Calls = new SimEngineCalls(model)
         {
+            Server = new NodeServer(name, 8551),
             Hears = heads => world.OnChoose(plan.IsClamped ? heads with { Safe = heads.Safe ?? heads.Head } : heads, NamedSafe),
         };
     }

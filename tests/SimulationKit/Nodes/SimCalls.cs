@@ -66,13 +66,16 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     /// <summary>What the client says of its program; null for nothing.</summary>
     public NodeProgram? Program { get; set; }
 
+    /// <summary>Where it answers. Two clients of one program have a say together only from two machines.</summary>
+    public NodeServer? Server { get; init; }
+
     /// <summary>Sees the heads of which the client is about to hear.</summary>
     public Action<NodeStep.Choose> Hears { get; init; } = static _ => { };
 
     protected override NodeHeads Look()
     {
         model.Work();
-        return new NodeHeads(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Program: Program);
+        return new NodeHeads(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Server, Program);
     }
 
     protected override bool Tells(ulong? number) => model.Tells(number ?? model.Head.Number);

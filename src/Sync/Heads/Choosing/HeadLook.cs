@@ -53,6 +53,10 @@ public sealed class HeadLook(
     /// <summary>What everybody is told.</summary>
     public ChainHeads Heads { get; private set; } = new();
 
+    /// <summary>True while signed blocks are refused, or that is not known yet.</summary>
+    public bool IsCareful => Heads.Choice?.IsCareful
+        ?? (Record.Evidence.Replaced.Count > 0 || Record.Evidence.Clients.Values.Any(static c => !c.Invalid.IsEmpty));
+
     /// <summary>True if nobody passes on what the sequencer signs.</summary>
     public bool IsUnheard { get; set; }
 

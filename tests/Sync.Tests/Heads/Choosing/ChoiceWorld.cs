@@ -179,8 +179,7 @@ internal sealed class ChoiceWorld
         {
             bool isLinked = Rows.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below
                 && below.Hash == block.ParentHash;
-            if (isLinked || Look.Heads.Choice is not { IsCareful: true })
-                Rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
+            if (isLinked || !Look.IsCareful) Rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
         }
 
         _heard.Enqueue(block);

@@ -1,0 +1,33 @@
+using OpSync.Codec.Json;
+using OpSync.Grains.Tests.Kit;
+using OpSync.Sync.Nodes;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Nodes;
+
+/// <summary>The link of a silo makes the last check of <see cref="NodeSteps"/>, against the real store.</summary>
+public sealed class NodeLinksTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Client_hears_of_no_final_block_for_which_the_store_does_not_vouch()
+    {
+        TestChain right = TestChain.Right;
+        await using World world = await World.StartAsync();
+        await world.Store.AppendAsync(right.ItemsOf(1, 10, TrustRank.Finalized), Token);
+        await world.Store.AppendAsync(right.ItemsOf(11, 20, TrustRank.Safe), Token);
+        await world.Store.AppendAsync(right.ItemsOf(21, 30, TrustRank.Signed), Token);
+        await using ScriptedEngine engine = new(right.Spec);
+        NodeAddress node = new(TestChain.Id, NodeKind.Engine, engine.Url, new JwtSecret(engine.JwtSecret));
+        NodeStep.Choose sound = new(right.IdAt(30), right.IdAt(20), right.IdAt(10));
+        INodeLinks links = world.Service<INodeLinks>();
+
+        Assert.IsType<NodeReply.Outdated>(await links.DoAsync(node, sound with { Finalized = right.IdAt(11) }, Token));
+        Assert.Equal(0, engine.Orders);
+
+        Assert.IsType<NodeReply.Chosen>(await links.DoAsync(node, sound, Token));
+        Assert.Equal(1, engine.Orders);
+    }
+}

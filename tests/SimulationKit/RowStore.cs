@@ -1,0 +1,125 @@
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Following;
+using OpSync.Sync.Storing;
+
+namespace OpSync.SimulationKit;
+
+/// <summary>A <see cref="StoredChain"/> behind the calls of a real store. It answers at once, and has no bytes of
+/// blocks.</summary>
+public abstract class RowStore(StoredChain rows) : IBlockStore
+{
+    /// <summary>A real store may end a page early, too. Worlds are small, and are to need several.</summary>
+    private const int HeadersMax = 16;
+
+    public abstract ulong ChainId { get; }
+
+    public abstract Hash32 GenesisHash { get; }
+
+    /// <summary>Done before each call, with its name and its lowest height, or 0. It may throw.</summary>
+    public Action<string, ulong> Before { get; set; } = static (_, _) => { };
+
+    /// <summary>A call that raises ranks is answered once this is done.</summary>
+    public Task Raising { get; set; } = Task.CompletedTask;
+
+    protected StoredChain Rows => rows;
+
+    public bool Repoint(IReadOnlyList<BlockId> blocks, TrustRank rank) =>
+        blocks.All(b => rows.Has(b.Hash)) && rows.Repoint(blocks, rank);
+
+    public ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken)
+    {
+        Before(nameof(RaiseRankAsync), first);
+        rows.Raise(anchor, first);
+        return new ValueTask(Raising);
+    }
+
+    public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken)
+    {
+        Before(nameof(LowerRankAsync), range.First);
+        rows.Lower(range, most);
+        return default;
+    }
+
+    public ValueTask<bool> RepointAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken)
+    {
+        Before(nameof(RepointAsync), 0);
+        return new(Repoint(blocks, rank));
+    }
+
+    public ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after, CancellationToken cancellationToken)
+    {
+        Before(nameof(ReadChangesAsync), 0);
+        return new(rows.ChangesAfter(after));
+    }
+
+    public ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken)
+    {
+        Before(nameof(GetAsync), number);
+        return new(At(number, rankMin));
+    }
+
+    public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken)
+    {
+        Before(nameof(GetAsync), 0);
+        return new(Find(hash));
+    }
+
+    public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
+        ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken)
+    {
+        Before(nameof(ReadHeadersAsync), 0);
+        List<StoredHeader> page = [];
+        while (page.Count < Math.Min(countMax, HeadersMax) && At(from - (ulong)page.Count, rankMin) is { } block)
+            page.Add(new StoredHeader(block.Id, block.ParentHash, []));
+        return new(page);
+    }
+
+    public ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken)
+    {
+        Before(nameof(GetCanonicalAsync), number);
+        return new(rows.Find(number));
+    }
+
+    public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken)
+    {
+        Before(nameof(GetHeadAsync), 0);
+        return new(rows.Islands(new BlockRange(0, ulong.MaxValue), rankMin) is [.., var run]
+            ? new BlockId(run.Range.Last, run.LastHash) : null);
+    }
+
+    public ValueTask<IReadOnlyList<Island>> GetIslandsAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    {
+        Before(nameof(GetIslandsAsync), range.First);
+        return new(rows.Islands(range, rankMin));
+    }
+
+    // Nobody in these worlds asks for what follows. Blocks come through a writer.
+    public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
+        IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return default;
+    }
+
+    /// <summary>A stored block, canonical or not.</summary>
+    protected abstract StoredBlock? Find(Hash32 hash);
+
+    private StoredBlock? At(ulong number, TrustRank rankMin) =>
+        rows.Find(number) is { } entry && entry.Rank >= rankMin ? Find(entry.Hash) : null;
+}
