@@ -112,7 +112,7 @@ public sealed class EngineQueue : NodeFeed
         {
             // Its own refusal may be why. Only a look shows that it was upgraded since.
             Say(NodeState.Waiting, "No block that it may have is stored here yet.", now);
-            TimeSpan left = LookEvery - (now - _lookedAt);
+            TimeSpan left = LookSoon - (now - _lookedAt);
             return left > TimeSpan.Zero ? new NodeStep.Wait(left, IsForNews: true) : new NodeStep.Look();
         }
 

@@ -30,7 +30,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
     private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10), PeersBlock = TimeSpan.FromMilliseconds(50);
 
     private BlockId? _head, _posted, _named;
-    private bool _isLooked, _isMissing;
+    private bool _isLooked, _isMissing, _isChainAway;
     private Instant _movedAt = now;
     private Instant? _awaitsSince;   // its execution client has stood still below the block that it names
     private int _lost;
@@ -60,6 +60,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
     protected override NodeStep Decide(NodeTip? tip, Instant now)
     {
         if (!_isLooked) return new NodeStep.Look();
+        _isChainAway = tip is null;
         if (tip is not { } known)
         {
             _isLooked = false;
@@ -127,7 +128,8 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
         Untold = heads.TellsExecuted ? null : "What its execution client has executed.";
         if (head != _head || heads.Named.Number <= head.Number) _awaitsSince = null;
         if (place is not (StoredPlace.Replaced or StoredPlace.Left)) _back = null;
-        else if (_back?.Dead != head) _back = new WayBack(head, heads.Safe, genesis);
+        else if (_back?.Dead != head) _back = new WayBack(head, genesis);
+        _back?.Safe = heads.Safe;
         if (head != _head)
         {
             // It may have gone back, or heard newer blocks by gossip.
@@ -136,7 +138,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
             (_head, Head, _movedAt) = (head, head, now);
             if (hasMoved) _lost = 0;
             if (hasMoved) Moved();
-            if (hasMoved && Status.State != NodeState.AtTip) Say(NodeState.Syncing, "", now);
+            if (hasMoved && !_isChainAway && Status.State != NodeState.AtTip) Say(NodeState.Syncing, "", now);
             return;
         }
 

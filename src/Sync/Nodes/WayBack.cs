@@ -13,9 +13,8 @@ namespace OpSync.Sync.Nodes;
 /// block that L1 still supports, and costs it some seconds of reading L1. Where neither helps, the next batch does.
 /// </remarks>
 /// <param name="dead">Its newest block.</param>
-/// <param name="safe">Its safe block, or null.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
-internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
+internal sealed class WayBack(BlockId dead, ulong genesis)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3), Again = TimeSpan.FromSeconds(10);
 
@@ -24,6 +23,9 @@ internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
 
     /// <summary>The block that it is to leave.</summary>
     public BlockId Dead => dead;
+
+    /// <summary>Its safe block, or null. It may fall while the head stays.</summary>
+    public BlockId? Safe { get; set; }
 
     /// <summary>True once it was reset.</summary>
     public bool IsReset { get; private set; }
@@ -48,7 +50,7 @@ internal sealed class WayBack(BlockId dead, BlockId? safe, ulong genesis)
         if (!_common.IsOver) return new NodeStep.Compare(_common.Next(top.Number));
 
         // One that does not say what it has shares its safe block.
-        BlockId? shared = _common.IsAssumed ? safe ?? _common.Found : _common.Found ?? safe;
+        BlockId? shared = _common.IsAssumed ? Safe ?? _common.Found : _common.Found ?? Safe;
         if (shared is not { } fork || fork.Number > top.Number) return Wait(now);
         if (fork.Number == top.Number) return null;   // the new branch has yet to come
         _handedAt = now;

@@ -183,16 +183,16 @@ public sealed class BadDayTests
     {
         Instant now = (Instant)DateTimeOffset.UnixEpoch, end = now + TimeSpan.FromMinutes(1);
         NodeFeed feed = kind == NodeKind.Engine ? new EngineQueue(new EngineQueueOptions(), now) : new OpNodeQueue(now);
-        NodeHeads heads = new(new ListStore().At(41));
-        int looks = 0;
+        ListStore chain = new();
+        ulong looks = 0;
         while (now < end && looks < 100)
         {
             NodeStep step = feed.Next(null, now);
             if (step is NodeStep.Wait wait) now += wait.Most;
-            else feed.On(new NodeReply.Looked(heads with { Client = $"look {++looks}" }, StoredPlace.Unknown), now);
+            else feed.On(new NodeReply.Looked(new NodeHeads(chain.At(++looks)), StoredPlace.Unknown), now);
         }
 
-        Assert.InRange(looks, 6, 30);
-        Assert.Equal((NodeState.Waiting, $"look {looks}"), (feed.Status.State, feed.Client));
+        Assert.Equal((30UL, chain.At(30)), (looks, feed.Head));
+        Assert.Equal((NodeState.Waiting, TimeSpan.FromMinutes(1)), (feed.Status.State, end - feed.Status.Since));
     }
 }

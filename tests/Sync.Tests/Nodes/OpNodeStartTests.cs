@@ -73,16 +73,23 @@ public sealed class OpNodeStartTests
 
     /// <summary>L1 has taken back its safe block, and it does not say which blocks it has.</summary>
     [Fact]
-    public void Node_whose_safe_block_is_above_the_chain_is_reset()
+    public void Node_whose_safe_block_is_above_the_chain_is_reset_and_gets_what_hangs_on_its_new_one()
     {
         ListStore store = new();
         Instant now = (Instant)DateTimeOffset.UnixEpoch;
-        WayBack back = new(store.At(440), safe: store.At(430), genesis: 0);
-        Assert.Equal(new NodeStep.Compare(420), back.Next(store.At(420), now));
-        back.Take(new NodeReply.Untold(420, store.At(420)));
+        OpNodeQueue queue = new(now);
+        NodeHeads heads = new(store.At(440), Safe: store.At(430));
+        NodeStep step = new NodeStep.Look();
+        for (int i = 0; i < 100 && step is not NodeStep.Push; i++)
+        {
+            step = queue.Next(new NodeTip(store.At(420)), now);
+            if (step is NodeStep.Wait wait) now += wait.Most;
+            else if (step is NodeStep.Look) queue.On(new NodeReply.Looked(heads, StoredPlace.Left), now);
+            else if (step is NodeStep.Compare { Number: var at }) queue.On(new NodeReply.Untold(at, store.At(at)), now);
+            else if (step is NodeStep.Reset) heads = heads with { Safe = store.At(400) };
+        }
 
-        Assert.Null(back.Next(store.At(420), now));
-        Assert.IsType<NodeStep.Reset>(back.Next(store.At(420), now + TimeSpan.FromSeconds(3)));
+        Assert.Equal(new NodeStep.Push(401, 420, store.At(400).Hash), step);
     }
 
     /// <summary>The sequencer signed others, and L1 still supports the former ones: no reset helps.</summary>
