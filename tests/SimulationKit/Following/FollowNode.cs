@@ -25,7 +25,7 @@ public sealed class FollowNode
     private HeadLook _look = null!;
     private (DateTimeOffset Wall, TimeSpan At) _begun;
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
-    private bool _hasLooked;   // false while the last look has failed: what it knows is old
+    private bool _hasLooked;   // false if the last look has failed, or others wrote during it: what it knows is old
     private BlockId? _solid;
     private Hash32 _taken;
     private int _life;
@@ -164,8 +164,8 @@ public sealed class FollowNode
         After(TimeSpan.FromSeconds(1), Tick);
         Do(async () =>
         {
-            await _look.TickAsync(Steady);
             _hasLooked = true;
+            await _look.TickAsync(Steady);
         });
         _ranges.Advance();
     }
@@ -182,7 +182,9 @@ public sealed class FollowNode
     {
         if (_world.Roll(_world.Plan.Outages / 20)) throw new IOException("the store is away for a moment");
         if (_world.Roll(_world.Plan.Outages / 200)) _store.CallsLeft = 0;
-        if (_world.Plan.HasOthers && _world.Roll(0.002)) _world.Others.Act(this);
+        if (!_world.Plan.HasOthers || !_world.Roll(0.002)) return;
+        _hasLooked = false;
+        _world.Others.Act(this);
     }
 
     private void Do(Func<ValueTask> act)
