@@ -86,7 +86,7 @@ internal sealed class HeadersTarget : FuzzTarget
             if (length > 768 || hashes.Count == CountMax || answer.Length < at + length) return null;
             byte[] rlp = answer[at..(at + length)];
             at += length;
-            if (SlowRlp.Decode(rlp) is not List<object> { Count: >= 16 and <= 21 } fields) return null;
+            if (SlowRlp.Decode(rlp) is not List<object> { Count: >= 16 and <= 23 } fields) return null;
             for (int i = 0; i < fields.Count; i++)
             {
                 if (fields[i] is not byte[] field || field.Length > (i == 6 ? 256 : 32)) return null;
