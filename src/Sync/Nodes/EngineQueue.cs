@@ -110,7 +110,7 @@ public sealed class EngineQueue : NodeFeed
         if (_heads.Known is not { } heads || _mustLook) return new NodeStep.Look();
         if (tip is not { } known)
         {
-            // Its own refusal may be why. Only a look shows that it was upgraded since.
+            // The chain may stand still because this client refuses a block. Only a look shows that the client was upgraded.
             Say(NodeState.Waiting, "No block that it may have is stored here yet.", now);
             TimeSpan left = LookSoon - (now - _lookedAt);
             return left > TimeSpan.Zero ? new NodeStep.Wait(left, IsForNews: true) : new NodeStep.Look();

@@ -84,8 +84,8 @@ public sealed class NodeSteps(INodeStore store)
         return isSound ? await node.DoAsync(choose) : new NodeReply.Outdated();
     }
 
-    /// <summary>What a block of a node is to the stored chain. Another first block is of another chain, and not
-    /// replaced.</summary>
+    /// <summary>What a block of a node is to the stored chain. A node with another genesis is of another chain, so its
+    /// first block counts as unknown, not as replaced.</summary>
     private async ValueTask<StoredPlace> PlaceAsync(BlockId block)
     {
         if (block == store.Genesis) return StoredPlace.Canonical;

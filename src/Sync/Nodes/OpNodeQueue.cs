@@ -30,7 +30,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
     private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10), PeersBlock = TimeSpan.FromMilliseconds(50);
 
     private BlockId? _head, _posted, _named;
-    private bool _isLooked, _isMissing, _isChainAway;
+    private bool _isLooked, _isMissing, _hasNoTip;
     private Instant _movedAt = now;
     private Instant? _awaitsSince;   // its execution client has stood still below the block that it names
     private int _lost;
@@ -60,7 +60,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
     protected override NodeStep Decide(NodeTip? tip, Instant now)
     {
         if (!_isLooked) return new NodeStep.Look();
-        _isChainAway = tip is null;
+        _hasNoTip = tip is null;
         if (tip is not { } known)
         {
             _isLooked = false;
@@ -138,7 +138,7 @@ public sealed class OpNodeQueue(Instant now, ulong? seen = null, ulong genesis =
             (_head, Head, _movedAt) = (head, head, now);
             if (hasMoved) _lost = 0;
             if (hasMoved) Moved();
-            if (hasMoved && !_isChainAway && Status.State != NodeState.AtTip) Say(NodeState.Syncing, "", now);
+            if (hasMoved && !_hasNoTip && Status.State != NodeState.AtTip) Say(NodeState.Syncing, "", now);
             return;
         }
 

@@ -46,7 +46,8 @@ internal sealed class WayBack(BlockId dead, ulong genesis)
             (_common, _handedAt) = (new CommonBlock(dead.Number, genesis), null);
         }
 
-        if (_common.Found?.Number > top.Number) _common = new CommonBlock(dead.Number, genesis);   // it has gone further back
+        // The chain has left the common block too.
+        if (_common.Found?.Number > top.Number) _common = new CommonBlock(dead.Number, genesis);
         if (!_common.IsOver) return new NodeStep.Compare(_common.Next(top.Number));
 
         // One that does not say what it has shares its safe block.

@@ -27,7 +27,7 @@ public sealed class FollowNode
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
     private bool _hasLooked;   // false if the last look has failed, or others wrote during it: what it knows is old
     private BlockId? _solid;
-    private Hash32 _taken;
+    private Hash32 _taken;   // the gossiped block that was stored last
     private int _life;
 
     public FollowNode(GossipWorld world, FollowerPlan plan, string name)

@@ -144,7 +144,7 @@ internal sealed class FleetOpNode : FleetMember
         if (Head.Number >= block.Id.Number && World.Chain.ParentOf(Head.Hash) is null) World.Note(TimeSpan.Zero);
         if (!Feed.Calls.IsUp || World.Random.Next(4) == 0) return;
 
-        // Gossip may be quicker than the service after a reset, and the wait for the next one begins. It cannot always be.
+        // If gossip comes first after a reset, the service has to wait and reset again. The world allows for that three times.
         if (_model.IsLeavingSync && _model.Head == Head && ++_racesWon <= 3) World.Note(TimeSpan.Zero);
         _model.Take(block.Id, block.Parent);
     }
@@ -161,7 +161,7 @@ internal sealed class FleetOpNode : FleetMember
         int lost = World.Random.Next(30);
         Leave(() =>
         {
-            _model.Work();   // it has not waited for a look
+            _model.Work();   // a real one executes what it got, whether or not anybody looks
             _model.Lose(lost);
             _model.Restart();
             _model.IsLeavingSync = isLeaving;
