@@ -19,7 +19,7 @@ public sealed class ScrapeTests(SharedChains chains)
     [Fact]
     public async Task A_service_that_filled_a_range_has_every_name_label_and_bound_of_the_recorded_scrape()
     {
-        string text = await File.ReadAllTextAsync(ReleasedFiles.Last.PathOf("surface/metrics.txt"), Token);
+        string text = string.Join('\n', ReleasedFiles.SurfaceFiles("metrics.txt").Select(File.ReadAllText));
         string[] recorded = [.. Scrape.Shape(text).Where(s => !Left.Any(l => s.StartsWith(l, StringComparison.Ordinal)))];
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();

@@ -33,8 +33,9 @@ internal static partial class CommandSurface
             .Select(p => (JsonTypeInfo)p.GetValue(CliJson.Default)!)
             .SelectMany(type => type.Properties.Select(member => $"{NameOf(type.Type)}.{member.Name}"));
 
-    /// <summary>A type has another name than in the released version; its members are the same.</summary>
-    private static string NameOf(Type type) => type == typeof(StoredBlockJson) ? "BlockJson" : type.Name;
+    /// <summary>Returns the name under which a type is recorded. Type names are not printed, so they may change.</summary>
+    private static string NameOf(Type type) =>
+        type == typeof(StoredBlockJson) ? "BlockJson" : type == typeof(TrialJson) ? "TrialJson" : type.Name;
 
     private static IEnumerable<string> Of(Command command, string path, IEnumerable<Option> inherited)
     {

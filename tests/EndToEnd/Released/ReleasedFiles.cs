@@ -17,14 +17,21 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
     public static ReleasedFiles First { get; } =
         new("70af99e", "64:0xce4f2c2969e60b4f056985f672ca5e3d32647872ccb59ebc63662b8b29c50437");
 
-    /// <summary>It offered everything that earlier ones did.</summary>
-    public static ReleasedFiles Last { get; } =
-        new("b6754b9c", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d");
+    /// <summary>All releases whose data directory, database and export are recorded, oldest first.</summary>
+    public static IReadOnlyList<ReleasedFiles> All { get; } =
+    [
+        First,
+        new("b6754b9c", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
+        new("3a1ee15b", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
+    ];
 
     /// <summary>What names the chain on a command line.</summary>
     public string[] Names => ["--rollup", PathOf("rollup.json")];
 
-    public static ReleasedFiles Of(string commit) => commit == First.Commit ? First : Last;
+    public static ReleasedFiles Of(string commit) => All.Single(r => r.Commit == commit);
+
+    /// <summary>Returns the paths of a surface file in all releases whose public surface is recorded.</summary>
+    public static string[] SurfaceFiles(string name) => [.. All.Where(r => r != First).Select(r => r.PathOf($"surface/{name}"))];
 
     public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
 

@@ -23,7 +23,7 @@ internal static class Surface
             return;
         }
 
-        string[] recorded = await File.ReadAllLinesAsync(ReleasedFiles.Last.PathOf($"surface/{name}"), TestContext.Current.CancellationToken);
+        string[] recorded = [.. ReleasedFiles.SurfaceFiles(name).SelectMany(File.ReadLines)];
         Assert.NotEmpty(recorded);
         string[] missing = [.. recorded.Except(today)];
         Assert.True(missing.Length == 0, $"A released version offered this, and this build does not:\n{string.Join('\n', missing)}");

@@ -14,14 +14,15 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
     private readonly TempDirectory _temp = new();
 
+    public static TheoryData<string> Commits => [.. ReleasedFiles.All.Select(r => r.Commit)];
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public void Dispose() => _temp.Dispose();
 
     [Long]
     [Theory]
-    [InlineData("70af99e")]
-    [InlineData("b6754b9c")]
+    [MemberData(nameof(Commits))]
     public async Task A_killed_service_goes_on_in_its_data_directory(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
@@ -42,8 +43,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
     [Long]
     [Theory]
-    [InlineData("70af99e")]
-    [InlineData("b6754b9c")]
+    [MemberData(nameof(Commits))]
     public async Task A_killed_service_goes_on_in_its_database(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
@@ -61,8 +61,7 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
     [Long]
     [Theory]
-    [InlineData("70af99e")]
-    [InlineData("b6754b9c")]
+    [MemberData(nameof(Commits))]
     public async Task A_filled_directory_of_sync_is_whole_and_nothing_of_it_is_fetched_again(string commit)
     {
         ReleasedFiles released = ReleasedFiles.Of(commit);
@@ -96,10 +95,11 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
         Assert.DoesNotContain("becomes", (await Opsync.RunAsync(check)).ExpectExit(0).Output, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task An_export_file_fills_an_empty_directory()
+    [Theory]
+    [MemberData(nameof(Commits))]
+    public async Task An_export_file_fills_an_empty_directory(string commit)
     {
-        ReleasedFiles released = ReleasedFiles.First;
+        ReleasedFiles released = ReleasedFiles.Of(commit);
         await released.UnpackAsync("blocks.opsync.gz", _temp["blocks.opsync"], Token);
         string[] stored = [.. released.Names, "--data-dir", _temp["data"]];
 
