@@ -17,7 +17,7 @@ public sealed class UpgradeTests(ClusterFixture fixture)
     [InlineData(new[] { 0, 1, Gateway })]
     public async Task Silos_of_the_last_release_and_of_today_work_side_by_side(int[] order)
     {
-        ReleasedProgram program = await ReleasedProgram.GetAsync("b6754b9c");
+        ReleasedProgram program = await ReleasedProgram.GetAsync("3a1ee15b");
         SampleBlocks blocks = new(Step * order.Length);
         await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, blocks, peers: 3, Silos, program);
         await deployment.AddNodeAsync("client");
