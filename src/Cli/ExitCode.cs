@@ -1,3 +1,4 @@
+using OpSync.Cli.Remote;
 using OpSync.Contracts.Ranges;
 
 namespace OpSync.Cli;
@@ -21,10 +22,20 @@ internal static class ExitCode
         range.IsProven ? Done
         : range.State is RangeState.Complete or RangeState.AnchorMismatch or RangeState.DoesNotAttach ? Failed
         : Incomplete;
-}
 
-/// <summary>The command line asks for something that cannot be: exit code 2, nothing was written.</summary>
-internal sealed class UsageException(string message) : Exception(message);
+    public static int Of(Exception e) => e switch
+    {
+        UsageException or RemoteException { IsUsage: true } => Usage,
+        DeadlineException => Incomplete,
+        _ => Failed,
+    };
+
+    /// <summary>True for a fault of the program, which also says where. What people can do something about says so in its
+    /// message.</summary>
+    public static bool IsFault(Exception e) =>
+        e is not (UsageException or DeadlineException or IOException or UnauthorizedAccessException
+            or System.Net.Sockets.SocketException or TimeoutException or HttpRequestException or RemoteException);
+}
 
 /// <summary>The time that the command line gives is over: exit code 3.</summary>
 internal sealed class DeadlineException(string message) : Exception(message);

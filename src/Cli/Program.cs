@@ -3,7 +3,6 @@ using System.Text.Json;
 using OpSync.Cli.Commands;
 using OpSync.Cli.Configuration;
 using OpSync.Cli.Output;
-using OpSync.Cli.Remote;
 
 namespace OpSync.Cli;
 
@@ -40,8 +39,8 @@ public static class Program
             BackupCommands.Backup(),
             BackupCommands.Restore(),
             CompletionCommand.Create(),
-            HelpCommands.Help(),
-            HelpCommands.Version(),
+            HelpCommands.Help(CreateRoot),
+            HelpCommands.Version(CreateRoot),
             DemoParts.Peer(),
             DemoParts.Chain(),
             DemoParts.Sequencer(),
@@ -49,19 +48,6 @@ public static class Program
         GroupedHelp.AddTo(root);
         return root;
     }
-
-    internal static int ExitCodeOf(Exception e) => e switch
-    {
-        UsageException or RemoteException { IsUsage: true } => ExitCode.Usage,
-        DeadlineException => ExitCode.Incomplete,
-        _ => ExitCode.Failed,
-    };
-
-    /// <summary>True for a fault of the program, which also says where. What people can do something about says so in its
-    /// message.</summary>
-    internal static bool IsFault(Exception e) =>
-        e is not (UsageException or DeadlineException or IOException or UnauthorizedAccessException
-            or System.Net.Sockets.SocketException or TimeoutException or HttpRequestException or RemoteException);
 
     /// <returns>0 done, 1 failed or anchor mismatch, 2 usage, 3 incomplete at the deadline.</returns>
     public static Task<int> Main(string[] args) => RunAsync(args, new StopSignals());
@@ -90,10 +76,10 @@ public static class Program
         }
         catch (Exception e)
         {
-            if (IsFault(e)) await Console.Error.WriteLineAsync(e.ToString());
-            int code = ExitCodeOf(e);
+            if (ExitCode.IsFault(e)) await Console.Error.WriteLineAsync(e.ToString());
+            int code = ExitCode.Of(e);
             string result = code switch { ExitCode.Usage => "usage", ExitCode.Incomplete => "incomplete", _ => "failed" };
-            return await EndAsync(result, e.Message, code, isTold: IsFault(e));
+            return await EndAsync(result, e.Message, code, isTold: ExitCode.IsFault(e));
         }
 
         async Task<int> EndAsync(string result, string reason, int exitCode, bool isTold = false)

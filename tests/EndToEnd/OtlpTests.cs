@@ -106,7 +106,7 @@ public sealed class OtlpTests(SharedChains chains)
         plan = plan with { Postgres = null, Silo = plan.Silo with { Cluster = null } };
         await using UpStores stores = await UpStores.OpenAsync(plan, TestContext.Current.CancellationToken);
         using PeerIdentity identity = IdentityFile.LoadOrCreate(plan.KeyFile);
-        await using WebApplication silo = UpHost.Build(plan, stores, identity);
+        await using WebApplication silo = UpHost.Build(plan, Cli.HostConsole.Instance, stores, identity);
         await silo.StartAsync(TestContext.Current.CancellationToken);
         await StoreWatch.UntilAsync(temp["blocks"], before + 1, Process.GetCurrentProcess());
         await silo.StopAsync(TestContext.Current.CancellationToken);

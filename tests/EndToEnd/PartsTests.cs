@@ -152,7 +152,7 @@ public sealed class PartsTests : IDisposable
             Assert.True(plan is not null, string.Join('\n', values.Tell()));
             CancellationTokenSource stop = new();
             TaskCompletionSource<WebApplication> begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            Task run = Task.Run(() => UpHost.RunAsync(plan, stop.Token, begun.SetResult));
+            Task run = Task.Run(() => UpHost.RunAsync(plan, Cli.HostConsole.Instance, stop.Token, begun.SetResult));
             if (await Task.WhenAny(run, begun.Task).WaitAsync(TestTime.Max, Token) == run) await run;
             return new Running(run, await begun.Task, stop);
         }

@@ -88,7 +88,7 @@ internal static class BlocksCommand
         Command verify = new("verify", "Recompute every hash and check every link.") { anchor };
         verify.SetAction(async (parsed, ct) =>
         {
-            BlockId? trusted = parsed.GetValue(anchor) is { } text ? CommonOptions.Block("--anchor", text) : null;
+            BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
             ChainSpec chain = store.Chain;
             (long verified, string? problem) = await StoreChecks.VerifyAsync(store.Blocks, chain, trusted, ct);

@@ -83,7 +83,7 @@ internal static class DemoCommand
         string rollup = Path.Combine(directory, "rollup.json"), source = Path.Combine(directory, "source");
         Say($"Making a chain of {count} blocks ({profile.ToString().ToLowerInvariant()} profile) ...");
         (BlockId tip, long sszBytes) = await MakeChainAsync(rollup, source, count, profile, cancellationToken);
-        ChainSpec chain = CommonOptions.Chain(null, rollup);
+        ChainSpec chain = ValueParser.Chain(null, rollup);
 
         DemoRole[] roles = [.. Enumerable.Range(0, peerCount).Select(i => RoleOf(i, peerCount))];
         Say($"Starting {peerCount} serving peers: {string.Join(", ", roles.Select(r => r.ToString().ToLowerInvariant()))} ...");
@@ -190,7 +190,7 @@ internal static class DemoCommand
         (int exitCode, string output) = await maker.FinishAsync(cancellationToken);
         string[] words = output.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
         if (exitCode != ExitCode.Done || words.Length != 2) throw new IOException("The demo's chain could not be made.");
-        return (CommonOptions.Block("tip", words[0]), long.Parse(words[1], CultureInfo.InvariantCulture));
+        return (ValueParser.Block("tip", words[0]), long.Parse(words[1], CultureInfo.InvariantCulture));
     }
 
     /// <summary>Serves the filled store from a process that only reads it, over payload_by_number alone, and lets another process sync from

@@ -40,7 +40,7 @@ internal static class DemoParts
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await DemoPeer.RunAsync(
-                CommonOptions.Chain(null, parsed.GetValue(rollup)), parsed.GetValue(dataDir)!, parsed.GetValue(role),
+                ValueParser.Chain(null, parsed.GetValue(rollup)), parsed.GetValue(dataDir)!, parsed.GetValue(role),
                 cancellationToken);
             return ExitCode.Done;
         });

@@ -24,7 +24,7 @@ internal sealed class EndpointOptions(string description)
         command.Options.Add(_headers);
     }
 
-    public bool AnyIn(ParseResult parsed) => CommonOptions.Items(parsed.GetValue(_urls)).Length > 0;
+    public bool AnyIn(ParseResult parsed) => ValueParser.Items(parsed.GetValue(_urls)).Length > 0;
 
     public SyncPlan Complete(SyncPlan plan, ParseResult parsed)
     {
@@ -37,7 +37,7 @@ internal sealed class EndpointOptions(string description)
         {
             Endpoints =
             [
-                .. CommonOptions.Items(parsed.GetValue(_urls)).Select(
+                .. ValueParser.Items(parsed.GetValue(_urls)).Select(
                     static u => new BlockEndpoint(EndpointPlanner.Url(u), AskOrder.Usual, [])),
             ],
             Keys = keys,

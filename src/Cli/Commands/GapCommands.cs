@@ -48,7 +48,7 @@ internal static class GapCommands
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
-            string[] addresses = CommonOptions.Items(parsed.GetValue(peers));
+            string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             if (remote.IsGiven(parsed, stores.Local))
             {
                 using GatewayClient client = remote.Connect(parsed);

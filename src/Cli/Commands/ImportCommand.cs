@@ -30,7 +30,7 @@ internal static class ImportCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            BlockId? trusted = parsed.GetValue(anchor) is { } text ? CommonOptions.Block("--anchor", text) : null;
+            BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
 
             // Twice through the file: the anchor is at its upper end, and nothing is stored that does not link to it.
             ChainSite site = ChainSite.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));

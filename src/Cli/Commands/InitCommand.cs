@@ -40,7 +40,7 @@ internal static class InitCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             Func<string, Task<string?>>? ask = Prompt.CanAsk ? question => Prompt.AskAsync(question, cancellationToken) : null;
-            string[] named = CommonOptions.Items(parsed.GetValue(urls));
+            string[] named = ValueParser.Items(parsed.GetValue(urls));
             if (named.Length == 0 && ask is not null)
             {
                 string? answer = await ask("URLs of your nodes, such as http://10.0.0.7:9545:");
@@ -52,7 +52,7 @@ internal static class InitCommand
             InitAnswers answers = new()
             {
                 Urls = named,
-                JwtSecrets = CommonOptions.Items(parsed.GetValue(secrets)),
+                JwtSecrets = ValueParser.Items(parsed.GetValue(secrets)),
                 Source = parsed.GetValue(source),
                 Signer = parsed.GetValue(signer),
                 L1 = parsed.GetValue(l1),
@@ -140,7 +140,7 @@ internal static class InitCommand
             yield break;
         }
 
-        string chain = node.ChainId == 0 ? "" : $" It is of {CommonOptions.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
+        string chain = node.ChainId == 0 ? "" : $" It is of {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
         Trial trial = NodeTrials.Judge(node.Place, node, later: null, chain: null, isFed: false, now);
         yield return trial with { Text = trial.Text + (node.Fault is null ? chain : "") };
         if (node is { Kind: FoundKind.OpNode, TakesBlocks: false, Fault: null })

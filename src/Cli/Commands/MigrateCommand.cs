@@ -15,7 +15,7 @@ internal static class MigrateCommand
         {
             string? connection = parsed.GetValue(postgres) ?? Variables.Get(CommonOptions.PostgresVariable);
             if (string.IsNullOrEmpty(connection)) throw new UsageException($"Name the database with --postgres or {CommonOptions.PostgresVariable}.");
-            PostgresOptions options = CommonOptions.Database(connection);
+            PostgresOptions options = ValueParser.Database(connection);
             IReadOnlyList<PostgresMigration> applied = await PostgresDatabase.MigrateAsync(options, cancellationToken);
             foreach (PostgresMigration migration in applied) await Console.Out.WriteLineAsync($"applied {migration.Name}");
             if (applied.Count == 0) await Console.Out.WriteLineAsync($"up to date: {PostgresMigration.All[^1].Name}");

@@ -32,7 +32,7 @@ internal static class RoleCommand
                 UpPlan? plan = new UpPlanner(values, role).Make();
                 foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
                 if (plan is null) throw Refusal(values);
-                await UpHost.RunAsync(plan with { Source = source }, cancellationToken);
+                await UpHost.RunAsync(plan with { Source = source }, HostConsole.Instance, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -40,7 +40,7 @@ internal static class RoleCommand
             }
             catch (Exception e) when (log.TryFail(e))
             {
-                return Program.ExitCodeOf(e);
+                return ExitCode.Of(e);
             }
             finally
             {

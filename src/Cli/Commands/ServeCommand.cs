@@ -38,7 +38,7 @@ internal static class ServeCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
-            List<Multiaddr> addresses = [.. CommonOptions.Items(parsed.GetValue(listen)).Select(static t => CommonOptions.ListenAddress(t))];
+            List<Multiaddr> addresses = [.. ValueParser.Items(parsed.GetValue(listen)).Select(static t => ValueParser.ListenAddress(t))];
             if (parsed.GetValue(genesis) is { } genesisFile)
             {
                 await ServeFileAsync(
@@ -47,7 +47,7 @@ internal static class ServeCommand
                 return ExitCode.Done;
             }
 
-            ServeOptions options = Rates(parsed.GetValue(rate));
+            ServeOptions options = RateSettings.ServeOptions(parsed.GetValue(rate));
             ChainSite site = ChainSite.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             await using DataDirectory store = site.OpenReader();
             using PeerIdentity identity = parsed.GetValue(key) is { } file
@@ -96,21 +96,5 @@ internal static class ServeCommand
         await Console.Out.WriteLineAsync($"{node.Enode}\n{node.Record}");
         await Console.Out.FlushAsync(CancellationToken.None);
         await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    /// <summary>Limits of serving at this rate for one peer; null for the defaults.</summary>
-    public static ServeOptions Rates(double? rate)
-    {
-        ServeOptions defaults = new();
-        if (rate is not { } perPeer) return defaults;
-        if (perPeer is not (> 0 and <= 1e6)) throw new UsageException($"--serve-rate {perPeer} must be above 0 and at most 1000000.");
-        double total = perPeer * 20;
-        return defaults with
-        {
-            PeerRate = perPeer,
-            PeerBurst = (int)Math.Clamp(perPeer * 2, 1, 1_000_000),
-            TotalRate = total,
-            TotalBurst = (int)Math.Clamp(total * 2, 1, 10_000_000),
-        };
     }
 }

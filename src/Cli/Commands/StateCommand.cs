@@ -34,7 +34,7 @@ internal static class StateCommand
 
     /// <summary>The block that <see cref="Block"/> names, or null.</summary>
     public static BlockId? ReadBlock(ParseResult parsed, Option<string?> option) =>
-        parsed.GetValue(option) is { } text ? CommonOptions.Block(option.Name, text) : null;
+        parsed.GetValue(option) is { } text ? ValueParser.Block(option.Name, text) : null;
 
     /// <summary>The whole states, or the one of a block.</summary>
     /// <exception cref="IOException">There is none; the text says what to do.</exception>

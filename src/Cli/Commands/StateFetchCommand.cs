@@ -40,8 +40,8 @@ internal static class StateFetchCommand
         {
             await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
             string text = parsed.GetValue(block)!;
-            BlockId? wanted = text == Safe ? null : CommonOptions.Block(block.Name, text);
-            string[] addresses = CommonOptions.Items(parsed.GetValue(peers));
+            BlockId? wanted = text == Safe ? null : ValueParser.Block(block.Name, text);
+            string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             bool json = parsed.GetValue(stores.Json);
             if (remote.IsGiven(parsed, [.. stores.Local, .. endpoints.All]))
             {

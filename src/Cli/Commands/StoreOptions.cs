@@ -35,7 +35,7 @@ internal sealed class StoreOptions
         }
 
         string? network = parsed.GetValue(_network), rollup = parsed.GetValue(_rollup);
-        return StoredBlocks.OpenAsync(path, database, network is null && rollup is null ? null : CommonOptions.Chain(network, rollup), isWriter, cancellationToken);
+        return StoredBlocks.OpenAsync(path, database, network is null && rollup is null ? null : ValueParser.Chain(network, rollup), isWriter, cancellationToken);
     }
 
     /// <summary>The directory that is named, for a command that fetches into it.</summary>

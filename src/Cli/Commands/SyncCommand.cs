@@ -64,10 +64,10 @@ internal static class SyncCommand
                     throw new UsageException(
                         "--endpoint is for a sync of this command alone: name the endpoints of a service in its configuration.");
                 double patience = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
-                BlockId? trusted = parsed.GetValue(anchor) is { } given ? CommonOptions.Block("--anchor", given) : null;
+                BlockId? trusted = parsed.GetValue(anchor) is { } given ? ValueParser.Block("--anchor", given) : null;
                 using GatewayClient client = remote.Connect(parsed, patience);
                 string chain = await RemoteChain.FindAsync(client, parsed.GetValue(network), parsed.GetValue(rollup), cancellationToken);
-                await RemoteSync.AddPeersAsync(client, chain, CommonOptions.Items(parsed.GetValue(peers)), cancellationToken);
+                await RemoteSync.AddPeersAsync(client, chain, ValueParser.Items(parsed.GetValue(peers)), cancellationToken);
                 if (parsed.GetValue(to) is { } goal)
                     return await RemoteSync.ReachAsync(
                         client, chain, goal, parsed.GetValue(first), patience, parsed.GetValue(json), cancellationToken);
@@ -76,14 +76,14 @@ internal static class SyncCommand
                 return await RemoteSync.WatchAsync(client, range, patience, parsed.GetValue(json), cancellationToken);
             }
 
-            string[] addresses = CommonOptions.Items(parsed.GetValue(peers));
+            string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             if (addresses.Length == 0 && !endpoints.AnyIn(parsed))
                 throw new UsageException(
                     "Give --peer PEER or --endpoint URL, or --gateway URL to let a running service do it.");
             ChainSite site = ChainSite.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             SyncPlan plan = endpoints.Complete(MakePlan(
                 parsed.GetValue(first) ?? 0, parsed.GetValue(last),
-                parsed.GetValue(anchor) is { } anchorText ? CommonOptions.Block("--anchor", anchorText) : null,
+                parsed.GetValue(anchor) is { } anchorText ? ValueParser.Block("--anchor", anchorText) : null,
                 [.. addresses.Select(p => NamedPeer.Read("--peer", p))],
                 parsed.GetValue(peerRate), parsed.GetValue(timeout)) with
             {
@@ -147,7 +147,7 @@ internal static class SyncCommand
             Anchor = trusted,
             Addresses = peers,
             Timeout = timeout > 0 ? TimeSpan.FromSeconds(timeout) : null,
-            Peers = PeerOptions(peerRate),
+            Peers = RateSettings.PeerOptions(peerRate),
         };
     }
 
@@ -175,14 +175,5 @@ internal static class SyncCommand
         return Address.TryParse(text, out Address address)
             ? address
             : throw new UsageException($"--signer '{text}' is no address: 0x and 40 hex digits.");
-    }
-
-    /// <summary>Limits towards peers: what each is found to grant, or exactly this many blocks per second.</summary>
-    public static PeerPolicyOptions PeerOptions(double? peerRate)
-    {
-        PeerPolicyOptions defaults = new();
-        return peerRate is not { } rate
-            ? defaults
-            : defaults with { Rate = rate, LearnsRate = false, Burst = (int)Math.Clamp(rate, defaults.Burst, 100_000), InFlightMax = rate > 50 ? 32 : defaults.InFlightMax };
     }
 }

@@ -18,7 +18,7 @@ internal static class TokenCommand
         Command create = new("new", "Make a token: it is printed once, the configuration keeps its hash.") { name, scopes };
         create.SetAction(parsed =>
         {
-            string[] given = [.. CommonOptions.Items(parsed.GetValue(scopes)).Distinct()];
+            string[] given = [.. ValueParser.Items(parsed.GetValue(scopes)).Distinct()];
             if (given.Length == 0 || given.Except(All).Any()) throw new UsageException($"--scope '{string.Join(',', given)}' must be of read, sync and admin.");
             (string token, byte[] hash) = TokenBook.Create();
             string granted = string.Join(", ", given.Select(s => $"\"{s}\""));

@@ -33,7 +33,7 @@ internal static class UpgradeCheckCommand
                 var (named, connection) => (named ?? "", connection),
             };
             List<Trial> trials = [];
-            if (database is not null) trials.Add(await LookAsync(CommonOptions.Database(database), cancellationToken));
+            if (database is not null) trials.Add(await LookAsync(ValueParser.Database(database), cancellationToken));
             if (directory.Length > 0 && (database is null || Directory.Exists(directory)))
                 trials.AddRange(Look(directory, isAll: database is null));
             return TrialPrinter.Print(trials, parsed.GetValue(json));

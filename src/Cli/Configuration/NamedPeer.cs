@@ -14,7 +14,7 @@ internal sealed record NamedPeer(string Id, string Address)
     {
         if (!text.StartsWith("enode:", StringComparison.OrdinalIgnoreCase))
         {
-            Multiaddr address = CommonOptions.Address(option, text, needsPeer: true);
+            Multiaddr address = ValueParser.Address(option, text, needsPeer: true);
             return new NamedPeer(address.PeerId!.ToString(), address.ToString());
         }
 

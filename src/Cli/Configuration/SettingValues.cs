@@ -314,7 +314,7 @@ internal sealed partial class SettingValues
     {
         IReadOnlyList<string> items = setting.Kind switch
         {
-            SettingKind.List => CommonOptions.Items(given),
+            SettingKind.List => ValueParser.Items(given),
             SettingKind.Whole => [.. given.Select(static t => JsonText.WholeNumber(Spelling.Ungroup(t.Trim())) ?? t)],
             SettingKind.Switch => [.. given.Select(static t => t.Trim().ToLowerInvariant())],
             SettingKind.Path => given,

@@ -35,7 +35,7 @@ internal static class SourceVoices
         using CancellationTokenSource deadline = new(Patience);
         try
         {
-            return await Twins.FindAsync(
+            return await DuplicateEndpoints.FindAsync(
                 sources, static u => u.IsDefaultPort ? null : u, static _ => nameof(SourceVoices), deadline.Token);
         }
         catch (OperationCanceledException)

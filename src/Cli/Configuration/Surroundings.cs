@@ -79,7 +79,7 @@ internal static class Surroundings
             string? own = values.Text($"{at}.dataDir");
             if (own is null && noted.Elsewhere.Count == 0) continue;
             ulong id = (own is null ? null : DataDirectory.Identify(own)?.ChainId)
-                ?? CommonOptions.Chain(values.Text($"{at}.network"), values.Text($"{at}.rollup")).ChainId;
+                ?? ValueParser.Chain(values.Text($"{at}.network"), values.Text($"{at}.rollup")).ChainId;
             string directory = own ?? ChainDirectory.Of(noted.Root, id);
             if (own is not null || DataDirectory.HasBlocks(directory)) yield return KeyValuePair.Create(id, directory);
         }

@@ -91,12 +91,12 @@ internal sealed class UpPlanner(SettingValues values, Role role)
             Block = Access("p2p.block"),
             AllowOnly = allowOnly,
             Network = new NetworkPlanner(values).Make(chains, listen),
-            Peers = SyncCommand.PeerOptions(values.Has("p2p.peerRate") ? values.Decimal("p2p.peerRate", 4, 1e6) : null),
+            Peers = RateSettings.PeerOptions(values.Has("p2p.peerRate") ? values.Decimal("p2p.peerRate", 4, 1e6) : null),
             Endpoints = _endpoints.Limits(),
             Keys = new HeaderFile(values).ReadServers("fetch.headers"),
             Webhooks = new WebhookPlanner(values).Make(chains, cluster?.ServiceId),
             Pair = new PairPlanner(values).Make(),
-            Serve = ServeCommand.Rates(values.Decimal("p2p.serveRate", 20, 1e6)),
+            Serve = RateSettings.ServeOptions(values.Decimal("p2p.serveRate", 20, 1e6)),
             MemoryBudget = (long)values.Whole("memoryBudgetMib", 128, 32, 1 << 20) << 20,
         };
     }
@@ -213,7 +213,7 @@ internal sealed class UpPlanner(SettingValues values, Role role)
 
     private static BlockId Anchor(string text, ChainSpec spec)
     {
-        BlockId anchor = CommonOptions.Block("Anchor", text);
+        BlockId anchor = ValueParser.Block("Anchor", text);
         return anchor.Number > spec.Genesis.Number || anchor == spec.Genesis
             ? anchor
             : throw new UsageException($"Anchor '{text}' is none of this chain, whose genesis block is {spec.Genesis}.");
@@ -232,7 +232,7 @@ internal sealed class UpPlanner(SettingValues values, Role role)
         try
         {
             string path = values.Has($"{at}.rollup") ? $"{at}.rollup" : $"{at}.network";
-            ChainSpec chain = CommonOptions.Chain(values.Text($"{at}.network"), RollupFile(at), Warn, out rollup);
+            ChainSpec chain = ValueParser.Chain(values.Text($"{at}.network"), RollupFile(at), Warn, out rollup);
             if (values.Has($"{at}.rollup") && rollup is { } rules) _rollups[path] = rules;
             return chain;
 
@@ -264,8 +264,8 @@ internal sealed class UpPlanner(SettingValues values, Role role)
     private IReadOnlyList<Multiaddr> P2pListen()
     {
         const string path = "p2p.listen";
-        if (!values.Has(path)) return [CommonOptions.ListenAddress("/ip4/0.0.0.0/tcp/9223")];
-        return values.List(path) is ["none"] ? [] : values.List(path, static t => CommonOptions.ListenAddress(t, "Address"));
+        if (!values.Has(path)) return [ValueParser.ListenAddress("/ip4/0.0.0.0/tcp/9223")];
+        return values.List(path) is ["none"] ? [] : values.List(path, static t => ValueParser.ListenAddress(t, "Address"));
     }
 
     private List<AccessEntry> Access(string path) => values.List(path, static t => AccessEntry.TryParse(t, out AccessEntry? entry)

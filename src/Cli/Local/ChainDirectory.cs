@@ -60,7 +60,7 @@ internal static class ChainDirectory
         string rollup = Path.Combine(directory, RollupName);
         if (File.Exists(rollup)) return (null, rollup);
         if (DataDirectory.Identify(directory) is not { } chain) throw new UsageException($"Give --network NAME or --rollup FILE: '{directory}' holds nothing yet that tells the chain.");
-        return (CommonOptions.NetworkOf(chain) ?? throw new UsageException($"'{directory}' belongs to chain {chain.ChainId}, which is no known network: give --rollup FILE."), null);
+        return (ValueParser.NetworkOf(chain) ?? throw new UsageException($"'{directory}' belongs to chain {chain.ChainId}, which is no known network: give --rollup FILE."), null);
     }
 
     /// <summary>The text that a rollup file had when the service last started with it; null if none of these directories has

@@ -1,5 +1,4 @@
 using OpSync.Cli.Configuration;
-using OpSync.Cli.Output;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
 
@@ -16,7 +15,7 @@ internal static class ClusterEntry
 
     /// <summary>Refuses a cluster with silos that this process does not understand, by its version or its settings. A gateway
     /// waits for its cluster, and so for the database.</summary>
-    public static async Task CheckAsync(UpPlan plan, CancellationToken cancellationToken)
+    public static async Task CheckAsync(UpPlan plan, Action<string> notify, CancellationToken cancellationToken)
     {
         for (int tries = 0; ; tries++)
         {
@@ -28,7 +27,7 @@ internal static class ClusterEntry
             }
             catch (StoreUnavailableException e) when (plan.Role == Role.Gateway)
             {
-                if (tries % TriesUntold == 0) Window.Say($"This gateway waits for its database: {e.Message}");
+                if (tries % TriesUntold == 0) notify($"This gateway waits for its database: {e.Message}");
                 await Task.Delay(RetryAfter, cancellationToken);
             }
         }

@@ -7,7 +7,7 @@ namespace OpSync.Cli.Local;
 /// lines.</summary>
 internal sealed class StartLog(bool json) : IDisposable
 {
-    private readonly ILoggerFactory? _loggers = json ? LoggerFactory.Create(static l => UpHost.AddConsole(l, json: true)) : null;
+    private readonly ILoggerFactory? _loggers = json ? LoggerFactory.Create(static l => HostConsole.Instance.AddLogging(l, json: true)) : null;
 
     private ILogger? Logger => _loggers?.CreateLogger("OpSync.Cli");
 
@@ -27,7 +27,7 @@ internal sealed class StartLog(bool json) : IDisposable
     /// <returns>False if it is.</returns>
     public bool TryFail(Exception reason)
     {
-        if (Logger is { } log) LogMessages.Ended(log, reason.Message, Program.IsFault(reason) ? reason : null);
+        if (Logger is { } log) LogMessages.Ended(log, reason.Message, ExitCode.IsFault(reason) ? reason : null);
         return json;
     }
 

@@ -45,7 +45,7 @@ internal sealed class StoredBlocks : IAsyncDisposable
                 return new StoredBlocks(directory, directory.Blocks, () => chain ?? Recall(found), StateTries.In(directory));
             case (null, { } connection):
                 if (identity is null) throw new UsageException("A database may hold several chains: give --network NAME or --rollup FILE.");
-                PostgresOptions options = CommonOptions.Database(connection) with { MigrateAtStart = false };
+                PostgresOptions options = ValueParser.Database(connection) with { MigrateAtStart = false };
                 PostgresDatabase database = await PostgresDatabase.OpenAsync(options, null, cancellationToken);
                 try
                 {
@@ -66,7 +66,7 @@ internal sealed class StoredBlocks : IAsyncDisposable
     private static ChainSpec Recall(string directory)
     {
         (string? network, string? rollup) = ChainDirectory.NameOf(directory);
-        return CommonOptions.Chain(network, rollup);
+        return ValueParser.Chain(network, rollup);
     }
 
     public ValueTask DisposeAsync() => _owner.DisposeAsync();

@@ -1,5 +1,4 @@
 using System.Text;
-using OpSync.Cli.Output;
 using OpSync.Storage;
 using OpSync.Storage.Schema;
 
@@ -84,7 +83,7 @@ internal sealed class UnfinishedCopy : IDisposable
                     return new UnfinishedCopy(path, isInside: false, path, Hold(path));
                 }
 
-                tried += $" {place} has {Figures.Bytes(free)}.";
+                tried += $" {place} has {free / 1e6:N1} MB.";
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -93,7 +92,7 @@ internal sealed class UnfinishedCopy : IDisposable
         }
 
         throw new IOException(
-            $"The copy of the databases needs {Figures.Bytes(room)} for a while.{tried} Name a directory with room in TMPDIR.");
+            $"The copy of the databases needs {room / 1e6:N1} MB for a while.{tried} Name a directory with room in TMPDIR.");
     }
 
     /// <summary>Puts what was written in its place.</summary>

@@ -4,9 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Console;
 using OpSync.Cli.Configuration;
-using OpSync.Cli.Output;
 using OpSync.Gateway.Hosting;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Hosting;
@@ -28,10 +26,10 @@ internal static class UpHost
     /// <param name="begun">Gets the application once it runs.</param>
     /// <exception cref="IOException">A part of it has failed, so that the whole had to end.</exception>
     public static async Task RunAsync(
-        UpPlan plan, CancellationToken cancellationToken, Action<WebApplication>? begun = null)
+        UpPlan plan, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? begun = null)
     {
         TaskCompletionSource<string> failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task whole = RunAsync(plan, begun, failed, cancellationToken);
+        Task whole = RunAsync(plan, console, begun, failed, cancellationToken);
         if (await Task.WhenAny(whole, failed.Task) == failed.Task)
         {
             await Task.WhenAny(whole, Task.Delay(EndTimeout, CancellationToken.None));
@@ -43,15 +41,15 @@ internal static class UpHost
 
     /// <param name="failed">Gets why the service ends by its own doing.</param>
     private static async Task RunAsync(
-        UpPlan plan, Action<WebApplication>? begun, TaskCompletionSource<string> failed, CancellationToken cancellationToken)
+        UpPlan plan, IHostConsole console, Action<WebApplication>? begun, TaskCompletionSource<string> failed, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();   // told to stop before it began
         await PortCheck.CheckAsync(plan, cancellationToken);
-        if (plan.Silo.Cluster is not null) await ClusterEntry.CheckAsync(plan, cancellationToken);
+        if (plan.Silo.Cluster is not null) await ClusterEntry.CheckAsync(plan, console.WriteNotice, cancellationToken);
         await using UpStores? stores = plan.Role == Role.Gateway ? null : await UpStores.OpenAsync(plan, cancellationToken);
         using FileStream? hold = plan.Role == Role.Silo && !plan.HasKeyDir ? HoldIdentity(plan) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(plan);
-        await using WebApplication app = Build(plan, stores, identity, cancellationToken);
+        await using WebApplication app = Build(plan, console, stores, identity, cancellationToken);
         app.Services.GetService<SiloPorts>()?.Check();
         foreach (string notice in stores?.Notices ?? [])
             LogMessages.Warning(app.Services.GetRequiredService<ILogger<UpPlan>>(), notice);
@@ -82,7 +80,7 @@ internal static class UpHost
             throw;
         }
 
-        await AnnounceAsync(app);
+        await AnnounceAsync(app, console);
         new SystemdNotifier().Notify(ServiceState.Ready);   // says nothing where nobody asked to be told
         begun?.Invoke(app);
         Task<string> end = BackgroundParts.EndAsync(app, cancellationToken), lost = LostAsync(stores, cancellationToken);
@@ -123,12 +121,12 @@ internal static class UpHost
     /// <summary>The host of a plan, over what it keeps; a gateway keeps nothing and has no identity.</summary>
     /// <param name="stop">Says that the process stops, perhaps before it has started.</param>
     internal static WebApplication Build(
-        UpPlan plan, UpStores? stores, PeerIdentity? identity, CancellationToken stop = default)
+        UpPlan plan, IHostConsole console, UpStores? stores, PeerIdentity? identity, CancellationToken stop = default)
     {
         stop.ThrowIfCancellationRequested();
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "opsync" });
         bool isStopping = false;
-        AddConsole(builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
+        console.AddLogging(builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (stores is not null)
@@ -175,24 +173,6 @@ internal static class UpHost
         return plan.Gateway is null ? app.UseSiloDoor() : app.UseOpSyncGateway();
     }
 
-    /// <summary>The log on stderr: for people, for the journal of systemd, or as JSON.</summary>
-    internal static void AddConsole(ILoggingBuilder logging, bool json)
-    {
-        if (json) logging.AddJsonConsole(o => (o.UseUtcTimestamp, o.TimestampFormat) = (true, "yyyy-MM-ddTHH:mm:ss.fffZ"));
-        else if (Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}")
-            logging.AddSystemdConsole();   // with levels that its journal can select by
-        else if (Window.ErrorWidth is not null)
-        {
-            logging.Services.TryAddSingleton(TimeProvider.System);
-            logging.AddConsole(static o => o.FormatterName = PlainFormatter.FormatterName)
-                .AddConsoleFormatter<PlainFormatter, ConsoleFormatterOptions>();
-        }
-        else logging.AddSimpleConsole(o => (o.SingleLine, o.UseUtcTimestamp, o.TimestampFormat, o.ColorBehavior) =
-            (true, true, "yyyy-MM-dd HH:mm:ss.fff ",
-                Window.HasErrorColors ? LoggerColorBehavior.Enabled : LoggerColorBehavior.Disabled));
-        logging.Services.Configure<ConsoleLoggerOptions>(o => o.LogToStandardErrorThreshold = LogLevel.Trace);
-    }
-
     private static GatewayCluster GatewayPart(SiloCluster cluster, UpPlan plan) => new()
     {
         ClusterId = cluster.ClusterId,
@@ -203,7 +183,7 @@ internal static class UpHost
     };
 
     /// <summary>Where it can be reached, for whoever started it.</summary>
-    private static async Task AnnounceAsync(WebApplication app)
+    private static async Task AnnounceAsync(WebApplication app, IHostConsole console)
     {
         List<(string, string)> addresses = [];
         foreach (string address in app.Urls)
@@ -215,7 +195,7 @@ internal static class UpHost
             if (silo.Enode is { } enode) addresses.Add(("execution clients", enode));
         }
 
-        Greeting.Print(UpPlan.Version, addresses);
+        console.WriteAddresses(addresses);
         await Console.Out.FlushAsync();
     }
 }

@@ -17,7 +17,7 @@ internal static class RemoteChain
     public static async Task<string> FindAsync(
         GatewayClient client, string? network, string? rollup, CancellationToken cancellationToken, string option = "--network")
     {
-        if (rollup is not null) return CommonOptions.Chain(network, rollup).ChainId.ToString(CultureInfo.InvariantCulture);
+        if (rollup is not null) return ValueParser.Chain(network, rollup).ChainId.ToString(CultureInfo.InvariantCulture);
         if (network is not null) return network;
         ChainJson[] chains = (await client.GetAsync<StatusJson>("/v1/status", cancellationToken)).Chains;
         return chains is [{ } only]

@@ -109,7 +109,7 @@ internal sealed class RemoteCommands<T>(
             using GatewayClient client = remote.Connect(parsed, SuggestSeconds);
             return [.. Task.Run(() => AllAsync(client, null, CancellationToken.None)).GetAwaiter().GetResult().Select(word)];
         }
-        catch (Exception e) when (!Program.IsFault(e))
+        catch (Exception e) when (!ExitCode.IsFault(e))
         {
             return [];
         }

@@ -102,7 +102,7 @@ internal sealed class TurnRun(GatewayClient client, string[] script) : IDisposab
         {
             await SendAsync(command, ends: true, patience.Token);
         }
-        catch (Exception e) when (!Program.IsFault(e) || e is OperationCanceledException)
+        catch (Exception e) when (!ExitCode.IsFault(e) || e is OperationCanceledException)
         {
             _live.Note("The service does not answer. Load balancers have the nodes again after a minute.");
         }

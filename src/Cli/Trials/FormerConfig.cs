@@ -243,7 +243,7 @@ internal static class FormerConfig
             try
             {
                 string? rollup = Text(json, "rollup");
-                return CommonOptions.Chain(
+                return ValueParser.Chain(
                     Text(json, "network"), rollup is null ? null : Path.GetFullPath(rollup, directory)).ChainId;
             }
             catch (UsageException)
@@ -266,7 +266,7 @@ internal static class FormerConfig
     private static IEnumerable<string> Texts(JsonNode? value) => value switch
     {
         JsonArray list => list.OfType<JsonValue>().Select(static v => v.ToString()),
-        JsonValue text => CommonOptions.Items([text.ToString()]),
+        JsonValue text => ValueParser.Items([text.ToString()]),
         _ => [],
     };
 }

@@ -97,17 +97,17 @@ internal sealed class InitDialog(InitAnswers answers, NodeScout scout, Func<stri
         string unnamed = $"chain-{id}";
         if (Array.Find(nodes, static n => n.Rollup is not null) is { Chain: { } chain, Rollup: { } rollup })
         {
-            string? network = CommonOptions.NetworkOf(ChainIdentity.Of(chain));
+            string? network = ValueParser.NetworkOf(ChainIdentity.Of(chain));
             if (network is null) return new InitChain(id, null, unnamed, rollup);
 
             // A node may know of a fork that was planned after this program was made.
-            ChainSpec known = CommonOptions.Chain(network, null);
+            ChainSpec known = ValueParser.Chain(network, null);
             bool isNewer = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f)
                 .Any(f => known.Forks[f] is null && chain.Forks[f] is not null);
             return new InitChain(id, network, network.Replace('_', '-'), isNewer ? rollup : null);
         }
 
-        if (answers.Rollup is null && CommonOptions.NetworkOf(id) is { } name)
+        if (answers.Rollup is null && ValueParser.NetworkOf(id) is { } name)
             return new InitChain(id, name, name.Replace('_', '-'), null);
         string? file = answers.Rollup ?? (ask is null ? null
             : await ask($"Chain {id} is no known network, and no op-node tells its rules. Its rollup.json:"));

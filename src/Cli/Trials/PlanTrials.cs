@@ -100,7 +100,7 @@ internal sealed class PlanTrials(UpPlan plan, NodeScout scout, TimeProvider time
     private async Task<IEnumerable<Trial>> FindTwinsAsync(CancellationToken cancellationToken)
     {
         string[] names = [.. plan.Nodes.Keys];
-        string?[] firsts = await Twins.FindAsync(
+        string?[] firsts = await DuplicateEndpoints.FindAsync(
             names, n => new Uri(plan.Nodes[n].Url), n => plan.Nodes[n].Kind, cancellationToken);
         return names.Zip(firsts).Where(static n => n.Second is not null).Select(static n => new Trial(
             $"node {n.First}", TroubleLevel.Warning, $"It is the same node as '{n.Second}'.",

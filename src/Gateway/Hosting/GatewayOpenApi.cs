@@ -16,6 +16,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
+using OpSync.Contracts.Watching;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
@@ -51,6 +52,9 @@ internal static class GatewayOpenApi
         [typeof(PeerLedgerEntry)] = "LedgerJson",
         [typeof(Contradiction)] = "ContradictionJson",
         [typeof(BlockId)] = "BlockIdJson",
+        [typeof(Verdict)] = "Verdict",
+        [typeof(PairNews)] = "PairNews",
+        [typeof(TurnElsewhere)] = "TurnElsewhere",
     };
 
     public static void Configure(OpenApiOptions options)
