@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using OpSync.Codec.Primitives;
 using OpSync.Demo.Samples;
+using OpSync.TestKit;
 
 namespace OpSync.Bench.Gossip;
 

@@ -44,7 +44,7 @@ internal static class SiloRun
             ChainIdentity identity = new(chain.Spec.ChainId, chain.Spec.Genesis.Hash);
             string name = chain.Spec.ChainId.ToString(CultureInfo.InvariantCulture);
             stores.Add(DataDirectory.OpenWriter(Path.Combine(directory, name), identity));
-            ChainFollowing following = new() { Signer = sequencer.Address };
+            FollowOptions following = new() { Signer = sequencer.Address };
             chains.Add(new ServedChain(chain.Spec, stores[i].Blocks) { Following = following });
         }
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using OpSync.GrainKit;
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit.Following;
 using OpSync.SimulationKit.Nodes;
 
@@ -58,7 +58,7 @@ static int RunSeeds(int count, int first, Func<int, string?> run)
 
 static int PrintTimes(int count)
 {
-    WorldPlan[] plans = [.. Enumerable.Range(0, int.MaxValue).Select(Plans.FromSeed).Where(Ideal.IsDefined).Take(count)];
+    WorldPlan[] plans = [.. Enumerable.Range(0, int.MaxValue).Select(Plans.FromSeed).Where(IdealSchedule.IsDefined).Take(count)];
     SeedOutcome[] outcomes = new SeedOutcome[count];
     string?[] faults = new string?[count];
     Parallel.For(0, count, i => faults[i] = WorldRun.Run(plans[i], out outcomes[i]));

@@ -1,8 +1,20 @@
 using System.CommandLine;
 using System.Text.Json;
-using OpSync.Cli.Commands;
-using OpSync.Cli.Configuration;
+using OpSync.Cli.Backup;
+using OpSync.Cli.Blocks;
+using OpSync.Cli.Config;
+using OpSync.Cli.Demo;
+using OpSync.Cli.Diagnostics;
+using OpSync.Cli.Help;
+using OpSync.Cli.Init;
+using OpSync.Cli.Nodes;
 using OpSync.Cli.Output;
+using OpSync.Cli.Peers;
+using OpSync.Cli.Server;
+using OpSync.Cli.States;
+using OpSync.Cli.Status;
+using OpSync.Cli.Sync;
+using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli;
 
@@ -54,20 +66,20 @@ public static class Program
 
     private static async Task<int> RunAsync(string[] args, StopSignals signals)
     {
-        using StopSignals heard = signals;
+        using StopSignals ownedSignals = signals;
         NativeLibraries.Provide();
-        HttpClient.DefaultProxy = new OutsideProxy(HttpClient.DefaultProxy);
-        ParseResult parsed = CreateRoot().Parse(Spelling.JoinAnchors(args));
+        HttpClient.DefaultProxy = new InternetOnlyProxy(HttpClient.DefaultProxy);
+        ParseResult parsed = CreateRoot().Parse(BlockArgumentParser.JoinAnchors(args));
         if (parsed.Errors.Count > 0)
         {
-            foreach (string mistake in Mistakes.Of(parsed)) Window.Say(mistake);
+            foreach (string error in ParseErrorMessages.Format(parsed)) Terminal.WriteError(error);
             return ExitCode.Usage;
         }
 
         try
         {
             InvocationConfiguration own = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };
-            return await await Task.WhenAny(parsed.InvokeAsync(own, signals.Told), signals.Ended);
+            return await await Task.WhenAny(parsed.InvokeAsync(own, signals.StopRequested), signals.Ended);
         }
         catch (OperationCanceledException)
         {
@@ -79,12 +91,12 @@ public static class Program
             if (ExitCode.IsFault(e)) await Console.Error.WriteLineAsync(e.ToString());
             int code = ExitCode.Of(e);
             string result = code switch { ExitCode.Usage => "usage", ExitCode.Incomplete => "incomplete", _ => "failed" };
-            return await EndAsync(result, e.Message, code, isTold: ExitCode.IsFault(e));
+            return await EndAsync(result, e.Message, code, isReported: ExitCode.IsFault(e));
         }
 
-        async Task<int> EndAsync(string result, string reason, int exitCode, bool isTold = false)
+        async Task<int> EndAsync(string result, string reason, int exitCode, bool isReported = false)
         {
-            if (!isTold) Window.Say(reason);
+            if (!isReported) Terminal.WriteError(reason);
             if (args.Contains("--json")) await Console.Out.WriteLineAsync(JsonSerializer.Serialize(new ErrorJson { Result = result, Reason = reason }, CliJson.Default.ErrorJson));
             return exitCode;
         }

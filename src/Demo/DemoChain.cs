@@ -26,7 +26,7 @@ public static class DemoChain
         BlockId tip = default;
         foreach (SampleBlock block in chain.Blocks((ulong)blocks))
         {
-            BlockFacts facts = block.Facts;
+            BlockInfo facts = block.Facts;
             byte[] wire = block.ToWire();
             reader.Read(wire, facts.Number, out _);
             StoredBlock stored = new(

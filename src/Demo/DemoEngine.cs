@@ -13,14 +13,14 @@ internal sealed class DemoEngine : IAsyncDisposable
     private readonly HttpListener _listener = new();
     private readonly Task _serving;
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ulong _goal;
+    private readonly ulong _targetHeight;
     private string _head;
 
     /// <param name="head">Its newest block, as after a snapshot.</param>
-    /// <param name="goal">The height that ends <see cref="Done"/>.</param>
-    public DemoEngine(int port, ulong chainId, BlockId head, ulong goal)
+    /// <param name="targetHeight">The height that ends <see cref="Done"/>.</param>
+    public DemoEngine(int port, ulong chainId, BlockId head, ulong targetHeight)
     {
-        (_chainId, _head, _goal) = (chainId, head.Hash.ToString(), goal);
+        (_chainId, _head, _targetHeight) = (chainId, head.Hash.ToString(), targetHeight);
         _blocks[_head] = head.Number;
         Url = $"http://127.0.0.1:{port}/";
         _listener.Prefixes.Add(Url);
@@ -45,13 +45,13 @@ internal sealed class DemoEngine : IAsyncDisposable
         {
             HttpListenerContext context = await _listener.GetContextAsync();
             using JsonDocument call = await JsonDocument.ParseAsync(context.Request.InputStream);
-            string result = Answer(call.RootElement.GetProperty("method").GetString()!, call.RootElement.GetProperty("params"));
-            string answer = $"{{\"jsonrpc\":\"2.0\",\"id\":1,\"result\":{result}}}";
-            context.Response.Close(Encoding.UTF8.GetBytes(answer), willBlock: false);
+            string result = Handle(call.RootElement.GetProperty("method").GetString()!, call.RootElement.GetProperty("params"));
+            string response = $"{{\"jsonrpc\":\"2.0\",\"id\":1,\"result\":{result}}}";
+            context.Response.Close(Encoding.UTF8.GetBytes(response), willBlock: false);
         }
     }
 
-    private string Answer(string method, JsonElement parameters)
+    private string Handle(string method, JsonElement parameters)
     {
         switch (method)
         {
@@ -64,7 +64,7 @@ internal sealed class DemoEngine : IAsyncDisposable
                 string head = parameters[0].GetProperty("headBlockHash").GetString()!;
                 bool isKnown = _blocks.TryGetValue(head, out ulong height);
                 if (isKnown) _head = head;
-                if (isKnown && height >= _goal) _done.TrySetResult();
+                if (isKnown && height >= _targetHeight) _done.TrySetResult();
                 return $"{{\"payloadStatus\":{Status(isKnown)}}}";
             case var other when other.StartsWith("engine_newPayload", StringComparison.Ordinal):
                 JsonElement payload = parameters[0];

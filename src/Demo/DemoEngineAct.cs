@@ -12,23 +12,23 @@ namespace OpSync.Demo;
 /// <summary>An act of <see cref="DemoTour"/>: a service brings an execution client to the tip.</summary>
 internal static class DemoEngineAct
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan ActTimeout = TimeSpan.FromMinutes(3);
 
     /// <param name="directory">Where the data of the first act lies, in <c>service</c>.</param>
-    /// <param name="whole">How the first service stood at its end.</param>
+    /// <param name="synced">How the first service stood at its end.</param>
     /// <returns>False if it took too long.</returns>
     public static async Task<bool> PlayAsync(
-        string directory, string rollup, ChainSpec chain, HeadsReport whole, CancellationToken cancellationToken)
+        string directory, string rollup, ChainSpec chain, HeadsReport synced, CancellationToken cancellationToken)
     {
-        DemoTour.Say("Act 3: an execution client brought to the tip");
+        DemoTour.Print("Act 3: an execution client brought to the tip");
         string service = Path.Combine(directory, "service");
         StoredBlock first;
         await using (DataDirectory store = DataDirectory.OpenReader(service, ChainIdentity.Of(chain)))
-            first = (await store.Blocks.GetAsync(whole.From!.Value, TrustRank.Signed, cancellationToken))!;
-        ulong tip = whole.Stored!.Value.Number;
+            first = (await store.Blocks.GetAsync(synced.From!.Value, TrustRank.Signed, cancellationToken))!;
+        ulong tip = synced.Stored!.Value.Number;
         await using DemoEngine engine = new(FreePort(), chain.ChainId, first.Id, tip);
-        DemoTour.Say($"  A stand-in for an execution client has block {first.Number} and knows nobody.");
-        long begun = Stopwatch.GetTimestamp();
+        DemoTour.Print($"  A stand-in for an execution client has block {first.Number} and knows nobody.");
+        long started = Stopwatch.GetTimestamp();
         using DemoProcess process = DemoProcess.Start(
             directory, "up", "--rollup", rollup, "--data-dir", Path.Combine(directory, "up"),
             "--set", $"chains[0].dataDir={service}", "--set", "chains[0].follow.depth=none",
@@ -36,17 +36,17 @@ internal static class DemoEngineAct
             "--log-level", "error", "--engine", engine.Url);
         try
         {
-            await engine.Done.WaitAsync(Patience, cancellationToken);
+            await engine.Done.WaitAsync(ActTimeout, cancellationToken);
         }
         catch (TimeoutException)
         {
-            DemoTour.Say("  This takes longer than it should; --verbose shows why.");
+            DemoTour.Print("  This takes longer than it should; --verbose shows why.");
             return false;
         }
 
-        string seconds = Stopwatch.GetElapsedTime(begun).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
-        DemoTour.Say($"  'opsync up --engine {engine.Url}' handed it the blocks up to {tip}:");
-        DemoTour.Say($"  {seconds} s, the start of the service included.");
+        string seconds = Stopwatch.GetElapsedTime(started).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
+        DemoTour.Print($"  'opsync up --engine {engine.Url}' handed it the blocks up to {tip}:");
+        DemoTour.Print($"  {seconds} s, the start of the service included.");
         return true;
     }
 

@@ -15,7 +15,7 @@ namespace OpSync.Demo;
 public static class DemoPeer
 {
     /// <summary>Others are to find their own limits, not those of the demo.</summary>
-    private static readonly ServeOptions s_generous = new()
+    private static readonly ServeOptions s_highLimits = new()
     {
         PeerRate = 1e6,
         PeerBurst = 1_000_000,
@@ -39,7 +39,7 @@ public static class DemoPeer
     {
         Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen);
         return await ServeNode.StartAsync(
-            new ChainRegistry([new ServedChain(chain, store)]), PeerIdentity.Create(KeyType.Secp256k1), [listen!], s_generous,
+            new ChainRegistry([new ServedChain(chain, store)]), PeerIdentity.Create(KeyType.Secp256k1), [listen!], s_highLimits,
             new SwarmOptions(), TimeProvider.System, NullLogger.Instance, cancellationToken, inBulk, gossip);
     }
 }

@@ -6,9 +6,9 @@ namespace OpSync.Demo;
 /// <summary>Another process of this program. Killed with the demo.</summary>
 public sealed class DemoProcess : IDisposable
 {
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
 
-    private static readonly TimeSpan KillPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Process _process;
 
@@ -26,8 +26,8 @@ public sealed class DemoProcess : IDisposable
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         };
-        string[] own = [.. start.Environment.Keys.Where(static k => k.StartsWith("OPSYNC_", StringComparison.Ordinal))];
-        foreach (string name in own) start.Environment.Remove(name);
+        string[] inherited = [.. start.Environment.Keys.Where(static k => k.StartsWith("OPSYNC_", StringComparison.Ordinal))];
+        foreach (string name in inherited) start.Environment.Remove(name);
         return new DemoProcess(Process.Start(start)!);
     }
 
@@ -42,7 +42,7 @@ public sealed class DemoProcess : IDisposable
     /// <exception cref="IOException">It ended, or says nothing.</exception>
     public async Task<string> ReadLineAsync(CancellationToken cancellationToken)
     {
-        string? line = await _process.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(StartPatience, cancellationToken);
+        string? line = await _process.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(StartTimeout, cancellationToken);
         return line ?? throw new IOException("A process of the demo ended before it was ready.");
     }
 
@@ -58,7 +58,7 @@ public sealed class DemoProcess : IDisposable
         if (!_process.HasExited)
         {
             _process.Kill(entireProcessTree: true);
-            _process.WaitForExit(KillPatience);
+            _process.WaitForExit(KillTimeout);
         }
 
         _process.Dispose();

@@ -9,33 +9,33 @@ namespace OpSync.Demo;
 internal static class DemoRpcAct
 {
     /// <param name="directory">Where the data of the first act lies, in <c>service</c>.</param>
-    /// <param name="whole">How the first service stood at its end.</param>
+    /// <param name="synced">How the first service stood at its end.</param>
     /// <returns>False if it took too long.</returns>
     public static async Task<bool> PlayAsync(
-        string directory, string rollup, ChainSpec chain, HeadsReport whole, CancellationToken cancellationToken)
+        string directory, string rollup, ChainSpec chain, HeadsReport synced, CancellationToken cancellationToken)
     {
-        DemoTour.Say("Act 2: a gap closed over RPC");
+        DemoTour.Print("Act 2: a gap closed over RPC");
         using DemoProcess first = DemoProcess.Start(
             directory, "up", "--rollup", rollup, "--data-dir", Path.Combine(directory, "up"),
             "--set", $"chains[0].dataDir={Path.Combine(directory, "service")}", "--set", "chains[0].follow.depth=none",
             "--p2p-listen", "none", "--http-listen", "127.0.0.1:0", "--log-level", "error");
         string url = $"{(await first.ReadLineAsync(cancellationToken)).TrimEnd('/')}/rpc/{chain.ChainId}";
-        DemoTour.Say($"  The service answers Ethereum JSON-RPC at {url}, as any execution client does.");
-        ulong from = whole.From!.Value;
+        DemoTour.Print($"  The service answers Ethereum JSON-RPC at {url}, as any execution client does.");
+        ulong from = synced.From!.Value;
         JsonElement result = await DemoProcess.RunAsync(
             directory, cancellationToken, "sync", "--rollup", rollup, "--endpoint", url,
             "--data-dir", Path.Combine(directory, "second"),
-            "--first", from.ToString(CultureInfo.InvariantCulture), "--anchor", whole.Stored!.Value.ToString());
+            "--first", from.ToString(CultureInfo.InvariantCulture), "--anchor", synced.Stored!.Value.ToString());
         if (result.GetProperty("result").GetString() != "complete")
         {
-            DemoTour.Say($"  This takes longer than it should: {result.GetProperty("reason")}");
+            DemoTour.Print($"  This takes longer than it should: {result.GetProperty("reason")}");
             return false;
         }
 
         string seconds = result.GetProperty("seconds").GetDouble().ToString("F1", CultureInfo.InvariantCulture);
-        ulong to = whole.Stored.Value.Number;
-        DemoTour.Say($"  A second service knows no peer, only that URL. It has blocks {from} to {to} after {seconds} s,");
-        DemoTour.Say("  each rebuilt from its JSON and checked by its hash.");
+        ulong to = synced.Stored.Value.Number;
+        DemoTour.Print($"  A second service knows no peer, only that URL. It has blocks {from} to {to} after {seconds} s,");
+        DemoTour.Print("  each rebuilt from its JSON and checked by its hash.");
         return true;
     }
 }

@@ -30,8 +30,8 @@ public static class DemoSequencer
     {
         ulong now = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds(), genesis = now - (past * milliseconds / 1_000);
         if (splitAt is not null && RollupConfig.TryRead(
-            await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? former, out _))
-            (genesis, past) = (former.GenesisTime, (now - former.GenesisTime) * 1_000 / milliseconds);
+            await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? previous, out _))
+            (genesis, past) = (previous.GenesisTime, (now - previous.GenesisTime) * 1_000 / milliseconds);
         SampleChain chain = new(new SampleChainOptions
         {
             Profile = profile,
@@ -55,7 +55,7 @@ public static class DemoSequencer
         }
 
         await using ServeNode node = await DemoPeer.ServeAsync(
-            chain.Spec, store, inBulk: true, new Believer(chain.Spec), cancellationToken);
+            chain.Spec, store, inBulk: true, new AcceptAllGossipHandler(chain.Spec), cancellationToken);
         foreach (PayloadVersion version in BlockTopic.Versions)
             node.Gossip!.Subscribe(BlockTopic.Name(chain.Spec.ChainId, version));
         await Console.Out.WriteLineAsync($"{node.Addresses[0]} {sequencer.Address}");
@@ -65,18 +65,18 @@ public static class DemoSequencer
         _ = Task.Run(Console.In.ReadToEnd, CancellationToken.None).ContinueWith(_ => ended.Cancel(), TaskScheduler.Default);
         try
         {
-            ulong heard = 0;   // blocks made since somebody listens
+            ulong sinceSubscribed = 0;   // blocks made since somebody listens
             while (blocks.MoveNext())
             {
                 SampleBlock block = blocks.Current;
-                BlockFacts facts = block.Facts;
-                DateTimeOffset begun = DateTimeOffset.FromUnixTimeSeconds((long)chain.Spec.GenesisTime);
-                TimeSpan wait = begun.AddMilliseconds(facts.Number * milliseconds) - TimeProvider.System.GetUtcNow();
+                BlockInfo facts = block.Facts;
+                DateTimeOffset genesisTime = DateTimeOffset.FromUnixTimeSeconds((long)chain.Spec.GenesisTime);
+                TimeSpan wait = genesisTime.AddMilliseconds(facts.Number * milliseconds) - TimeProvider.System.GetUtcNow();
                 if (wait > TimeSpan.Zero) await Task.Delay(wait, ended.Token);
                 await store.AppendAsync([Sign(block, sequencer)], ended.Token);
                 string topic = BlockTopic.Name(chain.Spec.ChainId, facts.Version);
-                if (heard > 0 || node.Gossip!.StatusOf(topic).Subscribers.Count > 0) heard++;
-                if (heard > GossipedFirst && heard <= GossipedFirst + withhold) continue;
+                if (sinceSubscribed > 0 || node.Gossip!.StatusOf(topic).Subscribers.Count > 0) sinceSubscribed++;
+                if (sinceSubscribed > GossipedFirst && sinceSubscribed <= GossipedFirst + withhold) continue;
                 await node.Gossip!.PublishAsync(topic, sequencer.ToMessage(block), ended.Token);
             }
         }
@@ -88,14 +88,14 @@ public static class DemoSequencer
 
     internal static AppendItem Sign(SampleBlock block, SampleSequencer sequencer)
     {
-        BlockFacts facts = block.Facts;
+        BlockInfo facts = block.Facts;
         StoredBlock stored = new(
             facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, block.ToWire(), sequencer.Sign(block.Ssz));
         return new AppendItem(stored, TrustRank.Signed);
     }
 
     /// <summary>Takes every message for good: the sequencer knows best.</summary>
-    internal sealed class Believer(ChainSpec chain) : IGossipHandler
+    internal sealed class AcceptAllGossipHandler(ChainSpec chain) : IGossipHandler
     {
         public GossipId IdOf(string topic, ReadOnlySpan<byte> data)
         {

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 using OpSync.Demo.Samples;
 using OpSync.Storage;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
@@ -19,66 +19,66 @@ internal static class DemoStateAct
     /// <returns>False if it took too long.</returns>
     public static async Task<bool> PlayAsync(string directory, CancellationToken cancellationToken)
     {
-        Say($"Act 4: a state fetched by its root");
+        Print($"Act 4: a state fetched by its root");
         SampleState state = new(Leaves);
-        (PieceKey Key, byte[] Bytes)[] items = [.. state.Items()];
+        (StateItemKey Key, byte[] Bytes)[] items = [.. state.Items()];
         Hash32 root = items[^1].Key.Hash;
         SampleChain chain = new(new SampleChainOptions { Profile = SampleProfile.Small, StateRoot = root });
         SampleBlock block = chain.Blocks(1).Single();
-        string rollup = Path.Combine(directory, "state.json"), giving = Path.Combine(directory, "giving");
+        string rollup = Path.Combine(directory, "state.json"), serverDir = Path.Combine(directory, "giving");
         await File.WriteAllBytesAsync(rollup, RollupConfig.Write(chain.Spec), cancellationToken);
-        await using (DataDirectory first = await MakeStoreAsync(giving, chain, block, cancellationToken))
+        await using (DataDirectory first = await CreateStoreAsync(serverDir, chain, block, cancellationToken))
             await FillAsync(first.OpenTrie(TrieLinks.Below), new StateRoot(block.Facts.Id, root), items, cancellationToken);
         using DemoProcess service = DemoProcess.Start(
-            directory, "serve", "--rollup", rollup, "--data-dir", giving, "--listen", "/ip4/127.0.0.1/tcp/0");
+            directory, "serve", "--rollup", rollup, "--data-dir", serverDir, "--listen", "/ip4/127.0.0.1/tcp/0");
         string address = await service.ReadLineAsync(cancellationToken);
-        Say($"  A service has a block and its state: {state.Accounts:N0} accounts, {state.Slots:N0} slots of storage.");
+        Print($"  A service has a block and its state: {state.Accounts:N0} accounts, {state.Slots:N0} slots of storage.");
 
-        string taking = Path.Combine(directory, "taking");
-        await using (await MakeStoreAsync(taking, chain, block, cancellationToken))
+        string clientDir = Path.Combine(directory, "taking");
+        await using (await CreateStoreAsync(clientDir, chain, block, cancellationToken))
         {
             // The block is stored: the command that follows opens the directory for itself.
         }
 
         JsonElement report = await DemoProcess.RunAsync(
-            directory, cancellationToken, "state", "fetch", "--rollup", rollup, "--data-dir", taking,
+            directory, cancellationToken, "state", "fetch", "--rollup", rollup, "--data-dir", clientDir,
             "--block", block.Facts.Id.ToString(), "--peer", address);
-        if (!report.TryGetProperty("state", out JsonElement stands) || stands.GetString() != "complete")
+        if (!report.TryGetProperty("state", out JsonElement status) || status.GetString() != "complete")
         {
-            Say($"  This takes longer than it should: {report}");
+            Print($"  This takes longer than it should: {report}");
             return false;
         }
 
         DateTimeOffset began = report.GetProperty("began").GetDateTimeOffset();
         double seconds = (report.GetProperty("ended").GetDateTimeOffset() - began).TotalSeconds;
         long fetched = report.GetProperty("items").GetInt64();
-        Say($"  A second one has the block alone. It gets the {fetched:N0} nodes and codes in {seconds:F1} s,");
-        Say($"  each checked by its hash, from the state root in the block's header down.");
-        await using DataDirectory store = DataDirectory.OpenReader(taking);
+        Print($"  A second one has the block alone. It gets the {fetched:N0} nodes and codes in {seconds:F1} s,");
+        Print($"  each checked by its hash, from the state root in the block's header down.");
+        await using DataDirectory store = DataDirectory.OpenReader(clientDir);
         Address account = SampleState.AddressOf(state.Accounts - 1);
         (UInt256 balance, int nodes) = await ProveAsync(store.OpenTrie(TrieLinks.Below), root, account, cancellationToken);
-        Say($"  Asked for the balance of {account}, it answers {balance} wei, with a proof of {nodes} nodes.");
+        Print($"  Asked for the balance of {account}, it answers {balance} wei, with a proof of {nodes} nodes.");
         return true;
     }
 
-    private static async Task<DataDirectory> MakeStoreAsync(
+    private static async Task<DataDirectory> CreateStoreAsync(
         string path, SampleChain chain, SampleBlock block, CancellationToken cancellationToken)
     {
         DataDirectory store = DataDirectory.OpenWriter(path, ChainIdentity.Of(chain.Spec));
-        BlockFacts facts = block.Facts;
+        BlockInfo facts = block.Facts;
         StoredBlock stored = new(facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, block.ToWire());
         await store.Blocks.AppendAsync([new AppendItem(stored, TrustRank.Configured)], cancellationToken);
         return store;
     }
 
     private static async Task FillAsync(
-        ITrieStore store, StateRoot root, (PieceKey Key, byte[] Bytes)[] items, CancellationToken cancellationToken)
+        ITrieStore store, StateRoot root, (StateItemKey Key, byte[] Bytes)[] items, CancellationToken cancellationToken)
     {
         await store.WantRootAsync(root, cancellationToken);
-        foreach ((PieceKey Key, byte[] Bytes)[] part in items.Chunk(AppendMax))
+        foreach ((StateItemKey Key, byte[] Bytes)[] part in items.Chunk(AppendMax))
         {
             await store.AppendAsync(
-                [.. part.Select(i => new TrieItem(i.Key.Stored, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
+                [.. part.Select(i => new TrieItem(i.Key.StoreKey, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
                 cancellationToken);
         }
 
@@ -90,14 +90,14 @@ internal static class DemoStateAct
     {
         AccountProof proof = new(root, account, []);
         int nodes = 0;
-        for (; proof.Wanted is [var next, ..]; nodes++)
+        for (; proof.NeededNodes is [var next, ..]; nodes++)
         {
-            if ((await store.GetAsync([next], cancellationToken))[0] is not { } node || !proof.TryPass(next, node))
+            if ((await store.GetAsync([next], cancellationToken))[0] is not { } node || !proof.TryAdvance(next, node))
                 throw new IOException($"The state lacks {next}.");
         }
 
         return (proof.Account!.Value.Balance, nodes);
     }
 
-    private static void Say(FormattableString text) => DemoTour.Say(text.ToString(CultureInfo.InvariantCulture));
+    private static void Print(FormattableString text) => DemoTour.Print(text.ToString(CultureInfo.InvariantCulture));
 }

@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
@@ -17,7 +17,7 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
     public Hash32 GenesisHash => inner.GenesisHash;
 
     public ValueTask<StoredBlock?> GetAsync(
-        ulong number, TrustRank rankMin, BlockRoom room, CancellationToken cancellationToken) => IsGood
+        ulong number, TrustRank rankMin, BlockBufferScope room, CancellationToken cancellationToken) => IsGood
         ? inner.GetAsync(number, rankMin, room, cancellationToken)
         : GetAsync(number, rankMin, cancellationToken);
 
@@ -40,7 +40,7 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
         ReadAsync(range, rankMin, countMax, bytesMax, room: null, cancellationToken);
 
     public async ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockRoom? room, CancellationToken cancellationToken)
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? room, CancellationToken cancellationToken)
     {
         IReadOnlyList<StoredBlock> blocks = await inner.ReadAsync(range, rankMin, countMax, bytesMax, room, cancellationToken);
         return role == DemoRole.Lying ? [.. blocks.Select(Forge)] : blocks;
@@ -51,10 +51,10 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         IsGood ? inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken) : new([]);
 
-    public ValueTask<IReadOnlyList<Island>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         inner.GetIslandsAsync(range, rankMin, cancellationToken);
 
-    public ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken) => inner.GetRoomAsync(cancellationToken);
+    public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => inner.GetUsageAsync(cancellationToken);
 
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) =>
         inner.FindCutAsync(bytes, cancellationToken);
@@ -64,11 +64,11 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
     public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) =>
         inner.AppendAsync(items, cancellationToken);
 
-    public ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
+    public ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
         inner.ReadChangesAsync(after, cancellationToken);
 
-    public ValueTask<bool> RepointAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
-        inner.RepointAsync(blocks, rank, cancellationToken);
+    public ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
+        inner.SetCanonicalAsync(blocks, rank, cancellationToken);
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken) =>
         inner.LowerRankAsync(range, most, cancellationToken);
@@ -84,7 +84,7 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
     private StoredBlock Forge(StoredBlock block)
     {
         PayloadResponseReader reader = new(chain);
-        if (reader.Read(block.Wire.Span, block.Number, out BlockFacts facts) != PayloadFault.None) return block;
+        if (reader.Read(block.Wire.Span, block.Number, out BlockInfo facts) != PayloadFault.None) return block;
         if (ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView view) != PayloadFault.None) return block;
         ExecutionPayload payload = ExecutionPayload.From(view);
         byte[] root = payload.StateRoot.ToArray();

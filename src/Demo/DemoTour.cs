@@ -18,10 +18,10 @@ namespace OpSync.Demo;
 /// <summary>Shows what the service does by itself, one act after the other.</summary>
 public static class DemoTour
 {
-    private const int BlocksBefore = 60, BlocksKeptBack = 12, BlockMilliseconds = 500;
+    private const int BlocksBefore = 60, BlocksWithheld = 12, BlockMilliseconds = 500;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <param name="logTo">Says where the service of the first act logs to.</param>
     /// <returns>False if one took too long.</returns>
@@ -31,18 +31,18 @@ public static class DemoTour
         using DemoProcess sequencer = DemoProcess.Start(
             directory, "demo-sequencer", "--rollup", rollup, "--data-dir", Path.Combine(directory, "sequencer"),
             "--profile", "small", "--blocks", Text(BlocksBefore),
-            "--block-ms", Text(BlockMilliseconds), "--withhold", Text(BlocksKeptBack));
-        string[] told = (await sequencer.ReadLineAsync(cancellationToken)).Split(' ');
-        if (!Address.TryParse(told[1], out Address signer))
+            "--block-ms", Text(BlockMilliseconds), "--withhold", Text(BlocksWithheld));
+        string[] fields = (await sequencer.ReadLineAsync(cancellationToken)).Split(' ');
+        if (!Address.TryParse(fields[1], out Address signer))
             throw new IOException("The sequencer of the demo does not say who it is.");
         byte[] json = await File.ReadAllBytesAsync(rollup, cancellationToken);
         if (!RollupConfig.TryRead(json, out ChainSpec? chain, out string? error))
             throw new IOException($"The sequencer of the demo wrote no rollup configuration: {error}.");
 
         string service = Path.Combine(directory, "service");
-        return await FollowAsync(service, chain, signer, told[0], logTo, cancellationToken) is { } whole
-            && await DemoRpcAct.PlayAsync(directory, rollup, chain, whole, cancellationToken)
-            && await DemoEngineAct.PlayAsync(directory, rollup, chain, whole, cancellationToken)
+        return await FollowAsync(service, chain, signer, fields[0], logTo, cancellationToken) is { } synced
+            && await DemoRpcAct.PlayAsync(directory, rollup, chain, synced, cancellationToken)
+            && await DemoEngineAct.PlayAsync(directory, rollup, chain, synced, cancellationToken)
             && await DemoStateAct.PlayAsync(directory, cancellationToken);
     }
 
@@ -50,8 +50,8 @@ public static class DemoTour
         string directory, ChainSpec chain, Address signer, string address, Action<ILoggingBuilder> logTo,
         CancellationToken cancellationToken)
     {
-        Say("Act 1: a gap that closes by itself");
-        Say($"  A sequencer makes a block every {BlockMilliseconds} ms and gossips it, signed by {signer}.");
+        Print("Act 1: a gap that closes by itself");
+        Print($"  A sequencer makes a block every {BlockMilliseconds} ms and gossips it, signed by {signer}.");
         await using DataDirectory store = DataDirectory.OpenWriter(directory, ChainIdentity.Of(chain));
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(
@@ -59,7 +59,7 @@ public static class DemoTour
         logTo(builder.Logging);
         builder.AddOpSyncSilo(new SiloSettings
         {
-            Chains = [new ServedChain(chain, store.Blocks) { Following = new ChainFollowing { Signer = signer } }],
+            Chains = [new ServedChain(chain, store.Blocks) { Following = new FollowOptions { Signer = signer } }],
             State = store.State,
             Identity = identity,
         });
@@ -81,35 +81,35 @@ public static class DemoTour
     {
         if (await UntilAsync(heads, static h => h.State == FollowState.Live, cancellationToken) is not { } live) return null;
         ulong first = live.Unsafe!.Value.Id.Number;
-        Say($"  Block {first} came, is signed, and is stored: the service is live, and asks no peer for blocks.");
+        Print($"  Block {first} came, is signed, and is stored: the service is live, and asks no peer for blocks.");
         if (await UntilAsync(heads, static h => h.Missing > 0, cancellationToken) is not { } behind) return null;
         long noticed = Stopwatch.GetTimestamp();
-        ulong shown = behind.Unsafe!.Value.Id.Number;
-        Say($"  Block {shown} came, but the {behind.Missing} before it were never gossiped. Nobody has to order them:");
-        if (await UntilAsync(heads, h => h.Stored?.Number >= shown, cancellationToken) is not { } whole)
+        ulong headNumber = behind.Unsafe!.Value.Id.Number;
+        Print($"  Block {headNumber} came, but the {behind.Missing} before it were never gossiped. Nobody has to order them:");
+        if (await UntilAsync(heads, h => h.Stored?.Number >= headNumber, cancellationToken) is not { } synced)
             return null;
         string seconds = Stopwatch.GetElapsedTime(noticed).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
-        Say($"  fetched from a peer, linked by hash to the signed block, and stored after {seconds} s.");
-        Say($"  The chain is whole from block {whole.From} to {whole.Stored!.Value.Number}.");
-        return whole;
+        Print($"  fetched from a peer, linked by hash to the signed block, and stored after {seconds} s.");
+        Print($"  The chain is whole from block {synced.From} to {synced.Stored!.Value.Number}.");
+        return synced;
     }
 
     private static async Task<HeadsReport?> UntilAsync(
         IHeadGrain heads, Func<HeadsReport, bool> condition, CancellationToken cancellationToken)
     {
-        long begun = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(begun) < Patience)
+        long started = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(started) < WaitTimeout)
         {
             HeadsReport report = await heads.GetReport();
             if (condition(report)) return report;
-            await Task.Delay(LookPeriod, cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken);
         }
 
-        Say("  This takes longer than it should; --verbose shows why.");
+        Print("  This takes longer than it should; --verbose shows why.");
         return null;
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    internal static void Say(string text) => Console.Out.WriteLine(text);
+    internal static void Print(string text) => Console.Out.WriteLine(text);
 }

@@ -21,18 +21,18 @@ internal static class Metrics
     private static readonly Counter<long> s_ends = s_meter.CreateCounter<long>(
         "opsync.devp2p.connection.ends", "{connection}", "Connections that ended, or did not come about, by cause.");
 
-    private static readonly Counter<long> s_answers = s_meter.CreateCounter<long>(
+    private static readonly Counter<long> s_responses = s_meter.CreateCounter<long>(
         "opsync.devp2p.answers", "{message}", "Answers to requests of execution clients, by message.");
 
     public static void Refused(string limit) => s_refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 
     public static void Found() => s_found.Add(1);
 
-    public static void Nodes(int proven) => s_nodes.Record(proven);
+    public static void Nodes(int verified) => s_nodes.Record(verified);
 
     public static void Ended(ConnectionEnd end) =>
         s_ends.Add(1, new KeyValuePair<string, object?>("cause", end.Cause.ToString()));
 
-    public static void Answered(EthMessageId answer) =>
-        s_answers.Add(1, new KeyValuePair<string, object?>("message", answer.ToString()));
+    public static void Responded(EthMessageId response) =>
+        s_responses.Add(1, new KeyValuePair<string, object?>("message", response.ToString()));
 }

@@ -10,7 +10,7 @@ namespace OpSync.Gateway;
 /// configuration.</summary>
 public sealed record GatewaySettings
 {
-    private volatile GatewaySettings? _now;   // what was taken since
+    private volatile GatewaySettings? _current;   // what was taken since
 
     public required IReadOnlyList<GatewayChain> Chains { get; init; }
 
@@ -24,17 +24,17 @@ public sealed record GatewaySettings
     public const int DefaultPort = 8645;
 
     /// <summary>Access tokens. None, and no <see cref="JwtSecret"/>: callers on this machine may do everything.</summary>
-    public IReadOnlyList<GatewayToken> Tokens { get => _now?.Tokens ?? field; init; } = [];
+    public IReadOnlyList<GatewayToken> Tokens { get => _current?.Tokens ?? field; init; } = [];
 
     /// <summary>Secret of HS256 tokens as engine APIs use them, 32 bytes; null for none. Who holds it has every scope.</summary>
-    public JwtSecret? JwtSecret { get => _now is { } now ? now.JwtSecret : field; init; }
+    public JwtSecret? JwtSecret { get => _current is { } current ? current.JwtSecret : field; init; }
 
     /// <summary>Reads need no token.</summary>
-    public bool OpenRead { get => _now?.OpenRead ?? field; init; }
+    public bool OpenRead { get => _current?.OpenRead ?? field; init; }
 
     /// <summary>Host names that requests may be sent to, besides addresses and localhost; none for every name. A page of another site
     /// whose name is made to resolve to this machine shows by its name.</summary>
-    public IReadOnlyList<string> Hosts { get => _now?.Hosts ?? field; init; } = [];
+    public IReadOnlyList<string> Hosts { get => _current?.Hosts ?? field; init; } = [];
 
     /// <summary>Stands for every origin in <see cref="CorsOrigins"/>.</summary>
     public const string EveryOrigin = "*";
@@ -43,9 +43,9 @@ public sealed record GatewaySettings
     /// may read.</summary>
     public IReadOnlyList<string> CorsOrigins { get; init; } = [];
 
-    public GatewayLimits Limits { get => _now?.Limits ?? field; init; } = new();
+    public GatewayLimits Limits { get => _current?.Limits ?? field; init; } = new();
 
-    public RpcLimits RpcLimits { get => _now?.RpcLimits ?? field; init; } = new();
+    public RpcLimits RpcLimits { get => _current?.RpcLimits ?? field; init; } = new();
 
     /// <summary>Where metrics and traces are sent with OTLP; null for nowhere.</summary>
     public Uri? OtlpEndpoint { get; init; }
@@ -60,12 +60,12 @@ public sealed record GatewaySettings
 
     /// <summary>Goes on with newer settings, as far as they can change while the gateway runs: who gets in, the limits, and
     /// the sources and fork times of the chains.</summary>
-    public void Take(GatewaySettings now)
+    public void Update(GatewaySettings current)
     {
-        _now = now;
+        _current = current;
         foreach (GatewayChain chain in Chains)
         {
-            if (now.Chains.FirstOrDefault(c => c.ChainId == chain.ChainId) is { } newer) chain.Take(newer);
+            if (current.Chains.FirstOrDefault(c => c.ChainId == chain.ChainId) is { } newer) chain.Update(newer);
         }
     }
 }

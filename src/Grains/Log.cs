@@ -8,13 +8,13 @@ namespace OpSync.Grains;
 internal static partial class Log
 {
     [LoggerMessage(3001, LogLevel.Warning, "Peer {PeerId} sent {Sent} at height {Number}; the trusted hash is {Trusted}")]
-    public static partial void PeerLied(ILogger logger, string peerId, ulong number, Hash32 sent, Hash32 trusted);
+    public static partial void PeerSentWrongBlock(ILogger logger, string peerId, ulong number, Hash32 sent, Hash32 trusted);
 
     [LoggerMessage(3002, LogLevel.Warning, "Peer {PeerId} is banned until {Until:u}")]
     public static partial void PeerBanned(ILogger logger, string peerId, DateTimeOffset? until);
 
     [LoggerMessage(3004, LogLevel.Information, "Peer {PeerId}: {Act} by an operator")]
-    public static partial void PeerDecided(ILogger logger, string peerId, string act);
+    public static partial void PeerOperatorAction(ILogger logger, string peerId, string act);
 
     [LoggerMessage(3005, LogLevel.Information, "{Network} is blocked by an operator until {Until}")]
     public static partial void NetworkBlocked(ILogger logger, string network, string until);
@@ -51,7 +51,7 @@ internal static partial class Log
         ILogger logger, LogLevel level, string rangeId, ulong chainId, int unlinked, int inFlight);
 
     [LoggerMessage(3012, LogLevel.Warning, "Range {RangeId}: height {Number} should be {Expected}, but {Source} has {Found}")]
-    public static partial void Contradiction(ILogger logger, string rangeId, ulong number, Hash32 expected, string source, Hash32 found);
+    public static partial void HashConflictFound(ILogger logger, string rangeId, ulong number, Hash32 expected, string source, Hash32 found);
 
     /// <summary>While a store is full, all calls that need it fail again and again. Its writer says so once.</summary>
     public static void CallFailed(ILogger logger, string grain, Exception exception) => CallFailed(
@@ -65,19 +65,19 @@ internal static partial class Log
     public static partial void EndNotWritten(ILogger logger, string rangeId, Exception exception);
 
     [LoggerMessage(3030, LogLevel.Warning, "Chain {ChainId}: node {Node} ({Client}) calls block {Block} invalid")]
-    public static partial void CalledInvalid(ILogger logger, ulong chainId, string node, string client, BlockId block);
+    public static partial void ClientReportedInvalid(ILogger logger, ulong chainId, string node, string client, BlockId block);
 
     [LoggerMessage(3018, LogLevel.Information, "Chain {ChainId} is {State}, stored up to block {Number}")]
     public static partial void FollowStateChanged(ILogger logger, ulong chainId, FollowState state, ulong number);
 
     [LoggerMessage(3039, LogLevel.Information, "Chain {ChainId} is {State}; nothing is stored yet")]
-    public static partial void FollowsFromNothing(ILogger logger, ulong chainId, FollowState state);
+    public static partial void FollowStateChangedWithoutBlocks(ILogger logger, ulong chainId, FollowState state);
 
     [LoggerMessage(3019, LogLevel.Warning, "Chain {ChainId} left {Left} for {Taken}: other blocks from height {First} on")]
-    public static partial void Reorganised(ILogger logger, ulong chainId, ulong first, BlockId left, BlockId taken);
+    public static partial void ChainReorged(ILogger logger, ulong chainId, ulong first, BlockId left, BlockId taken);
 
     [LoggerMessage(3020, LogLevel.Warning, "The gap {First} to {Last} of chain {ChainId} cannot be filled: {Reason}")]
-    public static partial void GapRefused(ILogger logger, ulong chainId, ulong first, ulong last, string reason);
+    public static partial void BackfillRejected(ILogger logger, ulong chainId, ulong first, ulong last, string reason);
 
     [LoggerMessage(3021, LogLevel.Information, "Blocks of chain {ChainId} are signed by {Signer} now")]
     public static partial void SignerChanged(ILogger logger, ulong chainId, string signer);
@@ -96,7 +96,7 @@ internal static partial class Log
     public static partial void PruneFailed(ILogger logger, ulong chainId, ulong below, Exception exception);
 
     [LoggerMessage(3042, LogLevel.Warning, "Chain {ChainId}: the blocks below height {Below} could not all be deleted. {Reason}")]
-    public static partial void PruneHasNoRoom(ILogger logger, ulong chainId, ulong below, string reason);
+    public static partial void PruneOutOfSpace(ILogger logger, ulong chainId, ulong below, string reason);
 
     [LoggerMessage(
         3043, LogLevel.Warning, "Receipts of chain {ChainId} could not be read or kept; this is tried again with the next ones")]
@@ -109,8 +109,8 @@ internal static partial class Log
     public static partial void AtTip(ILogger logger, string node, ulong number);
 
     [LoggerMessage(3040, LogLevel.Warning, "Not well, {Subject}: {Text} {Advice}")]
-    public static partial void NotWell(ILogger logger, string subject, string text, string advice);
+    public static partial void IncidentOpened(ILogger logger, string subject, string text, string advice);
 
     [LoggerMessage(3041, LogLevel.Information, "Over, {Subject}: {Code} lasted {Duration}")]
-    public static partial void IsOver(ILogger logger, string subject, string code, TimeSpan duration);
+    public static partial void IncidentResolved(ILogger logger, string subject, string code, TimeSpan duration);
 }

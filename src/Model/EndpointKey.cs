@@ -9,7 +9,7 @@ namespace OpSync.Model;
 public static class EndpointKey
 {
     private const string Prefix = "rpc:";
-    private const string Signs = ".-_:[]~";
+    private const string AllowedSymbols = ".-_:[]~";
     private const int LengthMax = 280;
 
     /// <summary>The key of an endpoint.</summary>
@@ -29,6 +29,6 @@ public static class EndpointKey
     {
         ArgumentNullException.ThrowIfNull(peer);
         return peer.Length is > 4 and <= LengthMax && peer.StartsWith(Prefix, StringComparison.Ordinal)
-            && peer.All(static c => char.IsAsciiLetterOrDigit(c) || Signs.Contains(c, StringComparison.Ordinal));
+            && peer.All(static c => char.IsAsciiLetterOrDigit(c) || AllowedSymbols.Contains(c, StringComparison.Ordinal));
     }
 }

@@ -15,8 +15,8 @@ public readonly record struct Instant : IComparable<Instant>
     private Instant(DateTimeOffset value) => _value = value;
 
     /// <summary>The time of day of this instant.</summary>
-    /// <param name="set">How far the time of day was set since this clock began: <see cref="SteadyTime.Set"/>.</param>
-    public DateTimeOffset TimeOfDay(TimeSpan set) => _value + set;
+    /// <param name="adjustment">How far the time of day was set since this clock began: <see cref="SteadyTime.ClockAdjustment"/>.</param>
+    public DateTimeOffset TimeOfDay(TimeSpan adjustment) => _value + adjustment;
 
     /// <inheritdoc/>
     public int CompareTo(Instant other) => _value.CompareTo(other._value);

@@ -9,10 +9,10 @@ public static class Loop
     /// <param name="period">The time from one to the next. Where one takes longer, the next follows at once.</param>
     /// <param name="time">The clock.</param>
     /// <param name="work">What is done. It may go on by itself: then it only comes back when it has failed.</param>
-    /// <param name="tell">Takes what went wrong.</param>
+    /// <param name="onError">Takes what went wrong.</param>
     /// <param name="stop">Ends it.</param>
-    public static async Task EveryAsync(
-        TimeSpan period, TimeProvider time, Func<CancellationToken, Task> work, Action<Exception> tell, CancellationToken stop)
+    public static async Task RunPeriodicAsync(
+        TimeSpan period, TimeProvider time, Func<CancellationToken, Task> work, Action<Exception> onError, CancellationToken stop)
     {
         using PeriodicTimer timer = new(period, time);
         while (!stop.IsCancellationRequested)
@@ -23,7 +23,7 @@ public static class Loop
             }
             catch (Exception e)
             {
-                if (!stop.IsCancellationRequested) tell(e);
+                if (!stop.IsCancellationRequested) onError(e);
             }
 
             Task next = timer.WaitForNextTickAsync(stop).AsTask();

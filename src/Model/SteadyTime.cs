@@ -16,14 +16,14 @@ public sealed class SteadyTime(TimeProvider time)
 
     /// <summary>How far the time of day was set since the start. In whole seconds: people see the sum, which must not
     /// waver.</summary>
-    public TimeSpan Set => TimeSpan.FromSeconds(Math.Round((time.GetUtcNow() - _steady.GetUtcNow()).TotalSeconds));
+    public TimeSpan ClockAdjustment => TimeSpan.FromSeconds(Math.Round((time.GetUtcNow() - _steady.GetUtcNow()).TotalSeconds));
 
     /// <summary>The time of day of an instant, as the machine's clock is set now.</summary>
-    public DateTimeOffset TimeOfDay(Instant at) => at.TimeOfDay(Set);
+    public DateTimeOffset TimeOfDay(Instant at) => at.TimeOfDay(ClockAdjustment);
 
     /// <summary>When something began that was written down. A time that has yet to come was written by a clock that was ahead,
     /// and counts as now.</summary>
-    public Instant Begun(DateTimeOffset timeOfDay)
+    public Instant RestoreStart(DateTimeOffset timeOfDay)
     {
         TimeSpan age = time.GetUtcNow() - timeOfDay;
         return age > TimeSpan.Zero ? Now - age : Now;
@@ -31,9 +31,9 @@ public sealed class SteadyTime(TimeProvider time)
 
     /// <summary>When something ends that was written down with its begin. It never lasts longer than it was meant to, however the
     /// machine's clock was set while this process was not there.</summary>
-    public Instant End(DateTimeOffset begun, DateTimeOffset until)
+    public Instant RestoreEnd(DateTimeOffset start, DateTimeOffset until)
     {
-        TimeSpan left = until - time.GetUtcNow(), length = until - begun;
+        TimeSpan left = until - time.GetUtcNow(), length = until - start;
         return Now + Shorter(Shorter(left, length), LengthMax);
     }
 

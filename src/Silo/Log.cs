@@ -44,7 +44,7 @@ internal static partial class Log
     public static partial void Repointed(ILogger logger, ulong number, Hash32 replaced, Hash32 hash);
 
     [LoggerMessage(5008, LogLevel.Error, "Handling a block failed unexpectedly")]
-    public static partial void HandOverFailed(ILogger logger, Exception exception);
+    public static partial void BlockHandlingFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(5014, LogLevel.Debug, "The cluster gives no tokens for a peer; a small local bucket does: {Problem}")]
     public static partial void LeaseFailed(ILogger logger, string problem);
@@ -54,7 +54,7 @@ internal static partial class Log
 
     [LoggerMessage(
         5016, LogLevel.Information, "The trusted source {Source} of chain {ChainId} answers: safe {Safe}, finalized {Finalized}")]
-    public static partial void SourceAnswers(ILogger logger, string source, ulong chainId, ulong? safe, ulong? finalized);
+    public static partial void SourceResponding(ILogger logger, string source, ulong chainId, ulong? safe, ulong? finalized);
 
     [LoggerMessage(5046, LogLevel.Warning,
         "The trusted source {Source} is no op-supernode. Other chains can make blocks of chain {ChainId} invalid that it calls "
@@ -65,22 +65,22 @@ internal static partial class Log
     public static partial void SignerNotRead(ILogger logger, string endpoint, ulong chainId, string problem);
 
     [LoggerMessage(5018, LogLevel.Debug, "Peer {PeerId} sent a block of chain {ChainId} that is not taken: {Rule}")]
-    public static partial void GossipRefused(ILogger logger, string peerId, ulong chainId, GossipRule rule);
+    public static partial void GossipRejected(ILogger logger, string peerId, ulong chainId, GossipRule rule);
 
     [LoggerMessage(5019, LogLevel.Warning, "The endpoint {Endpoint} of chain {ChainId} cannot be asked for blocks: {Problem}")]
     public static partial void EndpointFailed(ILogger logger, string endpoint, ulong chainId, string problem);
 
     [LoggerMessage(5020, LogLevel.Information, "The endpoint {Endpoint} gives blocks of chain {ChainId}: {Agent}")]
-    public static partial void EndpointAnswers(ILogger logger, string endpoint, ulong chainId, string agent);
+    public static partial void EndpointResponding(ILogger logger, string endpoint, ulong chainId, string agent);
 
     [LoggerMessage(5021, LogLevel.Debug, "The endpoint {Endpoint} gave no block: {Problem}")]
-    public static partial void EndpointGaveNothing(ILogger logger, string endpoint, string problem);
+    public static partial void EndpointReturnedNoBlock(ILogger logger, string endpoint, string problem);
 
     [LoggerMessage(5022, LogLevel.Warning, "A block of an endpoint cannot be read: number {Number}, {Problem}")]
     public static partial void BlockNotRead(ILogger logger, ulong number, string problem);
 
     [LoggerMessage(5040, LogLevel.Information, "The endpoint {Endpoint} proves no account: {Problem}")]
-    public static partial void EndpointProvedNothing(ILogger logger, string endpoint, string problem);
+    public static partial void EndpointProofFailed(ILogger logger, string endpoint, string problem);
 
     [LoggerMessage(5041, LogLevel.Information, "Found {Peer} of chain {ChainId}")]
     public static partial void PeerFound(ILogger logger, string peer, ulong chainId);
@@ -90,16 +90,16 @@ internal static partial class Log
     public static partial void NoNodeKey(ILogger logger);
 
     [LoggerMessage(5043, LogLevel.Warning, "{Receiver} does not take {Notes}: {Problem}")]
-    public static partial void WebhookFails(ILogger logger, string receiver, string notes, string problem);
+    public static partial void WebhookFailed(ILogger logger, string receiver, string notes, string problem);
 
     [LoggerMessage(5044, LogLevel.Information, "{Receiver} takes {Notes} again")]
-    public static partial void WebhookWorks(ILogger logger, string receiver, string notes);
+    public static partial void WebhookRecovered(ILogger logger, string receiver, string notes);
 
     [LoggerMessage(5047, LogLevel.Information, "The node {Node} is new: {Host} has its address")]
     public static partial void NodeFound(ILogger logger, string node, string host);
 
     [LoggerMessage(5048, LogLevel.Information, "The node {Node} is forgotten: {Host} does not have its address any more")]
-    public static partial void NodeLeft(ILogger logger, string node, string host);
+    public static partial void NodeRemoved(ILogger logger, string node, string host);
 
     [LoggerMessage(5049, LogLevel.Warning, "The nodes of '{Group}' stay as they are for now: {Problem}")]
     public static partial void NodesNotFound(ILogger logger, string group, string problem);
@@ -108,5 +108,5 @@ internal static partial class Log
     public static partial void Failed(ILogger logger, string part, Exception exception);
 
     [LoggerMessage(5045, LogLevel.Warning, "An incident was not told to the webhook at {Receiver}: {Problem}")]
-    public static partial void IncidentNotTold(ILogger logger, string receiver, string problem);
+    public static partial void IncidentNotDelivered(ILogger logger, string receiver, string problem);
 }

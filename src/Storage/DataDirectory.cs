@@ -15,7 +15,7 @@ public sealed class DataDirectory : IAsyncDisposable
     internal const string StateFile = "state.db", BlocksFile = "blocks.db", TrieFile = "trie.db", ReceiptsFile = "receipts.db";
 
     /// <summary>How the name of a file ends that was damaged and is not needed.</summary>
-    private const string DamagedEnd = ".damaged";
+    private const string DamagedSuffix = ".damaged";
 
     private readonly StorageOptions _options;
     private readonly SqliteStateStore? _state;
@@ -58,11 +58,11 @@ public sealed class DataDirectory : IAsyncDisposable
 
     /// <summary>Opens the state tries. A writer makes their file if it is missing, so call this when the first root is wanted.
     /// Later calls give the same store.</summary>
-    /// <param name="below">The hashes that a trie node names: its children, and of an account its storage root and code. It may
+    /// <param name="childrenOf">The hashes that a trie node names: its children, and of an account its storage root and code. It may
     /// name what is not stored, and throws for what is no node.</param>
     /// <exception cref="DataDirectoryException">The file is refused, or missing and the directory was opened
     /// read-only.</exception>
-    public SqliteTrieStore OpenTrie(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below)
+    public SqliteTrieStore OpenTrie(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
     {
         lock (_trieGate)
         {
@@ -75,7 +75,7 @@ public sealed class DataDirectory : IAsyncDisposable
                 }
                 if (HasTrie) InspectTrie(TriePath, Chain);
                 else TrieSchema.Definition.Create(TriePath, Chain);
-                return SqliteTrieStore.Open(TriePath, IsReadOnly, _options, below);
+                return SqliteTrieStore.Open(TriePath, IsReadOnly, _options, childrenOf);
             });
         }
     }
@@ -112,7 +112,7 @@ public sealed class DataDirectory : IAsyncDisposable
                 }
                 ChainIdentity bound = InspectAll();
                 held.WriteHolder(path);
-                if (areReceiptsDamaged) File.Move(receipts, receipts + DamagedEnd, overwrite: true);
+                if (areReceiptsDamaged) File.Move(receipts, receipts + DamagedSuffix, overwrite: true);
                 if (!File.Exists(blocks)) BlockSchema.Definition.Create(blocks, bound);
                 if (!File.Exists(state)) StateSchema.Definition.Create(state, bound);
                 connection = new StateConnection(state, options);
@@ -121,7 +121,7 @@ public sealed class DataDirectory : IAsyncDisposable
                 {
                     Notice = areReceiptsDamaged
                         ? $"The receipts in {receipts} were damaged, and are fetched anew. That file is now "
-                            + $"{receipts}{DamagedEnd}: look at the disk, then delete it." : null,
+                            + $"{receipts}{DamagedSuffix}: look at the disk, then delete it." : null,
                 };
             }
             catch
@@ -179,7 +179,7 @@ public sealed class DataDirectory : IAsyncDisposable
     {
         _ = SqliteNative.Version;   // before anything is made
         path = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
-        if (CopyMarks.IsHalf(path))
+        if (StagingMarkers.IsPartlyRestored(path))
         {
             throw new DataDirectoryException(DataDirectoryReason.Damaged,
                 $"{path} has only a part of a backup: its restore was stopped. Run that 'opsync restore' again.");

@@ -12,14 +12,14 @@ namespace OpSync.Storage;
 public sealed class DirectorySnapshot : IDisposable
 {
     /// <summary>Looks at a chain before it is given up: each may lose a file that came and went within it.</summary>
-    private const int LooksMax = 5;
+    private const int AttemptsMax = 5;
 
     public const string SumsFile = "SHA256SUMS";
 
     /// <summary>What belongs to the running process alone, or to a backup that became its data.</summary>
-    private static readonly string[] Left =
-            [DirectoryLock.LockFile, "opsync.pid", DiskBallast.FileName, DataPlaces.FileName, SumsFile, CopyMarks.Running],
-        LeftEndings = ["-wal", "-shm", "-journal", CopyMarks.Partial, ".new", DataPlaces.DiskNoteEnd];
+    private static readonly string[] Excluded =
+            [DirectoryLock.LockFile, "opsync.pid", DiskBallast.FileName, DataPaths.FileName, SumsFile, StagingMarkers.Running],
+        ExcludedSuffixes = ["-wal", "-shm", "-journal", StagingMarkers.Partial, ".new", DataPaths.DiskMarkerSuffix];
 
     private readonly string _scratch;
     private readonly List<SnapshotFile> _files = [];
@@ -30,17 +30,17 @@ public sealed class DirectorySnapshot : IDisposable
     public IReadOnlyList<SnapshotFile> Files => _files;
 
     /// <summary>Takes a snapshot.</summary>
-    /// <param name="places">The directories of a service, or that of one chain.</param>
+    /// <param name="paths">The directories of a service, or that of one chain.</param>
     /// <param name="scratch">An empty directory with room for the databases. Whoever gave it deletes it.</param>
     /// <exception cref="IOException">Something cannot be read, or there is no room for the databases.</exception>
-    public static DirectorySnapshot Take(DataPlaces places, string scratch)
+    public static DirectorySnapshot Take(DataPaths paths, string scratch)
     {
         DirectorySnapshot snapshot = new(scratch);
         try
         {
-            string[] elsewhere = [.. places.Elsewhere.Keys.Select(static id => id.ToString(CultureInfo.InvariantCulture))];
-            snapshot.Add(places.Root, "", elsewhere);
-            foreach ((string name, string directory) in elsewhere.Zip(places.Elsewhere.Values))
+            string[] external = [.. paths.ExternalChains.Keys.Select(static id => id.ToString(CultureInfo.InvariantCulture))];
+            snapshot.Add(paths.Root, "", external);
+            foreach ((string name, string directory) in external.Zip(paths.ExternalChains.Values))
             {
                 if (!DataDirectory.HasBlocks(directory))
                 {
@@ -51,11 +51,11 @@ public sealed class DirectorySnapshot : IDisposable
                 snapshot.Add(directory, name + "/", []);
             }
 
-            if (places.KeyFile is { } key && File.Exists(key))
+            if (paths.KeyFile is { } key && File.Exists(key))
             {
-                foreach (SnapshotFile unused in snapshot._files.Where(static f => f.Name == DataPlaces.KeyName)) unused.Dispose();
-                snapshot._files.RemoveAll(static f => f.Name == DataPlaces.KeyName);
-                snapshot._files.Add(SnapshotFile.Open(DataPlaces.KeyName, key));
+                foreach (SnapshotFile unused in snapshot._files.Where(static f => f.Name == DataPaths.KeyName)) unused.Dispose();
+                snapshot._files.RemoveAll(static f => f.Name == DataPaths.KeyName);
+                snapshot._files.Add(SnapshotFile.Open(DataPaths.KeyName, key));
             }
 
             return snapshot;
@@ -70,7 +70,7 @@ public sealed class DirectorySnapshot : IDisposable
     /// <summary>A directory that belongs to no backup: what a file system keeps in the root of a disk, and copies that were never
     /// finished.</summary>
     public static bool IsForeign(string directory) =>
-        Path.GetFileName(directory) == "lost+found" || directory.EndsWith(CopyMarks.Partial, StringComparison.Ordinal);
+        Path.GetFileName(directory) == "lost+found" || directory.EndsWith(StagingMarkers.Partial, StringComparison.Ordinal);
 
     /// <summary>True for a file of a snapshot that a store wrote. People may keep anything beside those.</summary>
     public static bool IsStored(string name) =>
@@ -94,7 +94,7 @@ public sealed class DirectorySnapshot : IDisposable
     private void Add(string directory, string at, string[] unused)
     {
         bool isChain = DataDirectory.HasBlocks(directory);
-        foreach (string file in Directory.EnumerateFiles(directory).Where(f => !IsLeft(Path.GetFileName(f))))
+        foreach (string file in Directory.EnumerateFiles(directory).Where(f => !IsExcluded(Path.GetFileName(f))))
         {
             string name = at + Path.GetFileName(file);
             if (isChain && Path.GetFileName(file) == DataDirectory.BlocksFile) continue;
@@ -113,7 +113,7 @@ public sealed class DirectorySnapshot : IDisposable
     private void AddChain(string directory, string at)
     {
         using PayloadFiles payloads = new(Path.Combine(directory, PayloadFiles.DirectoryName));
-        for (int look = 1; ; look++)
+        for (int attempt = 1; ; attempt++)
         {
             Dictionary<int, SnapshotFile> open = [];
             try
@@ -143,7 +143,7 @@ public sealed class DirectorySnapshot : IDisposable
 
                 File.Delete(copy);
 
-                if (look == LooksMax) throw new PayloadGoneException(
+                if (attempt == AttemptsMax) throw new PayloadGoneException(
                     $"{directory}: payload files that its index names are missing.");
             }
             finally
@@ -187,6 +187,6 @@ public sealed class DirectorySnapshot : IDisposable
         return copy;
     }
 
-    private static bool IsLeft(string name) => Left.Contains(name)
-        || LeftEndings.Any(e => name.EndsWith(e, StringComparison.Ordinal));
+    private static bool IsExcluded(string name) => Excluded.Contains(name)
+        || ExcludedSuffixes.Any(e => name.EndsWith(e, StringComparison.Ordinal));
 }

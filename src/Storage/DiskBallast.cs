@@ -20,19 +20,19 @@ public sealed class DiskBallast : IAsyncDisposable
     public DiskBallast(string directory, TimeProvider? time = null)
     {
         _file = Path.Combine(directory, FileName);
-        _watching = Loop.EveryAsync(s_period, time ?? TimeProvider.System, LookAsync, static _ => { }, _stop.Token);
+        _watching = Loop.RunPeriodicAsync(s_period, time ?? TimeProvider.System, CheckAsync, static _ => { }, _stop.Token);
     }
 
     /// <summary>Gives the room of a stopped service to whoever writes now, if there is no other.</summary>
     /// <param name="directory">Its data directory, or that of one of its chains. In any other, the name may be somebody's
     /// own.</param>
-    public static void GiveWay(string directory)
+    public static void ReleaseIfDiskFull(string directory)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
-        foreach (string place in (string[])[path, Path.GetDirectoryName(path) ?? path])
+        foreach (string candidate in (string[])[path, Path.GetDirectoryName(path) ?? path])
         {
-            if (File.Exists(Path.Combine(place, DataDirectory.StateFile)))
-                Look(Path.Combine(place, FileName), mayMake: false);
+            if (File.Exists(Path.Combine(candidate, DataDirectory.StateFile)))
+                Check(Path.Combine(candidate, FileName), mayCreate: false);
         }
     }
 
@@ -44,24 +44,24 @@ public sealed class DiskBallast : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private Task LookAsync(CancellationToken stop)
+    private Task CheckAsync(CancellationToken stop)
     {
-        Look(_file, mayMake: true);
+        Check(_file, mayCreate: true);
         return Task.CompletedTask;
     }
 
-    private static void Look(string file, bool mayMake)
+    private static void Check(string file, bool mayCreate)
     {
         try
         {
             DriveInfo disk = new(Path.GetDirectoryName(file)!);
             long size = Math.Min(SizeMax, disk.TotalSize / DiskShare), free = disk.AvailableFreeSpace;
-            bool isThere = File.Exists(file);
-            if (isThere && free < size / 4 && IsOurs(file)) File.Delete(file);
-            if (isThere || !mayMake || free < 4 * size) return;
+            bool exists = File.Exists(file);
+            if (exists && free < size / 4 && IsOurs(file)) File.Delete(file);
+            if (exists || !mayCreate || free < 4 * size) return;
             FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, PreallocationSize = size };
-            using FileStream made = new(file, options);
-            made.SetLength(size);
+            using FileStream created = new(file, options);
+            created.SetLength(size);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

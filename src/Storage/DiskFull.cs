@@ -12,15 +12,15 @@ internal static class DiskFull
 
     /// <summary>True if an operation in a directory failed since there is no room.</summary>
     public static bool Is(IOException e, string directory) =>
-        e is StoreFullException || e.HResult is NoSpace or QuotaExceeded or WindowsDiskFull || HasNoRoom(directory);
+        e is StoreFullException || e.HResult is NoSpace or QuotaExceeded or WindowsDiskFull || IsOutOfSpace(directory);
 
     /// <summary>True if the disk of a directory has no free space worth the name.</summary>
-    public static bool HasNoRoom(string directory) => Drive(directory)?.Free < FreeBytesLow;
+    public static bool IsOutOfSpace(string directory) => Drive(directory)?.Free < FreeBytesLow;
 
     /// <summary>Bytes that blocks may still take on the disk of a directory; null if it cannot be asked.</summary>
     /// <param name="reserve">What they leave; less on a small disk.</param>
     /// <param name="part">Above 1, they leave only this part of it.</param>
-    public static long? Room(string directory, long reserve, int part = 1)
+    public static long? AvailableBytes(string directory, long reserve, int part = 1)
     {
         const int share = 20;
         return Drive(directory) is { } drive ? Math.Max(0, drive.Free - (Math.Min(reserve, drive.Size / share) / part)) : null;
@@ -28,7 +28,7 @@ internal static class DiskFull
 
     /// <summary>A disk with less room counts as full: a large group of blocks would not fit. It is less on a small disk, which
     /// would be full for ever otherwise.</summary>
-    public static long RoomMin(string directory)
+    public static long AvailableBytesMin(string directory)
     {
         const long most = 16 << 20;
         const int share = 20;

@@ -20,17 +20,17 @@ public sealed record StoredFile(string Name, int Schema, int Newest, long Blocks
     /// <summary>Looks at all of them, also while a service writes there. Changes nothing.</summary>
     /// <exception cref="DataDirectoryException">A newer version wrote one, or it is none of ours.</exception>
     /// <exception cref="IOException">One cannot be read.</exception>
-    public static IReadOnlyList<StoredFile> List(DataPlaces places) =>
+    public static IReadOnlyList<StoredFile> List(DataPaths paths) =>
     [
-        .. FilesOf(places.Root).Select(f => Look(Path.GetRelativePath(places.Root, f), f)),
-        .. places.Elsewhere.Values.Where(Directory.Exists).SelectMany(FilesOf).Select(static f => Look(f, f)),
+        .. FilesOf(paths.Root).Select(f => Inspect(Path.GetRelativePath(paths.Root, f), f)),
+        .. paths.ExternalChains.Values.Where(Directory.Exists).SelectMany(FilesOf).Select(static f => Inspect(f, f)),
     ];
 
     private static IEnumerable<string> FilesOf(string directory) =>
         Directory.EnumerateFiles(directory).Where(static f => Known.ContainsKey(Path.GetFileName(f))).Concat(
             DirectorySnapshot.Below(directory).SelectMany(FilesOf));
 
-    private static StoredFile Look(string name, string file)
+    private static StoredFile Inspect(string name, string file)
     {
         SchemaDefinition schema = Known[Path.GetFileName(file)];
         using Database database = Database.OpenReader(file, new StorageOptions().BusyTimeout);

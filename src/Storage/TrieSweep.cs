@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage;
 
@@ -10,9 +10,9 @@ namespace OpSync.Storage;
 /// waits between steps is only the set of hashes that were named and not met yet.</para>
 /// <para>Parents go before their children. Whenever a sweep stops, each node that is left still has everything below it.</para>
 /// </remarks>
-/// <param name="below">The hashes that a node names.</param>
+/// <param name="childrenOf">The hashes that a node names.</param>
 /// <param name="hasRoots">Whether any root is kept; without one preimages go too.</param>
-internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below, bool hasRoots)
+internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf, bool hasRoots)
 {
     /// <summary>Items looked at in one commit, so that other writers get their turn between.</summary>
     public const int StepLength = 2_048;
@@ -28,10 +28,10 @@ internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>
     public List<Item> Dead { get; } = [];
 
     /// <summary>Prefixes that were needed and whose last item was met.</summary>
-    public HashSet<long> Met { get; } = [];
+    public HashSet<long> Visited { get; } = [];
 
     /// <summary>Prefixes that this step found to be needed and did not meet.</summary>
-    public HashSet<long> Named { get; } = [];
+    public HashSet<long> Referenced { get; } = [];
 
     /// <summary>Does all steps.</summary>
     /// <param name="step">Does one. Gives the items deleted, and the highest id that is left to look at; 0 at the end.</param>
@@ -55,11 +55,11 @@ internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>
     /// <param name="isNeeded">Whether an earlier step, or a root, named its prefix.</param>
     public void Visit(Item item, bool isNeeded)
     {
-        isNeeded = (isNeeded && !Met.Contains(item.Prefix)) || Named.Contains(item.Prefix);
+        isNeeded = (isNeeded && !Visited.Contains(item.Prefix)) || Referenced.Contains(item.Prefix);
         if (isNeeded && !item.IsTwin)
         {
-            Named.Remove(item.Prefix);
-            Met.Add(item.Prefix);
+            Referenced.Remove(item.Prefix);
+            Visited.Add(item.Prefix);
         }
         if (item.Kind == TrieItemKind.Preimage ? !hasRoots : !isNeeded)
         {
@@ -67,6 +67,6 @@ internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>
             return;
         }
         if (item.Kind != TrieItemKind.Node || !isNeeded) return;
-        foreach (Hash32 hash in below(item.Bytes)) Named.Add(StoreRules.Prefix(hash));
+        foreach (Hash32 hash in childrenOf(item.Bytes)) Referenced.Add(StoreRules.Prefix(hash));
     }
 }

@@ -44,7 +44,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         int closed = 0;
         await ForEachAsync(Rounds.Of(200, 2_000), 16, async i =>
         {
-            using Stranger? stranger = await Stranger.ConnectAsync(target.EndPoint, Source(i % 50, 1 + (i % 9)), Ct);
+            using RawLibp2pPeer? stranger = await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 50, 1 + (i % 9)), Ct);
             if (stranger is not null && await stranger.TrySendAsync(junk[i % junk.Length], Ct))
             {
                 stranger.Socket.Shutdown(SocketShutdown.Send);
@@ -61,14 +61,14 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     [Fact]
     public async Task Half_open_crowd_from_many_subnets_cannot_keep_the_door()
     {
-        List<Stranger> crowd = [];
+        List<RawLibp2pPeer> crowd = [];
         for (int i = 0; i < Rounds.Of(400, 2_000); i++)
         {
-            if (await Stranger.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } stranger) crowd.Add(stranger);
+            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } stranger) crowd.Add(stranger);
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
-        ProcessFigures during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);   // what is refused is closed a moment later
+        ProcessStats during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);   // what is refused is closed a moment later
         Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {crowd.Count} half-open connections wait");
         crowd.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync($"While {crowd.Count} were half open: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
@@ -80,12 +80,12 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     [InlineData("yamux")]
     public async Task Slow_senders_in_each_phase_of_a_connection_hold_up_nobody(string phase)
     {
-        List<Stranger> slow = [];
+        List<RawLibp2pPeer> slow = [];
         for (int i = 0; i < 24; i++)
         {
-            Stranger? stranger = phase == "yamux"
+            RawLibp2pPeer? stranger = phase == "yamux"
                 ? await target.LetInAsync(Source(i))
-                : await Stranger.ConnectAsync(target.EndPoint, Source(i), Ct);
+                : await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i), Ct);
             Assert.NotNull(stranger);
             slow.Add(stranger);
             byte[] start = phase switch
@@ -99,7 +99,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
 
         for (int i = 0; i < 5; i++)
         {
-            foreach (Stranger stranger in slow) await stranger.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);   // whose time is up is cut off
+            foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);   // whose time is up is cut off
             await target.AskAsConnectedAsync();
         }
 
@@ -114,7 +114,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         int made = 0;
         await ForEachAsync(Rounds.Of(400, 1_500), 8, async i =>
         {
-            using Stranger? stranger = await Stranger.SecureAsync(target.EndPoint, Source(i), Ct);
+            using RawLibp2pPeer? stranger = await RawLibp2pPeer.SecureAsync(target.EndPoint, Source(i), Ct);
             if (stranger is not null) Interlocked.Increment(ref made);
         });
 
@@ -125,12 +125,12 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     [Fact]
     public async Task Connections_of_one_address_and_one_subnet_and_of_all_are_bounded_and_the_rest_is_refused()
     {
-        List<(Stranger Stranger, Task Closed)> made = [];
+        List<(RawLibp2pPeer Stranger, Task Closed)> made = [];
         int ofAddress = await AddAsync(60, _ => Source(30), 32);
         int ofSubnet = await AddAsync(60, i => Source(30, 2 + i), 64);
         int inAll = await AddAsync(300, i => Source(i % 30, 1 + (i / 30)), 192);
         double connected = await target.AskAsConnectedAsync();
-        ProcessFigures during = target.Figures;
+        ProcessStats during = target.Figures;
 
         Assert.True(ofAddress >= 16 && ofSubnet >= 32 && inAll >= 100, $"only {ofAddress}, {ofSubnet} and {inAll} were let in");
         made.ForEach(static m => m.Stranger.Dispose());
@@ -141,7 +141,7 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         {
             for (int i = 0; i < count; i++)
             {
-                if (await Stranger.SecureAsync(target.EndPoint, source(i), Ct) is { } stranger) made.Add((stranger, stranger.DrainAsync(Ct)));
+                if (await RawLibp2pPeer.SecureAsync(target.EndPoint, source(i), Ct) is { } stranger) made.Add((stranger, stranger.DrainAsync(Ct)));
             }
 
             await target.WhenAsync(_ => Connected() <= max);
@@ -158,13 +158,13 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         int let = 0;
         await ForEachAsync(Rounds.Of(3_000, 10_000), 32, async i =>
         {
-            using Stranger? stranger = await Stranger.ConnectAsync(target.EndPoint, Source(i % SubnetsOfTest), Ct);
+            using RawLibp2pPeer? stranger = await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % SubnetsOfTest), Ct);
             if (stranger is not null) Interlocked.Increment(ref let);
         });
         await target.AssertUnharmedAsync($"{let} connects reached the system");
     }
 
-    private IPAddress Source(int subnet, int host = 1) => Stranger.Source(_firstSubnet + subnet, host);
+    private IPAddress Source(int subnet, int host = 1) => RawLibp2pPeer.Source(_firstSubnet + subnet, host);
 
     private static Task ForEachAsync(int count, int width, Func<int, Task> body) => Parallel.ForEachAsync(
         Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = width, CancellationToken = Ct }, (i, _) => new ValueTask(body(i)));

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 using OpSync.Abuse.Kit;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Devp2p.Records;
-using OpSync.Devp2p.Tests.Discovery.Kit;
-using OpSync.EndToEnd;
+using OpSync.PeerKit.Discovery;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -60,7 +60,7 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
     public async Task Floods_and_forged_records_leave_nothing_and_others_are_answered()
     {
         await PingAsync(1, host: 1);
-        ProcessFigures before = ProcessFigures.Of(_process.Id);
+        ProcessStats before = ProcessStats.Of(_process.Id);
         int forged = 0;
         for (int host = 2; host < 200; host++)
         {
@@ -80,7 +80,7 @@ public sealed class DiscoveryAbuseTests(Target target) : IAsyncLifetime
             await socket.SendAsync(random.NextBytes(random.Next(1, Packet.SizeMax + 100)), Ct);
 
         await PingAsync(201, host: 201);
-        ProcessFigures after = ProcessFigures.Of(_process.Id);
+        ProcessStats after = ProcessStats.Of(_process.Id);
         TestContext.Current.TestOutputHelper!.WriteLine($"{forged} records were forged; before {before}; after {after}");
         Assert.True(forged > 0);
         Assert.True(after.Memory <= before.Memory + MemoryLeftMax, $"{after.Memory >> 20} MiB, {before.Memory >> 20} MiB before");

@@ -22,15 +22,15 @@ public sealed class ExecutionAbuseTests(Target target)
     [Fact]
     public async Task Handshakes_that_never_end_keep_out_no_other_client()
     {
-        List<Stranger> slow = [];
+        List<RawLibp2pPeer> slow = [];
         for (int i = 0; i < 96; i++)
         {
-            if (await Stranger.ConnectAsync(target.EndPoint, Source(0, 1 + (i / 32)), Ct) is not { } stranger) continue;
+            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(0, 1 + (i / 32)), Ct) is not { } stranger) continue;
             slow.Add(stranger);
             await stranger.TrySendAsync(new byte[] { 1 }, Ct);   // the first byte of a handshake
         }
 
-        foreach (Stranger stranger in slow) await stranger.TrySendAsync(new byte[] { 0xb3 }, Ct);
+        foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { 0xb3 }, Ct);
         double newcomer = await AskAsync(Source(1));
         slow.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync($"While {slow.Count} handshakes were open: {newcomer:0.000} s (execution client)");
@@ -45,7 +45,7 @@ public sealed class ExecutionAbuseTests(Target target)
     {
         for (int i = 0; i < 20; i++)
         {
-            using ExecutionStranger stranger = await JoinAsync(Source(2));
+            using RawDevp2pPeer stranger = await JoinAsync(Source(2));
             switch (kind)
             {
                 case "noise after the handshake":
@@ -74,10 +74,10 @@ public sealed class ExecutionAbuseTests(Target target)
     [Fact]
     public async Task Keys_without_end_from_one_address_get_their_share_of_places()
     {
-        List<ExecutionStranger> joined = [];
+        List<RawDevp2pPeer> joined = [];
         for (int i = 0; i < 100; i++)
         {
-            if (await ExecutionStranger.JoinAsync(target, Source(7)) is { } stranger) joined.Add(stranger);
+            if (await RawDevp2pPeer.JoinAsync(target, Source(7)) is { } stranger) joined.Add(stranger);
         }
 
         double newcomer = await AskAsync(Source(8));
@@ -90,21 +90,21 @@ public sealed class ExecutionAbuseTests(Target target)
     [Fact]
     public async Task Clients_that_read_no_answer_hold_up_no_other()
     {
-        using ExecutionStranger first = await JoinAsync(Source(10));
+        using RawDevp2pPeer first = await JoinAsync(Source(10));
         Hash32[] hashes = await first.GetHashesAsync(1, Target.Blocks);
         Assert.Equal(Target.Blocks, hashes.Length);
         Hash32[] twice = [.. hashes, .. hashes];
-        List<ExecutionStranger> greedy = [];
+        List<RawDevp2pPeer> greedy = [];
         for (int i = 0; i < 30; i++)
         {
-            ExecutionStranger stranger = await JoinAsync(Source(11 + (i / 10)));
+            RawDevp2pPeer stranger = await JoinAsync(Source(11 + (i / 10)));
             greedy.Add(stranger);
             for (int question = 0; question < 32; question++) await stranger.AskForBodiesAsync(twice);
         }
 
         long started = Stopwatch.GetTimestamp();
-        using ExecutionStranger newcomer = await JoinAsync(Source(14));
-        foreach (ExecutionStranger honest in new[] { first, newcomer })
+        using RawDevp2pPeer newcomer = await JoinAsync(Source(14));
+        foreach (RawDevp2pPeer honest in new[] { first, newcomer })
         {
             for (int got = 0; got < hashes.Length;)   // answers are shorter now
             {
@@ -116,20 +116,20 @@ public sealed class ExecutionAbuseTests(Target target)
         }
 
         double taken = Stopwatch.GetElapsedTime(started).TotalSeconds;
-        ProcessFigures during = target.Figures;
+        ProcessStats during = target.Figures;
         greedy.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync($"Two others got {Target.Blocks} bodies each within {taken:0.000} s, at {during}");
     }
 
-    private static IPAddress Source(int subnet, int host = 1) => Stranger.Source(FirstSubnet + subnet, host);
+    private static IPAddress Source(int subnet, int host = 1) => RawLibp2pPeer.Source(FirstSubnet + subnet, host);
 
     /// <summary>A client that must be let in, though the machine may be too busy for the first tries.</summary>
-    private async Task<ExecutionStranger> JoinAsync(IPAddress source)
+    private async Task<RawDevp2pPeer> JoinAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
-            if (await ExecutionStranger.JoinAsync(target, source) is { } stranger) return stranger;
+            if (await RawDevp2pPeer.JoinAsync(target, source) is { } stranger) return stranger;
             Assert.True(Stopwatch.GetElapsedTime(started) < s_patience, $"{source} was not let in.");
             await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
         }
@@ -139,7 +139,7 @@ public sealed class ExecutionAbuseTests(Target target)
     private async Task<double> AskAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();
-        using ExecutionStranger honest = await JoinAsync(source);
+        using RawDevp2pPeer honest = await JoinAsync(source);
         Assert.True(await honest.TryGetHeaderAsync(7).WaitAsync(s_patience, Ct));
         return Stopwatch.GetElapsedTime(started).TotalSeconds;
     }

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using OpSync.Abuse.Kit;
-using OpSync.EndToEnd;
 using OpSync.Libp2p.Swarms;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -27,14 +27,14 @@ public sealed class GossipAbuseTests(Target target)
             "up", "--rollup", target.Rollup, "--data-dir", temp["data"], "--signer", "0x" + new string('1', 40), "--p2p-listen",
             $"/ip4/127.0.0.1/tcp/{door.Port}", "--p2p-discovery", "false", "--http-listen", "127.0.0.1:0",
             "--log-level", "error");
-        List<Stranger> all = [];
+        List<RawLibp2pPeer> all = [];
         try
         {
             if (await process.StandardOutput.ReadLineAsync(Ct).AsTask().WaitAsync(TestTime.Max, Ct) is null)
                 Assert.Fail("up ended: " + await process.StandardError.ReadToEndAsync(Ct));
             int places = new SwarmOptions().InboundConnectionsMax;
-            for (int i = 0; i < places; i++) all.Add(await JoinAsync(door, Stranger.Source(i / Crowd, 1 + (i % Crowd))));
-            all.Add(await JoinAsync(door, Stranger.Source(places)));
+            for (int i = 0; i < places; i++) all.Add(await JoinAsync(door, RawLibp2pPeer.Source(i / Crowd, 1 + (i % Crowd))));
+            all.Add(await JoinAsync(door, RawLibp2pPeer.Source(places)));
         }
         finally
         {
@@ -45,10 +45,10 @@ public sealed class GossipAbuseTests(Target target)
     }
 
     /// <summary>Tries until a stranger is connected, and has heard of the chain's topics.</summary>
-    private static async Task<Stranger> JoinAsync(IPEndPoint door, IPAddress source) => (await TestTime.UntilAsync(
+    private static async Task<RawLibp2pPeer> JoinAsync(IPEndPoint door, IPAddress source) => (await TestTime.UntilAsync(
         async () =>
         {
-            if (await Stranger.SecureAsync(door, source, Ct) is not { } stranger) return null;
+            if (await RawLibp2pPeer.SecureAsync(door, source, Ct) is not { } stranger) return null;
             if (await stranger.TryGossipAsync(Ct).WaitAsync(TestTime.Max, Ct)) return stranger;
             stranger.Dispose();
             return null;

@@ -14,7 +14,7 @@ public sealed class StreamAbuseTests(Target target)
     [Fact]
     public async Task Streams_opened_and_reset_in_a_loop_end_the_connection()
     {
-        using Stranger stranger = await SecureAsync(0);
+        using RawLibp2pPeer stranger = await SecureAsync(0);
         Task<long> reading = stranger.DrainAsync(Ct);
         uint id = 1;
         bool open = true;
@@ -44,7 +44,7 @@ public sealed class StreamAbuseTests(Target target)
     [InlineData("frames of unknown streams")]
     public async Task Breach_of_the_muxers_rules_ends_the_connection(string breach)
     {
-        using Stranger stranger = await SecureAsync(1);
+        using RawLibp2pPeer stranger = await SecureAsync(1);
         Task<long> reading = stranger.DrainAsync(Ct);
         byte[] raw = breach switch
         {
@@ -66,16 +66,16 @@ public sealed class StreamAbuseTests(Target target)
     [Fact]
     public async Task Unread_answers_are_bounded_and_hold_up_nobody()
     {
-        List<Stranger> strangers = [];
+        List<RawLibp2pPeer> strangers = [];
         for (int s = 0; s < 16; s++)
         {
-            Stranger stranger = await SecureAsync(10 + s);
+            RawLibp2pPeer stranger = await SecureAsync(10 + s);
             strangers.Add(stranger);
             for (uint i = 0; i < 60; i++) Assert.True(await stranger.TryOpenAsync((2 * i) + 1, target.Protocol, [1 + 3, 0, 0, 0, 0, 0, 0, 0], Ct));
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
-        ProcessFigures during = target.Figures;
+        ProcessStats during = target.Figures;
         strangers.ForEach(static s => s.Dispose());
         await target.AssertUnharmedAsync($"While {strangers.Count} did not read: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
     }
@@ -83,10 +83,10 @@ public sealed class StreamAbuseTests(Target target)
     [Fact]
     public async Task Requests_that_never_come_whole_from_all_streams_there_are_leave_room_for_others()
     {
-        List<Stranger> strangers = [];
+        List<RawLibp2pPeer> strangers = [];
         for (int s = 0; s < 48; s++)
         {
-            Stranger stranger = await SecureAsync(40 + s);
+            RawLibp2pPeer stranger = await SecureAsync(40 + s);
             strangers.Add(stranger);
             for (uint i = 0; i < 64; i++) await stranger.TryOpenAsync((2 * i) + 1, target.Protocol, [1, 0, 0], Ct);
         }
@@ -100,10 +100,10 @@ public sealed class StreamAbuseTests(Target target)
     public async Task Requests_far_too_long_are_dropped_unread()
     {
         byte[] body = new byte[60_000];
-        ProcessFigures peak = default;
+        ProcessStats peak = default;
         for (int s = 0; s < Rounds.Of(8, 40); s++)
         {
-            using Stranger stranger = await SecureAsync(90 + s);
+            using RawLibp2pPeer stranger = await SecureAsync(90 + s);
             Task<long> reading = stranger.DrainAsync(Ct);
             for (uint id = 1; id < 128; id += 2)
             {
@@ -125,11 +125,11 @@ public sealed class StreamAbuseTests(Target target)
     [Fact]
     public async Task Many_identities_of_one_address_share_its_rate_and_others_keep_theirs()
     {
-        List<Stranger> greedy = [];
+        List<RawLibp2pPeer> greedy = [];
         List<Task<long>> readings = [];
         for (int s = 0; s < 24; s++)
         {
-            Stranger stranger = await SecureAsync(150, host: 1);
+            RawLibp2pPeer stranger = await SecureAsync(150, host: 1);
             greedy.Add(stranger);
             readings.Add(stranger.DrainAsync(Ct));
         }
@@ -137,7 +137,7 @@ public sealed class StreamAbuseTests(Target target)
         uint id = 1;
         for (int round = 0; round < Rounds.Of(40, 400); round++, id += 2)
         {
-            foreach (Stranger stranger in greedy) await stranger.TryOpenAsync(id, target.Protocol, [5, 0, 0, 0, 0, 0, 0, 0], Ct);
+            foreach (RawLibp2pPeer stranger in greedy) await stranger.TryOpenAsync(id, target.Protocol, [5, 0, 0, 0, 0, 0, 0, 0], Ct);
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
@@ -147,7 +147,7 @@ public sealed class StreamAbuseTests(Target target)
             $"While {greedy.Count} of one address asked {greedy.Count * (id / 2):N0} times and got {bytes.Sum():N0} bytes: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
     }
 
-    private Task<Stranger> SecureAsync(int subnet, int host = 7) => target.LetInAsync(Stranger.Source(1_000 + subnet, host));
+    private Task<RawLibp2pPeer> SecureAsync(int subnet, int host = 7) => target.LetInAsync(RawLibp2pPeer.Source(1_000 + subnet, host));
 
     private static byte[] Frame(YamuxType type, YamuxFlags flags, uint id, uint length)
     {

@@ -3,9 +3,10 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using OpSync.Abuse.Kit;
 using OpSync.Codec.Snappy;
-using OpSync.EndToEnd;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Streams;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Abuse;
@@ -84,7 +85,7 @@ public sealed class SyncAbuseTests(Target target)
         {
             try
             {
-                peak = Math.Max(peak, ProcessFigures.Of(process.Id).MemoryPeak);
+                peak = Math.Max(peak, ProcessStats.Of(process.Id).MemoryPeak);
             }
             catch (Exception e) when (e is IOException or InvalidOperationException or UnauthorizedAccessException)
             {

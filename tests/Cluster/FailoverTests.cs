@@ -22,7 +22,7 @@ public sealed class FailoverTests
         await using PostgresServer first = await PostgresServer.StartAsync();
         await using PostgresServer second = await first.StartStandbyAsync();
         await SetSynchronousAsync(first);   // so that no acknowledged block is lost
-        using MovingName name = new();
+        using FailoverAddress name = new();
         name.LeadTo(first);
         await using Deployment deployment = await Deployment.StartAsync(
             first, new SampleBlocks(Blocks), peers: 3, Silos, isFast: false, name: name);

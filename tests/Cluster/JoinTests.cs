@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Npgsql;
 using OpSync.Cluster.Kit;
 using OpSync.Codec.OpStack;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;

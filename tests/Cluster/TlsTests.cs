@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using OpSync.Cluster.Kit;
-using OpSync.EndToEnd;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;

@@ -1,5 +1,6 @@
 using OpSync.Cluster.Kit;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Cluster;

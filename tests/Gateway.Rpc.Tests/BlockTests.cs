@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Tests.Json;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Rpc.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -189,7 +189,7 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     public async Task Open_range_counts_as_syncing()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
-        RangePosted posted = await host.Grains.GetChain(Chain).PostRange(new RangePost(2, 10, Samples.Facts(10).Id, TrustRank.Configured, null, 0));
+        RangePostResult posted = await host.Grains.GetChain(Chain).PostRange(new RangePost(2, 10, Samples.Facts(10).Id, TrustRank.Configured, null, 0));
         Assert.Null(posted.Refusal);
         JsonNode syncing = (await host.ResultAsync(Chain, "eth_syncing"))!;
         Assert.Equal("0x2", (string?)syncing["startingBlock"]);

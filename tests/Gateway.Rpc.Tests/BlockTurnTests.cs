@@ -6,6 +6,8 @@ using OpSync.Demo.Samples;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
+using OpSync.Gateway.Views;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -30,7 +32,7 @@ public sealed class BlockTurnTests
             other ??= world.Blocks.EnterAsync(world.CallOf(2)).AsTask();
             return Page();
         };
-        BlockTransactions? block = await world.Blocks.ReadTransactionsAsync(world.CallOf(1), Id, new TransactionMemory(1, 1));
+        BlockTransactions? block = await world.Blocks.ReadTransactionsAsync(world.CallOf(1), Id, new BlockTransactionsCache(1, 1));
         Assert.NotEmpty(block!.Transactions);
         (await other!).Dispose();
     }
@@ -40,7 +42,7 @@ public sealed class BlockTurnTests
     public async Task Block_that_many_look_into_is_read_once()
     {
         using World world = new(places: 1);
-        TransactionMemory known = new(1, 1);
+        BlockTransactionsCache known = new(1, 1);
         int reads = 0;
         world.Reader.Read = () =>
         {
@@ -66,7 +68,7 @@ public sealed class BlockTurnTests
             return Page();
         };
         await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => world.Blocks.WriteAsync(
-            world.CallOf(1), new BlockName(Id.Number), (_, _) =>
+            world.CallOf(1), new BlockSelector(Id.Number), (_, _) =>
             {
                 lock (counting) held--;
             })));
@@ -83,7 +85,7 @@ public sealed class BlockTurnTests
         using IDisposable taken = await world.Blocks.EnterAsync(world.CallOf(2));
 
         RpcException refusal = await Assert.ThrowsAsync<RpcException>(
-            () => world.Blocks.LookAsync(world.CallOf(1), new BlockName(Id.Number), static _ => true));
+            () => world.Blocks.InspectAsync(world.CallOf(1), new BlockSelector(Id.Number), static _ => true));
         Assert.Equal(RpcError.Busy("blocks are read"), refusal.Error);
         Assert.Null(await world.Blocks.ReadHeadAsync(world.CallOf(1)));
     }
@@ -107,11 +109,11 @@ public sealed class BlockTurnTests
             });
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;
-            Blocks = new NamedBlocks(
+            Blocks = new BlockResolver(
                 grains, null!, new GenesisBlocks(grains, TimeProvider.System), null!, _settings, TimeProvider.System, _metrics);
         }
 
-        public NamedBlocks Blocks { get; }
+        public BlockResolver Blocks { get; }
 
         public Reader Reader { get; }
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using OpSync.Contracts.Serving;
+using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Rpc.Tests.Kit;
-using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SimulationKit;
 using OpSync.Storage;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -83,12 +83,12 @@ public sealed class LogCatchUpTests : IAsyncDisposable
     {
         int failures = 0;
         bool isAway = false;
-        IReceiptReaderGrain away = StandIn.Of<IReceiptReaderGrain>((_, _) =>
+        IReceiptReaderGrain away = StubProxy.Of<IReceiptReaderGrain>((_, _) =>
         {
             Interlocked.Increment(ref failures);
             return Task.FromException<ReceiptsPage>(new StoreUnavailableException("The store is away."));
         });
-        await _host.StartAsync(5, over: grains => StandIn.Over(
+        await _host.StartAsync(5, over: grains => StubProxy.Over(
             grains, (method, _) => method.ReturnType == typeof(IReceiptReaderGrain) && Volatile.Read(ref isAway) ? away : null));
         (SocketClient client, string id) = await _host.SubscribeAsync(Query);
         using SocketClient open = client;

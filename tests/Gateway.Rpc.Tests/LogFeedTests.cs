@@ -2,11 +2,12 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Receipts;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Gateway.Rpc.Logs;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Gateway.Security;
-using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -103,8 +104,8 @@ public sealed class LogFeedTests : IAsyncDisposable
 
         _host.Client.Receipts = Give;
         BlockLogs logs = _host.Rpc.Services.GetRequiredService<BlockLogs>();
-        (BlockFacts facts, _, Receipt[] receipts) = s_left.Blocks[4];
-        ReceiptsPlace place = new(facts.Id, ReceiptList.ComputeRoot(receipts, hasNonces: true));
+        (BlockInfo facts, _, Receipt[] receipts) = s_left.Blocks[4];
+        ReceiptsBlockRef place = new(facts.Id, ReceiptList.ComputeRoot(receipts, hasNonces: true));
         Task<Receipt[]?>[] reading = [.. Enumerable.Range(0, 9).Select(_ => logs.ReadAsync(RpcHost.Chain(s_left.Spec), place))];
         hasAll.Set();
         Assert.All(await Task.WhenAll(reading), r => Assert.Equal(receipts.Length, r!.Length));
@@ -122,7 +123,7 @@ public sealed class LogFeedTests : IAsyncDisposable
         string heads = (string)(await _host.Rpc.ResultAsync(Chain, "eth_newBlockFilter", "[]"))!;
         await _host.GrowAsync(2, Last);
         await _host.ReadAsync(heads, (int)Last - 1);   // few logs would fit in any answer
-        CallerBudget answers = _host.Rpc.Services.GetRequiredService<RpcBudgets>().Answers;
+        CallerBudget answers = _host.Rpc.Services.GetRequiredService<RpcBudgets>().Responses;
         Caller other = new(-1);
         Assert.True(answers.TryTake(other, room));
         while (await _host.Rpc.CallAsync(Chain, "eth_getFilterChanges", $"[\"{filter}\"]") is var answer
@@ -162,7 +163,7 @@ public sealed class LogFeedTests : IAsyncDisposable
     private static void AssertAre(LoggedChain chain, ulong first, ulong last, List<JsonNode> logs, bool isRemoved = false)
     {
         List<JsonNode> expected = [];
-        foreach ((BlockFacts facts, _, _) in chain.Blocks[(int)(first - 1)..(int)last])
+        foreach ((BlockInfo facts, _, _) in chain.Blocks[(int)(first - 1)..(int)last])
         {
             foreach (JsonNode? receipt in JsonNode.Parse(chain.FindReceipts(facts.Hash.ToString())!)!.AsArray())
                 expected.AddRange(receipt!["logs"]!.AsArray().Select(static l => l!.DeepClone()));

@@ -4,9 +4,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Gateway.Security;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -92,14 +93,14 @@ public sealed class MemoryTests
         Caller caller = new(1);
         Assert.True(budget.TryTake(caller, 2 << 20));   // another request of the same caller
         using MemoryStream target = new();
-        using (AnswerBuffer answer = new(budget, caller, 1 << 20, target))
+        using (ResponseBuffer answer = new(budget, caller, 1 << 20, target))
         {
             Write(answer, "[");
             WriteJson(answer, length);
-            if (length > ChargedBytes.OwnBytes)
+            if (length > BudgetedBuffer.UnbudgetedBytes)
             {
-                Assert.Equal(length + 3, answer.Lacking);
-                answer.CutBack(1);
+                Assert.Equal(length + 3, answer.RequiredBytes);
+                answer.Truncate(1);
                 ValueTask<bool> room = answer.ReserveAsync(length + 3, TestTime.Max, TimeProvider.System, Token);
                 Assert.False(room.IsCompleted);
                 budget.Return(caller, 1 << 20);
@@ -107,26 +108,26 @@ public sealed class MemoryTests
                 WriteJson(answer, length);
             }
 
-            Assert.Equal(0, answer.Lacking);
+            Assert.Equal(0, answer.RequiredBytes);
             Write(answer, "]");
             Assert.Equal(length + 4, answer.Length);
             await answer.SendAsync(Token);
-            Assert.Equal((1 << 20) - length - 4, answer.Room);
+            Assert.Equal((1 << 20) - length - 4, answer.RemainingBytes);
         }
 
         Assert.Equal("[\"" + new string('x', length) + "\"]", Encoding.UTF8.GetString(target.ToArray()));
-        Assert.Equal(length > ChargedBytes.OwnBytes ? 1 << 20 : 2 << 20, budget.Used);
+        Assert.Equal(length > BudgetedBuffer.UnbudgetedBytes ? 1 << 20 : 2 << 20, budget.Used);
     }
 
     private static int Results(Answer answer) => answer.Text.Split("\"result\":{").Length - 1;
 
-    private static void Write(AnswerBuffer answer, string text)
+    private static void Write(ResponseBuffer answer, string text)
     {
         int written = Encoding.UTF8.GetBytes(text, answer.GetSpan(text.Length));
         answer.Advance(written);
     }
 
-    private static void WriteJson(AnswerBuffer answer, int length)
+    private static void WriteJson(ResponseBuffer answer, int length)
     {
         using Utf8JsonWriter writer = new(answer);
         writer.WriteStringValue(new string('x', length));

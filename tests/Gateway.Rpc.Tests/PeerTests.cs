@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Gateway.Rpc.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;

@@ -1,8 +1,9 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Gateway.Rpc.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;

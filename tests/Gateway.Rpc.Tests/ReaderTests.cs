@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Serving;
+using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Rpc.Tests.Kit;
-using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -68,14 +68,14 @@ public sealed class ReaderTests : IAsyncDisposable
     [Fact]
     public async Task Small_call_does_not_wait_behind_a_search_on_its_socket()
     {
-        TaskCompletionSource<LogPlaces> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        IReceiptReaderGrain slow = StandIn.Of<IReceiptReaderGrain>((_, _) => found.Task);
-        await _host.StartAsync(Last, over: grains => StandIn.Over(
+        TaskCompletionSource<LogCandidateBlocks> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        IReceiptReaderGrain slow = StubProxy.Of<IReceiptReaderGrain>((_, _) => found.Task);
+        await _host.StartAsync(Last, over: grains => StubProxy.Over(
             grains, (method, _) => method.ReturnType == typeof(IReceiptReaderGrain) ? slow : null));
         using SocketClient client = await SocketClient.OpenAsync(new Uri(_host.Rpc.Url, $"/rpc/{Chain}"));
         await client.SendAsync("""{"jsonrpc":"2.0","id":1,"method":"eth_getLogs","params":[{"fromBlock":"0x1"}]}""");
         Assert.Equal(2, (int)(await client.CallAsync("""{"jsonrpc":"2.0","id":2,"method":"eth_chainId"}"""))["id"]!);
-        found.SetResult(new LogPlaces([], Last + 1, IsMissing: false));
+        found.SetResult(new LogCandidateBlocks([], Last + 1, IsMissing: false));
         Assert.Equal(1, (int)(await client.ReadAsync())["id"]!);
     }
 
@@ -84,18 +84,18 @@ public sealed class ReaderTests : IAsyncDisposable
     {
         FakeTime time = new();
         int asked = 0;
-        IReceiptReaderGrain reader = StandIn.Of<IReceiptReaderGrain>((_, _) =>
+        IReceiptReaderGrain reader = StubProxy.Of<IReceiptReaderGrain>((_, _) =>
         {
             asked++;
             return Task.FromResult<Hash32?>(null);
         });
-        OldTransactions transactions = new(StandIn.Of<IGrainFactory>((_, _) => reader), null!, time);
+        OldTransactions transactions = new(StubProxy.Of<IGrainFactory>((_, _) => reader), null!, time);
         RpcCall call = new(RpcHost.Chain(s_chain.Spec), "eth_getTransactionByHash", default, null!, 0, null!);
         Exception? last = null;
         for (int i = 0; i < 1_200; i++)
         {
             if (i == 1_100) time.Advance(TimeSpan.FromSeconds(1));
-            last = await Record.ExceptionAsync(() => transactions.AskAsync(call, Hash32.Parse($"0x{i:x64}")));
+            last = await Record.ExceptionAsync(() => transactions.FindRemoteAsync(call, Hash32.Parse($"0x{i:x64}")));
         }
 
         Assert.Equal((1_005, -32005), (asked, Assert.IsType<RpcException>(last).Error.Code));

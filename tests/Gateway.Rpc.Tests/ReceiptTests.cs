@@ -4,11 +4,12 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Contracts.Serving;
+using OpSync.Contracts.Receipts;
 using OpSync.Gateway.Rpc.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -40,7 +41,7 @@ public sealed class ReceiptTests
             },
         };
         await using RpcHost host = await StartAsync(client);
-        (BlockFacts facts, _, _) = s_chain.Blocks[6];
+        (BlockInfo facts, _, _) = s_chain.Blocks[6];
         JsonNode expected = JsonNode.Parse(s_chain.FindReceipts(facts.Hash.ToString())!)!;
         foreach (string name in (string[])["\"0x7\"", $"\"{facts.Hash}\"", $"{{\"blockHash\":\"{facts.Hash}\"}}",
             "{\"blockNumber\":\"0x7\"}"])
@@ -133,7 +134,7 @@ public sealed class ReceiptTests
         await using Utf8JsonWriter nowhere = new(Stream.Null);
         RpcCall call = new(RpcHost.Chain(s_chain.Spec), "eth_getBlockByNumber", default, nowhere, 1 << 20, caller);
         Exception? refused = await Record.ExceptionAsync(() => host.Services.GetRequiredService<DepositReceipts>().WriteAsync(
-            call, new BlockName(7), null, static (result, _, _) => result.WriteNullValue()));
+            call, new BlockSelector(7), null, static (result, _, _) => result.WriteNullValue()));
         hasTime.Set();
         Assert.Equal(-32603, Assert.IsType<RpcException>(refused).Error.Code);
     }
@@ -253,7 +254,7 @@ public sealed class ReceiptTests
         BlockId[] blocks = [.. s_chain.Blocks.Take(4).Select(static b => b.Facts.Id)];
         await host.Directory.Blocks.Receipts.AppendAsync(
             [.. blocks.Select(static b => new StoredReceipts(b, new byte[3 << 20], []))], Last, Token);
-        ReceiptsPlace[] places = [.. blocks.Select(static b => new ReceiptsPlace(b, default))];
+        ReceiptsBlockRef[] places = [.. blocks.Select(static b => new ReceiptsBlockRef(b, default))];
         IReceiptReaderGrain reader = host.Grains.GetReceipts(Chain);
         Assert.Equal([3 << 20, 3 << 20, null, null], (await reader.ReadPart(places)).Lists.Select(static l => l?.Length));
         ReceiptsPage whole = await reader.Read(places);
@@ -275,7 +276,7 @@ public sealed class ReceiptTests
     [Fact]
     public async Task A_transaction_that_is_too_old_to_be_looked_for_is_found_if_a_client_knows_its_block()
     {
-        (BlockFacts facts, byte[] wire, _) = s_chain.Blocks[2];
+        (BlockInfo facts, byte[] wire, _) = s_chain.Blocks[2];
         PayloadResponseReader reader = new(s_chain.Spec);
         reader.Read(wire, facts.Number, out _);
         ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload);
@@ -346,7 +347,7 @@ public sealed class ReceiptTests
     private static async Task<RpcHost> StartAsync(Client client, RpcLimits? limits = null, LoggedChain? chain = null)
     {
         chain ??= s_chain;
-        BlockEndpoint endpoint = new(client.Url, AskOrder.Usual, []);
+        BlockEndpoint endpoint = new(client.Url, PeerPreference.Usual, []);
         RpcHost host = await RpcHost.StartAsync(
             new GatewaySettings { Chains = [RpcHost.Chain(chain.Spec)], RpcLimits = limits ?? new RpcLimits() },
             endpoint: endpoint);

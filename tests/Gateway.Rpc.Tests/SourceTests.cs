@@ -5,7 +5,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Rpc.Tests.Kit;
-using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests;
@@ -144,7 +144,7 @@ public sealed class SourceTests
             new(new Uri("http://ops:p%40ss@node.example:9545/key"), kind) { Headers = [("X-Api-Key", "k1")] };
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(source: source), over: heads.Over);
-        SourceOffer? offer;
+        GatewaySourceConfig? offer;
         while (!heads.Offers.TryDequeue(out offer)) await Task.Delay(5, Token);
 
         Assert.Equal(("http://ops:p%40ss@node.example:9545/key", kind), (offer.Url, offer.Kind));
@@ -173,7 +173,7 @@ public sealed class SourceTests
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
         heads.Say(r => r with { State = state, From = 3, Stored = Samples.Facts(9).Id, Unsafe = HeadAt(9, wrong: false) });
-        RangePosted posted = await host.Grains.GetChain(Chain).PostRange(
+        RangePostResult posted = await host.Grains.GetChain(Chain).PostRange(
             new RangePost(2, 10, Samples.Facts(10).Id, TrustRank.Configured, null, 0));
         Assert.Null(posted.Refusal);
         Assert.False((bool)(await host.ResultAsync(Chain, "eth_syncing"))!);
@@ -212,7 +212,7 @@ public sealed class SourceTests
 
     private static Head HeadAt(ulong number, bool wrong)
     {
-        BlockFacts facts = Samples.Facts(number, wrong);
+        BlockInfo facts = Samples.Facts(number, wrong);
         L2BlockRef block = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
         return new Head(block, HeadSource.TrustedSource, DateTimeOffset.UnixEpoch);
     }
@@ -242,7 +242,7 @@ public sealed class SourceTests
 
     private static JsonObject L2(ulong number, bool wrong)
     {
-        BlockFacts facts = Samples.Facts(number, wrong);
+        BlockInfo facts = Samples.Facts(number, wrong);
         return new JsonObject
         {
             ["hash"] = facts.Hash.ToString(),

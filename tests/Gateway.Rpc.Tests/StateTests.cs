@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.Codec.Keccak;
-using OpSync.Contracts.Accounts;
+using OpSync.Contracts.StateSync;
 using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.TestKit;
 using Xunit;

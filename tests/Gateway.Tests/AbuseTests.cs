@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -26,9 +27,9 @@ public sealed class AbuseTests
     [InlineData("POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nAuthorization: TOKEN\r\nContent-Length: 999999999\r\n\r\n", "413")]
     public async Task A_malformed_request_gets_a_status(string request, string status)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
 
-        string answer = await SendAsync(door, request.Replace("TOKEN", "Bearer " + Door.Admin.Token, StringComparison.Ordinal));
+        string answer = await SendAsync(door, request.Replace("TOKEN", "Bearer " + TestGateway.Admin.Token, StringComparison.Ordinal));
 
         Assert.StartsWith("HTTP/1.1 " + status, answer, StringComparison.Ordinal);
         await door.GetAsync("/v1/status");
@@ -37,13 +38,13 @@ public sealed class AbuseTests
     [Fact]
     public async Task A_body_or_a_header_beyond_its_limit_is_refused()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync("/v1/ranges", "{\"chain\":\"" + new string('x', 70_000) + "\"}", HttpStatusCode.RequestEntityTooLarge);
         using (HttpRequestMessage chunked = new(HttpMethod.Post, "/v1/ranges"))
         {
             chunked.Headers.TransferEncodingChunked = true;
             chunked.Content = new StringContent(new string(' ', 200_000), Encoding.UTF8, "application/json");
-            await Door.ReadAsync(await door.Client.SendAsync(chunked, Token), HttpStatusCode.RequestEntityTooLarge);
+            await TestGateway.ReadAsync(await door.Client.SendAsync(chunked, Token), HttpStatusCode.RequestEntityTooLarge);
         }
 
         Assert.StartsWith("HTTP/1.1 431", await SendAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 40_000)}\r\n\r\n"), StringComparison.Ordinal);
@@ -55,7 +56,7 @@ public sealed class AbuseTests
     [Fact]
     public async Task Who_sends_headers_too_slowly_is_cut_off_and_others_are_served_meanwhile()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { HeaderTimeout = TimeSpan.FromSeconds(1) });
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { HeaderTimeout = TimeSpan.FromSeconds(1) });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
         foreach (TcpClient client in slow)
         {
@@ -75,20 +76,20 @@ public sealed class AbuseTests
     [Fact]
     public async Task Limits_change_while_the_gateway_runs()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
         GatewaySettings settings = door.Services.GetRequiredService<GatewaySettings>();
         CallerBudget blocks = door.Services.GetRequiredService<CallerBudget>();
-        CallerBudget answers = door.Services.GetRequiredService<RpcBudgets>().Answers;
+        CallerBudget answers = door.Services.GetRequiredService<RpcBudgets>().Responses;
         string body = new(' ', 2_000);
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.RequestEntityTooLarge);
         Assert.Equal((1, 5), (CallersWithRoom(blocks), CallersWithRoom(answers)));
 
         GatewaySettings first = settings with { };
-        settings.Take(first with { Limits = new GatewayLimits(), RpcLimits = new RpcLimits { AnswersBytesMax = 48 << 20 } });
+        settings.Update(first with { Limits = new GatewayLimits(), RpcLimits = new RpcLimits { AnswersBytesMax = 48 << 20 } });
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
         Assert.Equal((3, 2), (CallersWithRoom(blocks), CallersWithRoom(answers)));
 
-        settings.Take(first with { Limits = new GatewayLimits { ConnectionsMax = 0 } });
+        settings.Update(first with { Limits = new GatewayLimits { ConnectionsMax = 0 } });
         using HttpClient late = door.NewClient();
         await Assert.ThrowsAnyAsync<Exception>(() => late.GetAsync("/healthz", Token));
 
@@ -104,7 +105,7 @@ public sealed class AbuseTests
     [Fact]
     public async Task More_connections_than_allowed_are_closed_and_those_there_are_go_on()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { ConnectionsMax = 50 });
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { ConnectionsMax = 50 });
         await door.GetAsync("/v1/status");   // its connection stays
         List<TcpClient> crowd = [];
         int closed = 0;
@@ -140,7 +141,7 @@ public sealed class AbuseTests
     }
 
     /// <summary>Sends bytes and gives what comes back until the connection ends or a head is complete.</summary>
-    private static async Task<string> SendAsync(Door door, string request)
+    private static async Task<string> SendAsync(TestGateway door, string request)
     {
         using TcpClient client = new();
         await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);

@@ -11,7 +11,8 @@ using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -26,7 +27,7 @@ public sealed class BlockTests
     [Fact]
     public async Task The_genesis_block_is_fetched_for_whoever_asks_for_it()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
         await World.UntilAsync(
             async () => (await door.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
@@ -40,7 +41,7 @@ public sealed class BlockTests
     [Fact]
     public async Task A_genesis_block_that_nobody_has_is_no_range_of_an_operator()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static _ => true));
         await World.UntilAsync(
             async () => (await door.GetAsync("/v1/chains/samples"))["usablePeers"]!.AsArray().Count > 0,
@@ -56,21 +57,21 @@ public sealed class BlockTests
     [Fact]
     public async Task A_block_comes_in_every_form_by_height_and_by_hash()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
         foreach (string path in new[] { $"{Blocks}/7", $"{Blocks}/{TestChain.Right.HashAt(7)}" })
         {
-            Assert.Equal(Ssz(7), await BytesAsync(door, path, BlockForms.Ssz));
+            Assert.Equal(Ssz(7), await BytesAsync(door, path, BlockFormats.Ssz));
             Assert.Equal(Ssz(7), await BytesAsync(door, path, "*/*"));
-            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(door, path, BlockForms.Wire));
-            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(door, path + "?format=wire", BlockForms.Ssz));
+            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(door, path, BlockFormats.Wire));
+            Assert.Equal(TestChain.Right.WireAt(7), await BytesAsync(door, path + "?format=wire", BlockFormats.Ssz));
 
-            JsonNode engine = JsonNode.Parse(await BytesAsync(door, path, BlockForms.Json))!["executionPayload"]!;
+            JsonNode engine = JsonNode.Parse(await BytesAsync(door, path, BlockFormats.Json))!["executionPayload"]!;
             Assert.Equal("0x7", (string)engine["blockNumber"]!);
             Assert.Equal(TestChain.Right.HashAt(7).ToString(), (string)engine["blockHash"]!);
             AssertIsBlock(engine, 7);
 
-            JsonNode header = JsonNode.Parse(await BytesAsync(door, path, BlockForms.Header))!;
+            JsonNode header = JsonNode.Parse(await BytesAsync(door, path, BlockFormats.Header))!;
             Assert.True(Hex.TryDecode((string)header["rlp"]!, out byte[]? rlp));
             Assert.Equal(TestChain.Right.HashAt(7), Keccak256.Hash(rlp));
             Assert.Equal(Ssz(7).Length, (int)header["size"]!);
@@ -87,7 +88,7 @@ public sealed class BlockTests
     [Fact]
     public async Task A_block_that_is_known_is_not_sent_again()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
         foreach (string path in new[] { $"{Blocks}/7", $"{Blocks}/{TestChain.Right.HashAt(7)}" })
         {
@@ -114,25 +115,25 @@ public sealed class BlockTests
     [Fact]
     public async Task A_stream_has_every_block_in_order_and_ends_at_the_first_gap()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 300);
         await door.CompleteAsync(await door.PostRangeAsync(400, 410));
 
-        byte[] ssz = await BytesAsync(door, $"{Blocks}?from=5&to=700", BlockForms.SszStream);
+        byte[] ssz = await BytesAsync(door, $"{Blocks}?from=5&to=700", BlockFormats.SszStream);
         ReadOnlyMemory<byte> rest = ssz;
         ulong number = 5;
         for (; rest.Length > 0; number++)
         {
             Assert.Equal(number, BinaryPrimitives.ReadUInt64LittleEndian(rest.Span));
             int length = BinaryPrimitives.ReadInt32LittleEndian(rest.Span[8..]);
-            Assert.Equal(Ssz(number), rest.Slice(FormWriter.SszRecordSize, length).ToArray());
-            rest = rest[(FormWriter.SszRecordSize + length)..];
+            Assert.Equal(Ssz(number), rest.Slice(BlockFormatWriter.SszRecordSize, length).ToArray());
+            rest = rest[(BlockFormatWriter.SszRecordSize + length)..];
         }
 
         Assert.Equal(301UL, number);
         Assert.Equal("no-such-block", (string)(await door.GetAsync($"{Blocks}?from=301&to=399", HttpStatusCode.NotFound))["code"]!);
 
-        string[] lines = System.Text.Encoding.UTF8.GetString(await BytesAsync(door, $"{Blocks}?from=400&to=410", BlockForms.Lines)).TrimEnd().Split('\n');
+        string[] lines = System.Text.Encoding.UTF8.GetString(await BytesAsync(door, $"{Blocks}?from=400&to=410", BlockFormats.Lines)).TrimEnd().Split('\n');
         Assert.Equal(11, lines.Length);
         for (int i = 0; i < lines.Length; i++) AssertIsBlock(JsonNode.Parse(lines[i])!["executionPayload"]!, 400 + (ulong)i);
 
@@ -156,19 +157,19 @@ public sealed class BlockTests
     [Fact]
     public async Task What_a_callers_own_anchor_vouches_for_is_shown_with_its_range_only()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        using HttpClient syncer = door.NewClient(Door.Syncer);
-        using HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", new StringContent(Door.RangeBody(1, 10), new MediaTypeHeaderValue("application/json")), Token);
-        string id = (string)(await Door.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
+        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
+        using HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", new StringContent(TestGateway.RangeBody(1, 10), new MediaTypeHeaderValue("application/json")), Token);
+        string id = (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
         await door.CompleteAsync(id);
 
         await door.GetAsync($"{Blocks}/7", HttpStatusCode.NotFound);
         await door.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7)}", HttpStatusCode.NotFound);
         await door.GetAsync($"{Blocks}/{TestChain.Right.HashAt(7)}?range={id}", HttpStatusCode.BadRequest);
         await door.GetAsync($"{Blocks}?from=1&to=10", HttpStatusCode.NotFound);
-        Assert.Equal(Ssz(7), await BytesAsync(door, $"{Blocks}/7?range={id}", BlockForms.Ssz));
-        Assert.NotEmpty(await BytesAsync(door, $"{Blocks}?from=1&range={id}", BlockForms.SszStream));
+        Assert.Equal(Ssz(7), await BytesAsync(door, $"{Blocks}/7?range={id}", BlockFormats.Ssz));
+        Assert.NotEmpty(await BytesAsync(door, $"{Blocks}?from=1&range={id}", BlockFormats.SszStream));
         await door.GetAsync($"{Blocks}/11?range={id}", HttpStatusCode.BadRequest);
         await door.GetAsync($"{Blocks}/7?range=x", HttpStatusCode.NotFound);
 
@@ -180,13 +181,13 @@ public sealed class BlockTests
     [Fact]
     public async Task Blocks_that_a_callers_anchor_contradicts_are_never_shown_as_its_own_not_even_after_a_restart()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
         await door.CompleteAsync(await door.PostRangeAsync(1, 10));
-        using HttpClient syncer = door.NewClient(Door.Syncer);
+        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
         string body = $$$"""{"chain":"samples","first":1,"last":10,"anchor":{"number":10,"hash":"{{{TestChain.Wrong.HashAt(10)}}}"}}""";
         using HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);
-        string id = (string)(await Door.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
+        string id = (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
         await door.World.AddAsync(ScriptedPeer.Following("other", TestChain.Wrong));
         JsonNode range = await door.CompleteAsync(id);
 
@@ -206,9 +207,9 @@ public sealed class BlockTests
     {
         // The budget is so small that the slow one could hold all of it, were there no share for each caller.
         GatewayLimits limits = new() { BlockBytesMax = 6 << 20, CallerBlockBytesMax = 6 << 20 };
-        await using Door door = await Door.OpenAsync(limits);
+        await using TestGateway door = await TestGateway.OpenAsync(limits);
         const ulong first = 1, last = TestChain.Last;
-        using HttpClient client = door.NewClient(Door.Reader);
+        using HttpClient client = door.NewClient(TestGateway.Reader);
         using SemaphoreSlim slowGate = new(0);
         Task<int> slow = FollowAsync(client, first, last, async count => { if (count % 50 == 0) await slowGate.WaitAsync(Token); });
         Task<int>[] fast = [.. Enumerable.Range(0, 9).Select(_ => FollowAsync(client, first, last, _ => Task.CompletedTask))];
@@ -224,7 +225,7 @@ public sealed class BlockTests
         Assert.Equal((int)(last - first + 1), await slow);
         Assert.Empty(door.World.Crowd.AskedTwice());
         CallerBudget budget = (CallerBudget)door.Services.GetService(typeof(CallerBudget))!;
-        Assert.InRange(budget.Most, 1, limits.BlockBytesMax);
+        Assert.InRange(budget.Peak, 1, limits.BlockBytesMax);
         await World.UntilAsync(() => Task.FromResult(budget.Used == 0), "The budget does not come back.");
     }
 
@@ -232,8 +233,8 @@ public sealed class BlockTests
     [Fact]
     public async Task A_caller_has_so_many_streams_and_no_more()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { CallerStreamsMax = 2, StreamsMax = 3 });
-        using HttpClient other = door.NewClient(Door.Reader);
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 2, StreamsMax = 3 });
+        using HttpClient other = door.NewClient(TestGateway.Reader);
         List<HttpResponseMessage> open = [];
         for (int i = 0; i < 2; i++) open.Add(await door.Client.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
 
@@ -253,7 +254,7 @@ public sealed class BlockTests
         using HttpResponseMessage response = await client.GetAsync($"{Blocks}?from={first}&to={last}&follow=true", HttpCompletionOption.ResponseHeadersRead, Token);
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         await using Stream stream = await response.Content.ReadAsStreamAsync(Token);
-        byte[] head = new byte[FormWriter.SszRecordSize];
+        byte[] head = new byte[BlockFormatWriter.SszRecordSize];
         int count = 0;
         while (await stream.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, Token) == head.Length)
         {
@@ -267,7 +268,7 @@ public sealed class BlockTests
         return count;
     }
 
-    private static async Task<byte[]> BytesAsync(Door door, string path, string accept)
+    private static async Task<byte[]> BytesAsync(TestGateway door, string path, string accept)
     {
         using HttpRequestMessage request = new(HttpMethod.Get, path);
         request.Headers.Accept.Add(MediaTypeWithQualityHeaderValue.Parse(accept));

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -21,7 +21,7 @@ public sealed class BrowserTests
     [InlineData(null, Wallet, null)]
     public async Task A_page_may_call_where_its_origin_is_named(string? named, string origin, string? allowed)
     {
-        await using Door door = await Door.OpenAsync(cors: named is null ? null : [named]);
+        await using TestGateway door = await TestGateway.OpenAsync(cors: named is null ? null : [named]);
         using HttpClient nobody = door.NewClient();
         using HttpRequestMessage preflight = new(HttpMethod.Options, s_rpc)
         {
@@ -44,16 +44,16 @@ public sealed class BrowserTests
     [Fact]
     public async Task Without_a_token_a_page_that_is_named_may_read_and_change_nothing()
     {
-        await using Door door = await Door.OpenAsync(tokens: false, cors: [Wallet]);
+        await using TestGateway door = await TestGateway.OpenAsync(tokens: false, cors: [Wallet]);
         using HttpClient named = Page(door, Wallet), other = Page(door, Other), local = door.NewClient();
 
         Assert.Equal(HttpStatusCode.OK, (await named.GetAsync("/v1/status", Token)).StatusCode);
         Assert.Equal(HttpStatusCode.Unauthorized, (await other.GetAsync("/v1/status", Token)).StatusCode);
-        Assert.Equal(HttpStatusCode.Unauthorized, (await named.PostAsync("/v1/ranges", new StringContent(Door.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")), Token)).StatusCode);
-        Assert.Equal(HttpStatusCode.Accepted, (await local.PostAsync("/v1/ranges", new StringContent(Door.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")), Token)).StatusCode);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await named.PostAsync("/v1/ranges", new StringContent(TestGateway.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")), Token)).StatusCode);
+        Assert.Equal(HttpStatusCode.Accepted, (await local.PostAsync("/v1/ranges", new StringContent(TestGateway.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")), Token)).StatusCode);
     }
 
-    private static HttpClient Page(Door door, string origin)
+    private static HttpClient Page(TestGateway door, string origin)
     {
         HttpClient client = door.NewClient();
         client.DefaultRequestHeaders.Add("Origin", origin);

@@ -84,7 +84,7 @@ public sealed class CallerBudgetTests
         bytes.Return(s_modest, 2);
         Assert.Equal((8L, 8L, 8L), ((await large).Amount, bytes.Used, bytes.HeldBy(s_modest)));
         (await large).Dispose();
-        Assert.Equal((0L, 0L, 10L), (bytes.Used, bytes.HeldBy(s_modest), bytes.Most));
+        Assert.Equal((0L, 0L, 10L), (bytes.Used, bytes.HeldBy(s_modest), bytes.Peak));
     }
 
     [Fact]

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -15,7 +15,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_chain_shows_what_is_stored_and_who_is_asked()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 20);
         await door.CompleteAsync(await door.PostRangeAsync(100, 120));
 
@@ -28,14 +28,14 @@ public sealed class ChainAndPeerTests
         Assert.Null(shown["chain"]!["safe"]);
         Assert.Equal(["honest"], shown["usablePeers"]!.AsArray().Select(p => (string)p!));
         Assert.Equal((1UL, 20UL), ((ulong)shown["islands"]![0]!["first"]!, (ulong)shown["islands"]![0]!["last"]!));
-        Assert.Equal(Door.ChainName, (string)(await door.GetAsync("/v1/chains"))["items"]![0]!["name"]!);
-        Assert.Equal(Door.ChainName, (string)(await door.GetAsync("/v1/status"))["chains"]![0]!["name"]!);
+        Assert.Equal(TestGateway.ChainName, (string)(await door.GetAsync("/v1/chains"))["items"]![0]!["name"]!);
+        Assert.Equal(TestGateway.ChainName, (string)(await door.GetAsync("/v1/status"))["chains"]![0]!["name"]!);
     }
 
     [Fact]
     public async Task Anchors_are_posted_with_a_rank_and_a_contradiction_is_a_conflict()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         const string path = "/v1/chains/samples/anchors";
         await door.PostAsync(path, Anchor(50, "configured", TestChain.Right), HttpStatusCode.Created);
         await door.PostAsync(path, Anchor(60, "finalized", TestChain.Right), HttpStatusCode.Created);
@@ -56,7 +56,7 @@ public sealed class ChainAndPeerTests
     [InlineData(ulong.MaxValue)]
     public async Task An_anchor_beyond_every_chain_is_refused(ulong number)
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode problem = await door.PostAsync(
             "/v1/chains/samples/anchors", $$"""{"number":{{number}},"hash":"{{TestChain.Right.HashAt(50)}}","rank":"finalized"}""", HttpStatusCode.BadRequest);
         Assert.Equal("bad-number", (string)problem["code"]!);
@@ -65,7 +65,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_peer_is_added_listed_and_removed()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
 
         Assert.Equal(PeerId, (string)(await door.PostAsync("/v1/peers", Peer(Address), HttpStatusCode.Created))["peerId"]!);
 
@@ -78,7 +78,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_peer_is_blocked_unblocked_and_protected()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest(PeerId));
 
         JsonNode blocked = await door.PostAsync($"/v1/peers/{PeerId}/block?seconds=60", "", HttpStatusCode.OK);
@@ -95,23 +95,23 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_time_in_a_body_in_chunks_is_refused()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         using HttpRequestMessage request = new(HttpMethod.Post, $"/v1/peers/{PeerId}/block");
         request.Content = new StringContent("""{"seconds":60}""", System.Text.Encoding.UTF8, "application/json");
         request.Headers.TransferEncodingChunked = true;
         HttpResponseMessage response = await door.Client.SendAsync(request, TestContext.Current.CancellationToken);
-        Assert.Equal("bad-body", (string)(await Door.ReadAsync(response, HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal("bad-body", (string)(await TestGateway.ReadAsync(response, HttpStatusCode.BadRequest))["code"]!);
 
         // Some programs send an empty object with each POST.
         using HttpRequestMessage empty = new(HttpMethod.Post, $"/v1/peers/{PeerId}/block") { Content = new StringContent("{}") };
         empty.Headers.TransferEncodingChunked = true;
-        await Door.ReadAsync(await door.Client.SendAsync(empty, TestContext.Current.CancellationToken), HttpStatusCode.OK);
+        await TestGateway.ReadAsync(await door.Client.SendAsync(empty, TestContext.Current.CancellationToken), HttpStatusCode.OK);
     }
 
     [Fact]
     public async Task Addresses_and_subnets_are_blocked_listed_and_unblocked()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode blocked = await door.PostAsync("/v1/blocked", """{"network":"198.51.100.9/24","seconds":60}""", HttpStatusCode.OK);
         Assert.Equal(("198.51.100.0/24", "subnet", true), ((string)blocked["subject"]!, (string)blocked["kind"]!, (bool)blocked["byOperator"]!));
         Assert.NotNull(blocked["until"]);
@@ -134,7 +134,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_blocked_stranger_is_shown_and_unblocked_by_its_id_after_a_restart_too()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.NotFound);
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
         await World.UntilAsync(async () => await CountAsync() == 1, "It is not kept out.");
@@ -151,7 +151,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_list_of_blocks_that_is_full_says_so()
     {
-        await using Door door = await Door.OpenAsync(world: new WorldOptions { Access = new() { BlockedNetworksMax = 1 } });
+        await using TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Access = new() { BlockedNetworksMax = 1 } });
         await door.PostAsync("/v1/blocked", """{"network":"198.51.100.1"}""", HttpStatusCode.OK);
         Assert.Equal("blocked-full", (string)(await door.PostAsync("/v1/blocked", """{"network":"198.51.100.2"}""", HttpStatusCode.Conflict))["code"]!);
     }
@@ -166,14 +166,14 @@ public sealed class ChainAndPeerTests
     [InlineData("enode://x@192.0.2.1:30303")]
     public async Task An_address_that_is_none_is_refused(string address)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         await door.PostAsync("/v1/peers", Peer(address), HttpStatusCode.BadRequest);
     }
 
     [Fact]
     public async Task A_peer_of_the_configuration_cannot_be_removed()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.IntroduceAsync(ScriptedPeer.Honest(PeerId), configured: true);
         await World.UntilAsync(async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
 
@@ -183,7 +183,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task Probes_fail_while_the_silo_is_gone_and_pass_when_it_is_back()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.GetAsync("/readyz");
         await door.GetAsync("/readyz/reads");
         await door.GetAsync("/healthz");
@@ -202,7 +202,7 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task The_api_document_has_every_route_with_its_scope()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");
 
         Assert.StartsWith("3.1", (string)document["openapi"]!, StringComparison.Ordinal);

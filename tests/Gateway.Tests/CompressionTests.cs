@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -18,9 +18,9 @@ public sealed class CompressionTests
     [Fact]
     public async Task Texts_come_packed_to_who_takes_that_and_are_the_same()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
-        string blocks = $"/v1/chains/{Door.ChainName}/blocks";
+        string blocks = $"/v1/chains/{TestGateway.ChainName}/blocks";
         foreach (string path in (string[])["/openapi/v1.json", "/metrics", "/page/app.js", $"{blocks}/2?format=json", $"{blocks}?from=1&to=3&format=json", "/v1/ranges"])
         {
             using HttpResponseMessage plain = await door.Client.GetAsync(path, Token), packed = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, path));
@@ -37,9 +37,9 @@ public sealed class CompressionTests
     [InlineData("/blocks?from=1&to=3&format=wire")]
     public async Task Blocks_in_bytes_come_as_they_are(string path)
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
-        using HttpResponseMessage response = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{Door.ChainName}{path}"));
+        using HttpResponseMessage response = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{TestGateway.ChainName}{path}"));
         Assert.Equal((HttpStatusCode.OK, 0), (response.StatusCode, response.Content.Headers.ContentEncoding.Count));
     }
 
@@ -48,7 +48,7 @@ public sealed class CompressionTests
     [InlineData(40)]
     public async Task A_batch_that_is_sent_while_it_is_made_is_whole(int count)
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         string call = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
         using HttpResponseMessage response = await AskAsync(door, new HttpRequestMessage(HttpMethod.Post, s_rpc)
@@ -59,7 +59,7 @@ public sealed class CompressionTests
         Assert.Equal(count, JsonNode.Parse(await UnpackAsync(response))!.AsArray().Count(static a => a!["result"] is not null));
     }
 
-    private static async Task<HttpResponseMessage> AskAsync(Door door, HttpRequestMessage request)
+    private static async Task<HttpResponseMessage> AskAsync(TestGateway door, HttpRequestMessage request)
     {
         request.Headers.AcceptEncoding.ParseAdd("gzip, deflate, br");
         using (request) return await door.Client.SendAsync(request, Token);

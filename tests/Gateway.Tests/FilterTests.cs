@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -15,9 +15,9 @@ public sealed class FilterTests
     [Fact]
     public async Task A_filter_gives_each_new_block_once_and_those_of_a_reorganisation_too()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(290, 300);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         string filter = (string)(await ResultAsync(door, "eth_newBlockFilter"))!;
         Assert.Empty((await ResultAsync(door, "eth_getFilterChanges", filter))!.AsArray());
 
@@ -38,14 +38,14 @@ public sealed class FilterTests
     [Fact]
     public async Task Who_opens_too_many_is_refused_and_who_was_away_for_too_long_is_told_to_open_another()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(1, 1);
-        await using Door door = await Door.OpenAsync(grains: tip.Over, rpc: new RpcLimits { CallerFiltersMax = 1 });
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over, rpc: new RpcLimits { CallerFiltersMax = 1 });
         string filter = (string)(await ResultAsync(door, "eth_newBlockFilter"))!;
         Assert.Equal(-32005, (int)(await CallAsync(door, "eth_newBlockFilter"))["error"]!["code"]!);
 
         HeadFeed feed = await door.Services.GetRequiredService<HeadFeeds>().EnterAsync(
-            new GatewayChain(Door.ChainName, TestChain.Right.Spec));
+            new GatewayChain(TestGateway.ChainName, TestChain.Right.Spec));
         for (ulong last = 200; last <= 600; last += 200)
         {
             tip.Grow(last == 200 ? 2 : last - 199, last);
@@ -58,7 +58,7 @@ public sealed class FilterTests
     }
 
     /// <summary>Asks until as many blocks have come, and gives their heights on a chain.</summary>
-    private static async Task<ulong[]> ReadAsync(Door door, string filter, TestChain chain, int count)
+    private static async Task<ulong[]> ReadAsync(TestGateway door, string filter, TestChain chain, int count)
     {
         List<string> hashes = [];
         await World.UntilAsync(
@@ -73,14 +73,14 @@ public sealed class FilterTests
             h => Enumerable.Range(290, 20).Select(static n => (ulong)n).Single(n => chain.HashAt(n).ToString() == h))];
     }
 
-    private static async Task<JsonNode?> ResultAsync(Door door, string method, params string[] parameters)
+    private static async Task<JsonNode?> ResultAsync(TestGateway door, string method, params string[] parameters)
     {
         JsonNode answer = await CallAsync(door, method, parameters);
         Assert.Null(answer["error"]);
         return answer["result"];
     }
 
-    private static Task<JsonNode> CallAsync(Door door, string method, params string[] parameters)
+    private static Task<JsonNode> CallAsync(TestGateway door, string method, params string[] parameters)
     {
         string list = string.Join(',', parameters.Select(static p => $"\"{p}\""));
         return door.PostAsync(

@@ -3,9 +3,10 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -21,7 +22,7 @@ public sealed class ForkTests
     public async Task Streams_and_subscribers_get_the_blocks_of_the_new_fork_from_its_first_height_on()
     {
         ScriptedPeer old = ScriptedPeer.Honest("old");
-        await using Door door = await OpenAsync(old);
+        await using TestGateway door = await OpenAsync(old);
         using SocketClient client = await SocketClient.OpenAsync(door);
         (StreamReader lines, string id) = await ReadAsync(door, client);
         using StreamReader stream = lines;
@@ -44,13 +45,13 @@ public sealed class ForkTests
     [Fact]
     public async Task Chain_that_goes_on_at_a_lower_height_is_heard_of_at_once()
     {
-        await using Door door = await OpenAsync(ScriptedPeer.Honest("old"));
+        await using TestGateway door = await OpenAsync(ScriptedPeer.Honest("old"));
         using SocketClient client = await SocketClient.OpenAsync(door);
         (StreamReader lines, string id) = await ReadAsync(door, client);
         using StreamReader stream = lines;
 
         await door.World.Store.AppendAsync(TestChain.Fork.ItemsOf(300, 301, TrustRank.Caller), Token);
-        Assert.True(await door.World.Store.RepointAsync(
+        Assert.True(await door.World.Store.SetCanonicalAsync(
             [TestChain.Fork.IdAt(300), TestChain.Fork.IdAt(301)], TrustRank.Configured, Token));
 
         JsonNode told = JsonNode.Parse((await lines.ReadLineAsync(Token))!)!["reorganisation"]!;
@@ -63,9 +64,9 @@ public sealed class ForkTests
     }
 
     /// <summary>A service that has the right chain from 298 to 302.</summary>
-    private static async Task<Door> OpenAsync(ScriptedPeer peer)
+    private static async Task<TestGateway> OpenAsync(ScriptedPeer peer)
     {
-        Door door = await Door.OpenAsync(world: new WorldOptions { Following = new ChainFollowing { Signer = Signer } });
+        TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Following = new FollowOptions { Signer = Signer } });
         await door.World.AddAsync(peer);
         await HearAsync(door, TestChain.Right, 298);
         await HearAsync(door, TestChain.Right, 302);
@@ -75,7 +76,7 @@ public sealed class ForkTests
     }
 
     /// <summary>Reads all of it, and subscribes to what comes.</summary>
-    private static async Task<(StreamReader Lines, string Subscription)> ReadAsync(Door door, SocketClient client)
+    private static async Task<(StreamReader Lines, string Subscription)> ReadAsync(TestGateway door, SocketClient client)
     {
         const string subscribe = """{"jsonrpc":"2.0","id":1,"method":"eth_subscribe","params":["newHeads"]}""";
         string id = (string)(await client.CallAsync(subscribe))["result"]!;
@@ -85,17 +86,17 @@ public sealed class ForkTests
         return (lines, id);
     }
 
-    private static IHeadGrain HeadsOf(Door door) => door.World.Grains.GetHeads(TestChain.Id);
+    private static IHeadGrain HeadsOf(TestGateway door) => door.World.Grains.GetHeads(TestChain.Id);
 
     /// <summary>Gossip brings a signed block: it is stored, and the chain is told.</summary>
-    private static async Task HearAsync(Door door, TestChain chain, ulong number)
+    private static async Task HearAsync(TestGateway door, TestChain chain, ulong number)
     {
-        BlockFacts facts = chain[number];
+        BlockInfo facts = chain[number];
         byte[] signature = new byte[BlockSignature.Size];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, chain.WireAt(number), signature);
         AppendResult result = Assert.Single(await door.World.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
         L2BlockRef heard = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
-        await HeadsOf(door).Heard(new HeardBlocks([new HeardBlock(heard, true, result.Conflict is null)], 1, "silo"));
+        await HeadsOf(door).ReportGossip(new GossipedBlocks([new GossipedBlock(heard, true, result.Conflict is null)], 1, "silo"));
     }
 
     private static async Task<BlockId> NextAsync(StreamReader lines)

@@ -5,7 +5,8 @@ using OpSync.Codec.Archive;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -21,7 +22,7 @@ public sealed class HeadTests
     public async Task A_chain_says_how_it_stands_in_json_and_measures()
     {
         FakeHeads heads = new(TestChain.Id);
-        await using Door door = await Door.OpenAsync(grains: heads.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
         DateTimeOffset read = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
         heads.Say(r => r with
         {
@@ -29,13 +30,13 @@ public sealed class HeadTests
             Text = "Nobody has block 7.",
             From = 3,
             Missing = 12,
-            Unsafe = Tip.HeadAt(TestChain.Right, 20),
-            Safe = Tip.HeadAt(TestChain.Right, 11),
+            Unsafe = FakeChainTip.HeadAt(TestChain.Right, 20),
+            Safe = FakeChainTip.HeadAt(TestChain.Right, 11),
             Signer = "0xaaaa45d9549eda09e70937013520214382ffc4a2",
             SignerFrom = "L1",
             SignerReadAt = read,
             Source = new SourceReport(SourceKind.OpNode, "node.example:9545", null, "{}"u8.ToArray()),
-            Reorganisations = [new Reorganisation(4, 9, TestChain.Right.IdAt(12), TestChain.Wrong.IdAt(10), read)],
+            Reorganisations = [new Reorg(4, 9, TestChain.Right.IdAt(12), TestChain.Wrong.IdAt(10), read)],
         });
 
         JsonNode detail = await door.GetAsync("/v1/chains/samples"), chain = detail["chain"]!;
@@ -58,8 +59,8 @@ public sealed class HeadTests
         string measures = await door.Client.GetStringAsync("/metrics", Token);
         (string, int)[] known = [("state", 2), ("unsafe_height", 20), ("safe_height", 11), ("missing", 12)];
         foreach ((string name, int value) in known)
-            Assert.Contains($"opsync_chain_{name}{Door.ChainLabels} {value}\n", measures, StringComparison.Ordinal);
-        Assert.Contains($"opsync_chain_lag_seconds{Door.ChainLabels} ", measures, StringComparison.Ordinal);
+            Assert.Contains($"opsync_chain_{name}{TestGateway.ChainLabels} {value}\n", measures, StringComparison.Ordinal);
+        Assert.Contains($"opsync_chain_lag_seconds{TestGateway.ChainLabels} ", measures, StringComparison.Ordinal);
         Assert.DoesNotContain("opsync_chain_finalized_height{", measures, StringComparison.Ordinal);
     }
 
@@ -67,7 +68,7 @@ public sealed class HeadTests
     public async Task A_chain_whose_heads_cannot_be_asked_is_shown_with_everything_else()
     {
         FakeHeads heads = new(TestChain.Id);
-        await using Door door = await Door.OpenAsync(grains: heads.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: heads.Over);
         await door.FillAsync(1, 3);
         heads.Failure = new IOException("State 'heads' has only 3 bytes.");
         JsonNode? chain = null;
@@ -83,9 +84,9 @@ public sealed class HeadTests
     [InlineData("header")]
     public async Task A_followed_stream_of_lines_says_that_it_starts_again_and_does(string format)
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(299, 303);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         using StreamReader lines = new(await door.Client.GetStreamAsync($"{Stream}&format={format}", Token));
         for (ulong number = 299; number <= 303; number++)
             Assert.Equal($"{TestChain.Right.HashAt(number)}", HashOf(await NextAsync(lines)));
@@ -102,9 +103,9 @@ public sealed class HeadTests
     [Fact]
     public async Task A_followed_stream_in_ssz_goes_back_in_its_heights()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(299, 302);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         using Stream records = await door.Client.GetStreamAsync(Stream, Token);
         List<ulong> heights = [];
         byte[] head = new byte[12];
@@ -122,9 +123,9 @@ public sealed class HeadTests
     [Fact]
     public async Task A_followed_export_file_breaks_off_at_a_reorganisation()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(299, 302);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         using Stream file = await door.Client.GetStreamAsync($"{Stream}&format=wire", Token);
         await file.ReadExactlyAsync(new byte[ArchiveHeader.Size], Token);
         for (ulong number = 299; number <= 302; number++)
@@ -137,11 +138,11 @@ public sealed class HeadTests
     public async Task A_range_without_a_last_block_goes_up_to_the_newest()
     {
         RangePost? posted = null;
-        await using Door door = await Door.OpenAsync(grains: inner => StandIn.Over(inner, (method, _) =>
-            method.ReturnType != typeof(IChainGrain) ? null : StandIn.Of<IChainGrain>((_, given) =>
+        await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, _) =>
+            method.ReturnType != typeof(IChainGrain) ? null : StubProxy.Of<IChainGrain>((_, given) =>
             {
                 posted = (RangePost)given[0]!;
-                return Task.FromResult(new RangePosted(null, false, "No."));
+                return Task.FromResult(new RangePostResult(null, false, "No."));
             })));
         await door.PostAsync("/v1/ranges", """{"chain":"samples","first":5}""", HttpStatusCode.UnprocessableEntity);
         Assert.Equal((5UL, ulong.MaxValue, null), (posted!.First, posted.Last, posted.Anchor));

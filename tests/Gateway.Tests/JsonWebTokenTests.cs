@@ -76,7 +76,7 @@ public sealed class JsonWebTokenTests
     [Fact]
     public void A_jwt_that_is_changed_unsigned_or_under_another_secret_counts_for_nothing()
     {
-        string valid = JsonWebToken.Create(Door.JwtSecret, s_now);
+        string valid = JsonWebToken.Create(TestGateway.JwtSecret, s_now);
         Assert.True(IsValid(valid));
         string[] parts = valid.Split('.');
         for (int i = 0; i < valid.Length; i++)
@@ -98,16 +98,16 @@ public sealed class JsonWebTokenTests
     public void A_secret_opens_nothing_as_a_plain_token_and_a_jwt_nothing_without_a_secret()
     {
         FakeTime time = new();
-        TokenBook book = new(static () => [], static () => Door.JwtSecret, time);
-        TokenBook plain = new(
-            static () => [new GatewayToken("reader", Door.Reader.Hash, GatewayScopes.Read)], static () => null, time);
-        string jwt = JsonWebToken.Create(Door.JwtSecret, time.GetUtcNow());
+        TokenRegistry book = new(static () => [], static () => TestGateway.JwtSecret, time);
+        TokenRegistry plain = new(
+            static () => [new GatewayToken("reader", TestGateway.Reader.Hash, GatewayScopes.Read)], static () => null, time);
+        string jwt = JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow());
 
         Assert.Equal(GatewayScopes.All, book.Find(jwt)!.Scopes);
-        Assert.Null(book.Find(Convert.ToHexStringLower(Door.JwtSecret.Bytes)));
+        Assert.Null(book.Find(Convert.ToHexStringLower(TestGateway.JwtSecret.Bytes)));
         Assert.Null(plain.Find(jwt));
-        Assert.Equal(GatewayScopes.Read, plain.Find(Door.Reader.Token)!.Scopes);
-        foreach (string text in (string[])["", " ", Door.Reader.Token + " ", Door.Reader.Token[..^1], Convert.ToHexStringLower(Door.Reader.Hash), new string('x', TokenBook.TextMax + 1)])
+        Assert.Equal(GatewayScopes.Read, plain.Find(TestGateway.Reader.Token)!.Scopes);
+        foreach (string text in (string[])["", " ", TestGateway.Reader.Token + " ", TestGateway.Reader.Token[..^1], Convert.ToHexStringLower(TestGateway.Reader.Hash), new string('x', TokenRegistry.TextMax + 1)])
             Assert.Null(plain.Find(text));
         time.Advance(TimeSpan.FromSeconds(61));
         Assert.Null(book.Find(jwt));
@@ -119,16 +119,16 @@ public sealed class JsonWebTokenTests
     {
         FakeTime time = new();
         JwtSecret next = new(Enumerable.Repeat((byte)9, 32).ToArray());
-        JwtSecret file = Door.JwtSecret;
-        TokenBook book = new(static () => [], () => file, time);
-        Assert.NotNull(book.Find(JsonWebToken.Create(Door.JwtSecret, time.GetUtcNow())));
+        JwtSecret file = TestGateway.JwtSecret;
+        TokenRegistry book = new(static () => [], () => file, time);
+        Assert.NotNull(book.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
 
         file = next;
         Assert.NotNull(book.Find(JsonWebToken.Create(next, time.GetUtcNow())));
-        Assert.Null(book.Find(JsonWebToken.Create(Door.JwtSecret, time.GetUtcNow())));
+        Assert.Null(book.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
     }
 
-    private static bool IsValid(string text) => JsonWebToken.IsValid(text, Door.JwtSecret, s_now);
+    private static bool IsValid(string text) => JsonWebToken.IsValid(text, TestGateway.JwtSecret, s_now);
 
     /// <summary>Claims with their times counted from now: 'iat':-5 is five seconds ago.</summary>
     private static string Claims(string text) => "{" + System.Text.RegularExpressions.Regex.Replace(
@@ -138,6 +138,6 @@ public sealed class JsonWebTokenTests
     private static string Sign(string header, string claims, byte[]? secret = null)
     {
         string text = Base64Url.EncodeToString(Encoding.UTF8.GetBytes(header)) + "." + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims));
-        return text + "." + Base64Url.EncodeToString(HMACSHA256.HashData(secret ?? Door.JwtSecret.Bytes, Encoding.ASCII.GetBytes(text)));
+        return text + "." + Base64Url.EncodeToString(HMACSHA256.HashData(secret ?? TestGateway.JwtSecret.Bytes, Encoding.ASCII.GetBytes(text)));
     }
 }

@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -19,7 +20,7 @@ public sealed class LiveTests
     [Fact]
     public async Task A_range_is_seen_from_its_start_to_its_end()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         string id = await door.PostRangeAsync(1, 300);
         await using Subscriber subscriber = await Subscriber.OpenAsync(door, $"/v1/ranges/{id}/events");
         Assert.Equal("running", (string)(await subscriber.NextAsync("range"))["state"]!);
@@ -41,7 +42,7 @@ public sealed class LiveTests
     [Fact]
     public async Task Who_comes_back_gets_what_changed_and_nothing_twice()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
         string first = await door.PostRangeAsync(1, 10);
         await door.CompleteAsync(first);
@@ -69,7 +70,7 @@ public sealed class LiveTests
     [InlineData("/v1/chains/samples/events")]
     public async Task The_query_may_name_the_last_event_and_no_proxy_is_to_gather_what_is_live(string path)
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await using Subscriber subscriber = await Subscriber.OpenAsync(door, path);
         await subscriber.NextAsync("chain");
         await using Subscriber again = await Subscriber.OpenAsync(door, $"{path}?lastEventId={subscriber.LastId}");
@@ -87,7 +88,7 @@ public sealed class LiveTests
     [Fact]
     public async Task An_event_id_of_another_feed_means_nothing()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         LiveFeeds feeds = door.Services.GetRequiredService<LiveFeeds>();
         LiveFeed one = feeds.Enter(LiveSubject.Service), other = feeds.Enter(new LiveSubject(TestChain.Right.Spec.ChainId, null));
         await World.UntilAsync(() => Task.FromResult(one.Log.After(0, 1) is [_]), () => "nothing");
@@ -95,8 +96,8 @@ public sealed class LiveTests
         string id = Encoding.UTF8.GetString(first.Frame).Split('\n')[0]["id: ".Length..];
 
         // A feed that nobody watches ends, and the next one of the same subject counts from the start.
-        Assert.Equal(first.Sequence, one.Log.PlaceOf(id));
-        Assert.Equal(0, other.Log.PlaceOf(id));
+        Assert.Equal(first.Sequence, one.Log.CursorOf(id));
+        Assert.Equal(0, other.Log.CursorOf(id));
         one.Leave();
         other.Leave();
     }
@@ -104,7 +105,7 @@ public sealed class LiveTests
     [Fact]
     public async Task The_events_of_a_chain_have_its_ranges_and_peers()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
         await using Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/chains/samples/events");
 
@@ -115,10 +116,10 @@ public sealed class LiveTests
     [Fact]
     public async Task The_latest_reorganisation_of_a_chain_is_an_event_and_the_age_of_its_head_is_none()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(299, 303);
         tip.Reorganise(301, 304);
-        await using Door door = await Door.OpenAsync(grains: tip.Heads.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Heads.Over);
         await using Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/events");
 
         await subscriber.UntilAsync("chain", c => c["unsafe"] is not null && c["lag"] is null && (string)c["state"]! == "live");
@@ -131,9 +132,9 @@ public sealed class LiveTests
     public async Task A_thousand_idle_subscribers_are_a_small_matter_and_one_more_than_allowed_is_told_so()
     {
         GatewayLimits limits = new() { CallerSubscribersMax = 1_000, TokenRate = 100_000 };
-        await using Door door = await Door.OpenAsync(limits);
+        await using TestGateway door = await TestGateway.OpenAsync(limits);
         await door.PostRangeAsync(1, 10);
-        using HttpClient client = door.NewClient(Door.Admin);
+        using HttpClient client = door.NewClient(TestGateway.Admin);
         long before = Environment.WorkingSet;
         HttpResponseMessage[] open = new HttpResponseMessage[limits.CallerSubscribersMax];
         for (int i = 0; i < open.Length; i++)
@@ -143,7 +144,7 @@ public sealed class LiveTests
         }
 
         LiveFeeds feeds = (LiveFeeds)door.Services.GetService(typeof(LiveFeeds))!;
-        Assert.Equal((1_000, 1), (feeds.Places.Used, feeds.Count));
+        Assert.Equal((1_000, 1), (feeds.Slots.Used, feeds.Count));
         await door.GetAsync("/v1/events", HttpStatusCode.TooManyRequests);
         await door.GetAsync("/v1/status");
 
@@ -151,14 +152,14 @@ public sealed class LiveTests
         await World.UntilAsync(() => Task.FromResult(Environment.WorkingSet - before <= 200L << 20), () => $"{(Environment.WorkingSet - before) >> 20} MiB");
 
         foreach (HttpResponseMessage one in open) one.Dispose();
-        await World.UntilAsync(() => Task.FromResult(feeds.Places.Used == 0), () => $"{feeds.Places.Used} subscribers stay.");
+        await World.UntilAsync(() => Task.FromResult(feeds.Slots.Used == 0), () => $"{feeds.Slots.Used} subscribers stay.");
         await door.GetAsync("/v1/status");
     }
 
     [Fact]
     public async Task A_removed_peer_is_gone_for_who_watches_and_for_who_comes_back()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         string added = $"/ip4/127.0.0.1/tcp/1/p2p/{PeerId}";
         await door.PostAsync("/v1/peers", $$"""{"chain":"samples","address":"{{added}}"}""", HttpStatusCode.Created);
         await using Subscriber subscriber = await Subscriber.OpenAsync(door, "/v1/events");
@@ -179,7 +180,7 @@ public sealed class LiveTests
     [Fact]
     public void What_is_gone_is_told_once_and_gives_way_first()
     {
-        LiveLog log = new("e", thingsMax: 3);
+        LiveLog log = new("e", keysMax: 3);
         foreach (string key in new[] { "peer/a", "peer/b", "range/c" }) log.Set(key, "t", "1"u8.ToArray());
         log.Retain(new HashSet<string> { "peer/a", "range/c" });
         log.Retain(new HashSet<string> { "peer/a", "range/c" });
@@ -190,7 +191,7 @@ public sealed class LiveTests
         // With it the log forgets that there was something to tell: who was away since before is told everything.
         log.Set("peer/d", "t", "1"u8.ToArray());
         Assert.Equal(["peer/a", "range/c", "peer/d"], log.After(0, 10).Select(e => e.Key));
-        Assert.Equal((0L, 4L), (log.PlaceOf("e-3"), log.PlaceOf("e-4")));
+        Assert.Equal((0L, 4L), (log.CursorOf("e-3"), log.CursorOf("e-4")));
 
         // A thing that comes back is told of again.
         log.Retain(new HashSet<string> { "range/c", "peer/d" });
@@ -201,7 +202,7 @@ public sealed class LiveTests
     [Fact]
     public void A_log_keeps_the_latest_state_of_each_thing()
     {
-        LiveLog log = new("e", thingsMax: 3);
+        LiveLog log = new("e", keysMax: 3);
         log.Set("a", "t", "1"u8.ToArray());
         log.Set("b", "t", "1"u8.ToArray());
         log.Set("a", "t", "2"u8.ToArray());
@@ -211,7 +212,7 @@ public sealed class LiveTests
         Assert.Equal("id: e-3\nevent: t\ndata: 2\n\n", Encoding.ASCII.GetString(log.After(2, 10).Single().Frame));
         Assert.Equal(["b"], log.After(0, 1).Select(e => e.Key));
         Assert.Empty(log.After(3, 10));
-        Assert.Equal((3L, 0L, 0L, 0L), (log.PlaceOf("e-3"), log.PlaceOf("f-3"), log.PlaceOf(null), log.PlaceOf("e-x")));
+        Assert.Equal((3L, 0L, 0L, 0L), (log.CursorOf("e-3"), log.CursorOf("f-3"), log.CursorOf(null), log.CursorOf("e-x")));
 
         log.Set("c", "t", "1"u8.ToArray());
         log.Set("d", "t", "1"u8.ToArray());   // one more than it keeps
@@ -221,7 +222,7 @@ public sealed class LiveTests
     [Fact]
     public void Who_is_too_far_behind_has_not_all_and_others_hear_only_what_is_new()
     {
-        LiveLog log = new("e", thingsMax: 3);
+        LiveLog log = new("e", keysMax: 3);
         for (int n = 1; n <= 3; n++) log.Set($"{n}", "t", "1"u8.ToArray());
         Assert.Equal((3L, true), (log.Last, log.HasAllAfter(0)));
         log.Set("4", "t", "1"u8.ToArray());
@@ -232,7 +233,7 @@ public sealed class LiveTests
     [Fact]
     public void A_change_wakes_who_waits_and_no_change_does_not()
     {
-        LiveLog log = new("e", thingsMax: 3);
+        LiveLog log = new("e", keysMax: 3);
         log.Set("a", "t", "1"u8.ToArray());
         Task waiting = log.Changed;
         log.Set("a", "t", "1"u8.ToArray());
@@ -248,7 +249,7 @@ public sealed class LiveTests
 
         public List<(string Type, JsonNode Data)> Seen { get; } = [];
 
-        public static async Task<Subscriber> OpenAsync(Door door, string path, string? lastId = null)
+        public static async Task<Subscriber> OpenAsync(TestGateway door, string path, string? lastId = null)
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path);
             if (lastId is not null) request.Headers.Add("Last-Event-ID", lastId);

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Gateway.Telemetry;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -20,12 +21,12 @@ public sealed class MetricsTests
     [Fact]
     public async Task The_measures_tell_of_chains_store_and_requests_and_name_no_peer()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 10);
-        await door.World.AddAsync(OpSync.Grains.Tests.Kit.ScriptedPeer.Honest("somebody"));
+        await door.World.AddAsync(OpSync.SiloKit.ScriptedPeer.Honest("somebody"));
         string text = "";
-        await OpSync.Grains.Tests.Kit.World.UntilAsync(
-            async () => (text = await door.Client.GetStringAsync("/metrics", Token)).Contains($"opsync_chain_blocks{Door.ChainLabels} 10\n", StringComparison.Ordinal), () => text);
+        await OpSync.SiloKit.World.UntilAsync(
+            async () => (text = await door.Client.GetStringAsync("/metrics", Token)).Contains($"opsync_chain_blocks{TestGateway.ChainLabels} 10\n", StringComparison.Ordinal), () => text);
 
         Assert.Contains("# TYPE opsync_storage_blocks_total counter\n", text, StringComparison.Ordinal);
         Assert.Contains("# TYPE opsync_storage_commit_duration_seconds histogram\n", text, StringComparison.Ordinal);
@@ -44,25 +45,25 @@ public sealed class MetricsTests
     [Fact]
     public async Task A_range_that_does_not_move_is_counted_with_its_reason()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostRangeAsync(1, 2);
 
         string text = "";
-        await OpSync.Grains.Tests.Kit.World.UntilAsync(
+        await OpSync.SiloKit.World.UntilAsync(
             async () => (text = await door.Client.GetStringAsync("/metrics", Token))
                 .Contains(
-                    $"opsync_chain_ranges_stalled{Door.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n", StringComparison.Ordinal),
+                    $"opsync_chain_ranges_stalled{TestGateway.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n", StringComparison.Ordinal),
             () => text);
     }
 
     [Fact]
     public async Task Nodes_are_measured_by_name_until_they_are_removed_and_troubles_by_code()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync(
-            "/v1/nodes", $"{{\"name\":\"n-1\",\"chain\":\"{Door.ChainName}\",\"opNode\":\"http://127.0.0.1:1\"}}",
+            "/v1/nodes", $"{{\"name\":\"n-1\",\"chain\":\"{TestGateway.ChainName}\",\"opNode\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
-        string labels = $"{Door.ChainLabels[..^1]},node=\"n-1\"}}";
+        string labels = $"{TestGateway.ChainLabels[..^1]},node=\"n-1\"}}";
         await UntilAsync(t =>
             t.Contains($"opsync_node_state{labels} {(int)NodeState.Unreachable}\n", StringComparison.Ordinal));
         await UntilAsync(t => Regex.IsMatch(t, $"opsync_node_calls_failed_total{Regex.Escape(labels)} [1-9]"));
@@ -123,7 +124,7 @@ public sealed class MetricsTests
     {
         using MemoryStream body = new();
         DefaultHttpContext context = new() { Request = { Headers = { Accept = accept } }, Response = { Body = body } };
-        await scrape.AnswerAsync(context);
+        await scrape.HandleAsync(context);
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", context.Response.ContentType);
         return [.. Encoding.UTF8.GetString(body.ToArray()).Split('\n').Where(l => l.Contains(part, StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
     }

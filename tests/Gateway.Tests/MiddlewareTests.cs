@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Routing.Patterns;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Gateway.Problems;
-using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
 using Xunit;
@@ -57,13 +56,13 @@ public sealed class MiddlewareTests
     [InlineData("POST", true, true, "local caller () did POST /v1/some admin_one opp2p_two: 200")]
     public async Task Only_what_may_have_changed_something_is_logged(string method, bool isRpc, bool changed, string? line)
     {
-        Lines<ChangeLog> log = new();
+        Lines<AuditLog> log = new();
         DefaultHttpContext context = new();
         context.Request.Method = method;
         context.Request.Path = "/v1/some";
         context.SetEndpoint(new RouteEndpoint(
             static _ => Task.CompletedTask, RoutePatternFactory.Parse("/"), 0, isRpc ? new EndpointMetadataCollection(new RpcReadsByPost()) : EndpointMetadataCollection.Empty, null));
-        ChangeLog middleware = new(
+        AuditLog middleware = new(
             c =>
             {
                 if (changed) c.Items[RpcReadsByPost.Changed] = new List<string> { "admin_one", "opp2p_two" };

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -22,13 +22,13 @@ public sealed class MistakeTests
     [InlineData("GET", "/openapi/v2.json", null, 404, "no-such-route")]
     public async Task What_no_route_takes_is_answered_so_whoever_asks(string method, string path, string? type, int status, string code)
     {
-        Door door = await SharedDoor.GetAsync();
-        using HttpClient nobody = door.NewClient(), reader = door.NewClient(Door.Reader), syncer = door.NewClient(Door.Syncer);
+        TestGateway door = await SharedTestGateway.GetAsync();
+        using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader), syncer = door.NewClient(TestGateway.Syncer);
         foreach (HttpClient client in new[] { nobody, reader, syncer, door.Client })
         {
             using HttpRequestMessage request = new(new HttpMethod(method), path);
             if (type is not null) request.Content = new StringContent("{}", new MediaTypeHeaderValue(type));
-            Assert.Equal(code, (string)(await Door.ReadAsync(await client.SendAsync(request, Token), (HttpStatusCode)status))["code"]!);
+            Assert.Equal(code, (string)(await TestGateway.ReadAsync(await client.SendAsync(request, Token), (HttpStatusCode)status))["code"]!);
         }
     }
 
@@ -37,13 +37,13 @@ public sealed class MistakeTests
     [InlineData("/v1/peers", "admin")]
     public async Task A_token_that_may_not_is_told_the_scope(string path, string scope)
     {
-        Door door = await SharedDoor.GetAsync();
-        using HttpClient reader = door.NewClient(Door.Reader);
+        TestGateway door = await SharedTestGateway.GetAsync();
+        using HttpClient reader = door.NewClient(TestGateway.Reader);
 
         using HttpResponseMessage response = await reader.PostAsync(path, new StringContent("{}", new MediaTypeHeaderValue("application/json")), Token);
 
         Assert.Contains($"scope=\"{scope}\"", response.Headers.WwwAuthenticate.ToString(), StringComparison.Ordinal);
-        Assert.Contains($"the scope {scope}", (string)(await Door.ReadAsync(response, HttpStatusCode.Forbidden))["detail"]!, StringComparison.Ordinal);
+        Assert.Contains($"the scope {scope}", (string)(await TestGateway.ReadAsync(response, HttpStatusCode.Forbidden))["detail"]!, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -52,7 +52,7 @@ public sealed class MistakeTests
     [InlineData("""{"chain":"samples","first":1,"last":2,"deadline":"2001-01-01T00:00:00Z"}""", "bad-deadline", "passed")]
     public async Task A_range_that_cannot_be_meant_is_refused_in_the_callers_terms(string body, string code, string words)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         JsonNode problem = await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
         Assert.Equal(code, (string)problem["code"]!);
         Assert.Contains(words, (string)problem["detail"]!, StringComparison.Ordinal);
@@ -62,7 +62,7 @@ public sealed class MistakeTests
     [Fact]
     public async Task Nothing_is_trusted_that_contradicts_the_genesis_block()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         ulong genesis = TestChain.Right.Spec.Genesis.Number;
         string wrong = $$"""{"number":{{genesis}},"hash":"{{TestChain.Right.HashAt(50)}}"}""";
 
@@ -79,7 +79,7 @@ public sealed class MistakeTests
     [InlineData("/dns4/a b/tcp/9222/p2p/" + PeerId)]
     public async Task A_host_that_is_none_is_refused(string address)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         JsonNode problem = await door.PostAsync("/v1/peers", $$"""{"chain":"samples","address":"{{address}}"}""", HttpStatusCode.BadRequest);
         Assert.Equal("bad-address", (string)problem["code"]!);
     }
@@ -87,7 +87,7 @@ public sealed class MistakeTests
     [Fact]
     public async Task A_time_in_the_body_does_not_become_a_block_without_end()
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         Assert.Equal("bad-body", (string)(await door.PostAsync($"/v1/peers/{PeerId}/block", """{"seconds":5}""", HttpStatusCode.BadRequest))["code"]!);
         Assert.Equal("bad-peer", (string)(await door.PostAsync("/v1/peers/nobody/block", "", HttpStatusCode.BadRequest))["code"]!);
         await door.GetAsync($"/v1/peers/{PeerId}", HttpStatusCode.NotFound);
@@ -96,7 +96,7 @@ public sealed class MistakeTests
     [Fact]
     public async Task A_peer_that_was_only_blocked_is_as_good_as_new_once_it_is_unblocked()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
         await World.UntilAsync(async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
 
@@ -108,7 +108,7 @@ public sealed class MistakeTests
     [Fact]
     public async Task A_stream_without_its_beginning_is_an_error_and_not_an_empty_stream_from_the_first_block()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         Assert.Equal("bad-range", (string)(await door.GetAsync("/v1/chains/samples/blocks?from=", HttpStatusCode.BadRequest))["code"]!);
         Assert.Equal("bad-range", (string)(await door.GetAsync($"/v1/chains/samples/blocks?from={ulong.MaxValue}", HttpStatusCode.BadRequest))["code"]!);
@@ -126,7 +126,7 @@ public sealed class MistakeTests
     [InlineData("/v1/chains/samples/anchors?limit=5")]
     public async Task Head_is_answered_as_get_without_its_body(string path)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         using HttpResponseMessage head = await door.Client.SendAsync(new HttpRequestMessage(HttpMethod.Head, path), Token);
         using HttpResponseMessage get = await door.Client.GetAsync(path, Token);
 
@@ -138,7 +138,7 @@ public sealed class MistakeTests
     [Fact]
     public async Task Probes_are_answered_however_many_requests_come_from_their_address()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
         using HttpClient prober = door.NewClient();
         HttpResponseMessage[] asked = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => prober.GetAsync("/v1/status", Token)));   // at once: the rate is that of a real clock
         Assert.Contains(asked, static a => a.StatusCode == HttpStatusCode.TooManyRequests);

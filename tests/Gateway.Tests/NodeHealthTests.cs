@@ -2,6 +2,7 @@ using System.Net;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Tests.Kit;
+using OpSync.Gateway.Views;
 using OpSync.TestKit;
 using Xunit;
 
@@ -15,7 +16,7 @@ public sealed class NodeHealthTests
     [Fact]
     public async Task Balancer_hears_in_one_line_whether_a_node_is_fresh()
     {
-        Door door = await SharedDoor.GetAsync(static () => Door.OpenAsync(grains: SettledGrains.Over));
+        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(grains: StubGrains.Over));
         await ExpectAsync("engine-1/health", HttpStatusCode.OK, "Its newest block is 2 s old, and it is 2 blocks behind.\n");
         await ExpectAsync("engine-1/health?maxLag=2.5&maxBehind=2", HttpStatusCode.OK);
         await ExpectAsync("engine-1/health?maxLag=2.4", HttpStatusCode.ServiceUnavailable);
@@ -76,7 +77,7 @@ public sealed class NodeHealthTests
             LagSeconds = age,
             LateSeconds = late,
         };
-        Assert.Equal(isFresh, NodeHealthEndpoint.Judge(node, lagMax, behindMax).IsFresh);
+        Assert.Equal(isFresh, NodeHealthEndpoint.Evaluate(node, lagMax, behindMax).IsFresh);
     }
 
     [Fact]
@@ -85,7 +86,7 @@ public sealed class NodeHealthTests
         FakeTime time = new();
         TaskCompletionSource<int> second = new(TaskCreationOptions.RunContinuationsAsynchronously);
         int asked = 0;
-        LastKnown<int> known = new(() => ++asked == 1 ? Task.FromResult(1) : second.Task, time);
+        StaleTolerantCache<int> known = new(() => ++asked == 1 ? Task.FromResult(1) : second.Task, time);
         Assert.Equal((1, 1, 1), (await known.GetAsync(), await known.GetAsync(), asked));
 
         time.Advance(TimeSpan.FromSeconds(1));

@@ -6,12 +6,12 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts;
-using OpSync.Contracts.Accounts;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -24,7 +24,7 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Every_answer_with_a_body_has_its_media_types()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode paths = (await door.GetAsync("/openapi/v1.json"))["paths"]!;
         foreach ((string path, JsonNode? operations) in paths.AsObject())
         {
@@ -45,11 +45,11 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Values_that_are_named_are_taken_and_bounds_are_those_of_the_service()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         JsonNode paths = (await door.GetAsync("/openapi/v1.json"))["paths"]!;
         await door.PostAsync(
-            "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{Door.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
+            "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{TestGateway.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
         int asked = 0;
         foreach ((string template, string path) in ((string, string)[])
@@ -80,11 +80,11 @@ public sealed class OpenApiTests
             Enum.GetValues<RangeState>().Select(EnumText<RangeState>.Of), Allowed<RangeReport>(nameof(RangeReport.State)));
         Assert.Equal(Enum.GetValues<NodeState>().Select(EnumText<NodeState>.Of), Allowed<NodeReport>(nameof(NodeReport.State)));
         Assert.Equal(Enum.GetValues<NodeKind>().Select(EnumText<NodeKind>.Of), Allowed<NodeReport>(nameof(NodeReport.Kind)));
-        Assert.Equal(Enum.GetValues<NodeSyncMode>().Select(SyncModeText.Of), Allowed<NodeReport>(nameof(NodeReport.SyncMode)));
+        Assert.Equal(Enum.GetValues<NodeSyncMode>().Select(SyncModeText.Format), Allowed<NodeReport>(nameof(NodeReport.SyncMode)));
         Assert.Equal(
             Enum.GetValues<StateSyncState>().Select(EnumText<StateSyncState>.Of),
             Allowed<StateReport>(nameof(StateReport.State)));
-        Assert.Equal(((TrustRank[])[TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized]).Select(Map.RankName), Allowed<AnchorJson>(nameof(AnchorJson.Rank)));
+        Assert.Equal(((TrustRank[])[TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized]).Select(JsonMapper.RankName), Allowed<AnchorJson>(nameof(AnchorJson.Rank)));
         Assert.Equal(
             Enum.GetValues<SourceKind>().Select(EnumText<SourceKind>.Of), Allowed<SourceJson>(nameof(SourceJson.Kind)));
         Assert.Equal(
@@ -97,7 +97,7 @@ public sealed class OpenApiTests
     [Fact]
     public async Task It_has_the_version_of_the_product_and_the_route_of_json_rpc()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");
         Assert.Equal((string?)(await door.GetAsync("/v1/status"))["version"], (string?)document["info"]!["version"]);
         JsonNode call = document["paths"]!["/rpc/{chain}"]!["post"]!;
@@ -109,23 +109,23 @@ public sealed class OpenApiTests
     [Fact]
     public async Task Whatever_takes_get_takes_head_and_ends()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         const string peer = "16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a";
         await door.PostAsync($"/v1/peers/{peer}/block", "", HttpStatusCode.OK);
         string range = (string)(await door.GetAsync("/v1/ranges"))["items"]![0]!["id"]!;
         string target = "0x" + new string('1', 64);
-        await door.PostAsync($"/v1/chains/{Door.ChainName}/targets", $"{{\"to\":\"{target}\"}}", HttpStatusCode.Accepted);
+        await door.PostAsync($"/v1/chains/{TestGateway.ChainName}/targets", $"{{\"to\":\"{target}\"}}", HttpStatusCode.Accepted);
         await door.PostAsync(
-            "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{Door.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
+            "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{TestGateway.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
         string state = TestChain.Right.HashAt(2).ToString();
-        await door.PostAsync($"/v1/chains/{Door.ChainName}/states", $"{{\"block\":\"2:{state}\"}}", HttpStatusCode.Accepted);
+        await door.PostAsync($"/v1/chains/{TestGateway.ChainName}/states", $"{{\"block\":\"2:{state}\"}}", HttpStatusCode.Accepted);
         int asked = 0;
         foreach (RouteEndpoint route in door.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
         {
             if (route.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods.Contains(HttpMethods.Get) != true) continue;
-            string path = $"/{route.RoutePattern.RawText!.Trim('/')}".Replace("{chain}", Door.ChainName, StringComparison.Ordinal).Replace("{block}", "2", StringComparison.Ordinal)
+            string path = $"/{route.RoutePattern.RawText!.Trim('/')}".Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{block}", "2", StringComparison.Ordinal)
                 .Replace("{id}", range, StringComparison.Ordinal).Replace("{peer}", peer, StringComparison.Ordinal)
                 .Replace("{name}", "app.js", StringComparison.Ordinal).Replace("{hash}", target, StringComparison.Ordinal)
                 .Replace("{node}", "n", StringComparison.Ordinal).Replace("{state}", state, StringComparison.Ordinal);

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.RegularExpressions;
-using OpSync.Gateway.Page;
+using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Tests.Kit;
 using Xunit;
 
@@ -15,10 +15,10 @@ public sealed partial class PageTests
     [Fact]
     public async Task The_page_is_given_to_everybody_with_a_policy_that_allows_its_own_files_only()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient stranger = door.NewClient();
 
-        foreach (string path in PageAssets.All.Keys.Select(n => "/page/" + n).Prepend("/"))
+        foreach (string path in DashboardAssets.All.Keys.Select(n => "/page/" + n).Prepend("/"))
         {
             using HttpResponseMessage response = await stranger.GetAsync(path, Token);
             Assert.Equal(HttpStatusCode.OK, response.StatusCode);
@@ -35,7 +35,7 @@ public sealed partial class PageTests
     [Fact]
     public async Task An_unchanged_file_is_not_sent_again_and_an_unknown_one_is_a_problem()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         using HttpResponseMessage first = await door.Client.GetAsync("/", Token);
         EntityTagHeaderValue tag = first.Headers.ETag!;
 
@@ -50,27 +50,27 @@ public sealed partial class PageTests
     [Fact]
     public void The_page_names_its_own_files_only_and_has_nothing_inline()
     {
-        string index = Text(PageAssets.Index);
+        string index = Text(DashboardAssets.Index);
         string[] named = [.. Reference().Matches(index).Select(m => m.Groups[1].Value)];
         Assert.NotEmpty(named);
-        Assert.All(named.Where(n => n.StartsWith("page/", StringComparison.Ordinal)), n => Assert.True(PageAssets.All.ContainsKey(n["page/".Length..]), n));
+        Assert.All(named.Where(n => n.StartsWith("page/", StringComparison.Ordinal)), n => Assert.True(DashboardAssets.All.ContainsKey(n["page/".Length..]), n));
         Assert.DoesNotContain(" style=", index, StringComparison.Ordinal);
         Assert.DoesNotContain(" onclick=", index, StringComparison.Ordinal);
-        foreach (string name in PageAssets.All.Keys.Where(n => n.EndsWith(".js", StringComparison.Ordinal)))
+        foreach (string name in DashboardAssets.All.Keys.Where(n => n.EndsWith(".js", StringComparison.Ordinal)))
         {
             string script = Text(name);
             Assert.DoesNotContain("innerHTML", script, StringComparison.Ordinal);
-            Assert.All(Import().Matches(script), m => Assert.True(PageAssets.All.ContainsKey(m.Groups[1].Value), m.Value));
+            Assert.All(Import().Matches(script), m => Assert.True(DashboardAssets.All.ContainsKey(m.Groups[1].Value), m.Value));
         }
 
         // The address of a node in a form is an example.
-        Assert.All(PageAssets.All.Keys.Where(n => n != "icon.svg"), n => Assert.DoesNotContain(
+        Assert.All(DashboardAssets.All.Keys.Where(n => n != "icon.svg"), n => Assert.DoesNotContain(
             "://",
             Text(n).Replace("http://www.w3.org/2000/svg", "").Replace("http://10.0.0.21:8551", ""),
             StringComparison.Ordinal));
     }
 
-    private static string Text(string name) => System.Text.Encoding.UTF8.GetString(PageAssets.All[name].Bytes);
+    private static string Text(string name) => System.Text.Encoding.UTF8.GetString(DashboardAssets.All[name].Bytes);
 
     [GeneratedRegex("(?:src|href)=\"([^\"#]+)\"")]
     private static partial Regex Reference();

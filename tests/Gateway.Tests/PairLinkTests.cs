@@ -1,12 +1,12 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
-using OpSync.Contracts.Watching;
 using OpSync.Gateway.Tests.Kit;
 using OpSync.Grains.Nodes;
-using OpSync.Grains.Tests.Kit;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Http;
 using OpSync.Silo.Nodes;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -15,32 +15,32 @@ namespace OpSync.Gateway.Tests;
 /// <summary>Two services for one fleet that speak over HTTP.</summary>
 public sealed class PairLinkTests
 {
-    private volatile string _token = Door.Reader.Token;
+    private volatile string _token = TestGateway.Reader.Token;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task What_one_gateway_is_told_holds_at_both_once_the_token_is_right_and_after_the_line_was_cut()
     {
-        using Cable there = new(), back = new();
-        await using Door one = await OpenAsync(there), other = await OpenAsync(back);
+        using BreakableProxy there = new(), back = new();
+        await using TestGateway one = await OpenAsync(there), other = await OpenAsync(back);
         (there.To, back.To) = (other.Address, one.Address);
         await UntilAsync(one, static problem => problem?.Contains("does not take the token", StringComparison.Ordinal) == true);
 
         // A new token counts at once.
-        _token = Door.Admin.Token;
+        _token = TestGateway.Admin.Token;
         await UntilAsync(one, static problem => problem is null);
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await one.PostAsync(
             "/v1/nodes",
             $$"""
-            { "name": "n-1", "chain": "{{Door.ChainName}}", "engine": "{{engine.Url}}",
+            { "name": "n-1", "chain": "{{TestGateway.ChainName}}", "engine": "{{engine.Url}}",
               "jwtSecret": "{{Convert.ToHexStringLower(engine.JwtSecret)}}" }
             """,
             HttpStatusCode.Created);
         await one.PostAsync("/v1/nodes/n-1/pause?seconds=600&why=Its%20disk%20is%20changed.", "", HttpStatusCode.OK);
         await UntilPausedAsync(true);
-        NodeOrders orders = (await other.World.Grains.GetNode("n-1").GetOrders())!;
+        NodeOverrides orders = (await other.World.Grains.GetNode("n-1").GetOverrides())!;
         Assert.Equal(engine.JwtSecret, orders.Setup.JwtSecret);
         Assert.Equal("Its disk is changed.", orders.Why);
 
@@ -65,9 +65,9 @@ public sealed class PairLinkTests
     [Fact]
     public async Task Service_that_cannot_be_a_pair_is_told_apart()
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         using NamedServer stranger = new("127.0.0.1", 0, "no OpSync");
-        Assert.Contains("has no pair", await TellAsync(door.Address, Door.Admin.Token), StringComparison.Ordinal);
+        Assert.Contains("has no pair", await TellAsync(door.Address, TestGateway.Admin.Token), StringComparison.Ordinal);
         Assert.Contains("does not take the token", await TellAsync(door.Address, null), StringComparison.Ordinal);
         Assert.Contains(
             "something else than OpSync", await TellAsync(new Uri($"http://127.0.0.1:{stranger.Port}"), null),
@@ -76,22 +76,22 @@ public sealed class PairLinkTests
 
     private static async Task<string?> TellAsync(Uri url, string? token)
     {
-        using HttpOutlet outlet = new(TimeProvider.System);
+        using OutboundHttpHandler outlet = new(TimeProvider.System);
         using PairLink link = new(() => new PairSettings(url, token), outlet, TimeProvider.System);
-        return (await link.TellAsync(new PairNews { Run = "1" })).Problem;
+        return (await link.SendAsync(new PairSyncMessage { Run = "1" })).Problem;
     }
 
-    private Task<Door> OpenAsync(Cable to) => Door.OpenAsync(world: new WorldOptions
+    private Task<TestGateway> OpenAsync(BreakableProxy to) => TestGateway.OpenAsync(world: new WorldOptions
     {
         Services = services => services.AddSingleton<IPairLink>(s => new PairLink(
-            () => new PairSettings(to.Near, _token), s.GetRequiredService<HttpOutlet>(), TimeProvider.System)),
+            () => new PairSettings(to.Near, _token), s.GetRequiredService<OutboundHttpHandler>(), TimeProvider.System)),
     });
 
-    private static async Task UntilAsync(Door door, Func<string?, bool> isSo)
+    private static async Task UntilAsync(TestGateway door, Func<string?, bool> isSo)
     {
         PairReport? pair = null;
         await World.UntilAsync(
-            async () => (pair = (await door.World.Grains.GetWatch().Look()).Pair) is not null && isSo(pair.Problem),
+            async () => (pair = (await door.World.Grains.GetHealthMonitor().Evaluate()).Pair) is not null && isSo(pair.Problem),
             () => $"{pair}");
     }
 }

@@ -4,7 +4,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -19,11 +20,11 @@ public sealed class PathKeyTests
     [Fact]
     public async Task A_key_that_may_only_read_opens_json_rpc_and_the_health_of_nodes()
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient nobody = door.NewClient();
-        string key = Door.Reader.Token;
+        string key = TestGateway.Reader.Token;
 
-        JsonNode answer = await Door.ReadAsync(
+        JsonNode answer = await TestGateway.ReadAsync(
             await nobody.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.OK);
         Assert.Equal($"0x{TestChain.Id:x}", (string)answer["result"]!);
         using SocketClient socket = await SocketClient.OpenAsync(door, $"/rpc/samples/{key}", token: null);
@@ -32,7 +33,7 @@ public sealed class PathKeyTests
         // Nobody is of that name; who may not ask is not told so.
         Assert.Equal(HttpStatusCode.Unauthorized, (await nobody.GetAsync("/v1/nodes/n/health", Token)).StatusCode);
         JsonNode noNode =
-            await Door.ReadAsync(await nobody.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
+            await TestGateway.ReadAsync(await nobody.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
         Assert.Equal("no-such-node", (string)noNode["code"]!);
 
         string measured = await door.Client.GetStringAsync("/metrics", Token);
@@ -43,12 +44,12 @@ public sealed class PathKeyTests
     [Fact]
     public async Task A_key_that_may_change_something_and_an_unknown_one_are_refused_with_the_reason()
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient nobody = door.NewClient();
         foreach ((string key, string reason) in
-            ((string, string)[])[(Door.Admin.Token, "--scope read"), ("opsync_x", "not known")])
+            ((string, string)[])[(TestGateway.Admin.Token, "--scope read"), ("opsync_x", "not known")])
         {
-            JsonNode refusal = await Door.ReadAsync(
+            JsonNode refusal = await TestGateway.ReadAsync(
                 await nobody.PostAsync($"/rpc/samples/{key}", Json(Call), Token), HttpStatusCode.Unauthorized);
             Assert.Contains(reason, (string)refusal["detail"]!, StringComparison.Ordinal);
             Assert.DoesNotContain(key, refusal.ToJsonString(), StringComparison.Ordinal);

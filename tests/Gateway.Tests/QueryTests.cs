@@ -16,7 +16,7 @@ public sealed class QueryTests
     [Fact]
     public async Task Every_wrong_parameter_is_named_with_what_it_can_be()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode document = await door.GetAsync("/openapi/v1.json");
         int asked = 0;
         foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject())
@@ -33,7 +33,7 @@ public sealed class QueryTests
                 foreach (string name in names)
                 {
                     asked++;
-                    string path = template.Replace("{chain}", Door.ChainName, StringComparison.Ordinal).Replace("{block}", "1", StringComparison.Ordinal)
+                    string path = template.Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{block}", "1", StringComparison.Ordinal)
                         .Replace("{peer}", PeerId, StringComparison.Ordinal)
                         .Replace("{node}", "node-1", StringComparison.Ordinal);
                     Assert.DoesNotContain("{", path, StringComparison.Ordinal);
@@ -64,7 +64,7 @@ public sealed class QueryTests
     [InlineData("")]
     public async Task Limit_out_of_bounds_is_told_its_bounds(string limit)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/chains/samples/anchors"])
         {
             if (limit.Length == 0) await door.GetAsync($"{path}?limit=");   // as if it were left out
@@ -80,8 +80,8 @@ public sealed class QueryTests
     [InlineData("POST", "/v1/ranges?priority=5", "'priority'", "none")]
     public async Task A_parameter_that_there_is_none_of_is_named_with_those_there_are(string method, string path, string named, string known)
     {
-        Door door = await SharedDoor.GetAsync();
-        JsonNode problem = await door.SendAsync(new HttpMethod(method), path, method == "POST" ? Door.RangeBody(1, 2) : null, HttpStatusCode.BadRequest);
+        TestGateway door = await SharedTestGateway.GetAsync();
+        JsonNode problem = await door.SendAsync(new HttpMethod(method), path, method == "POST" ? TestGateway.RangeBody(1, 2) : null, HttpStatusCode.BadRequest);
         Assert.Equal("unknown-parameter", (string)problem["code"]!);
         Assert.Contains(named, (string)problem["detail"]!, StringComparison.Ordinal);
         Assert.EndsWith($"this takes {known}.", (string)problem["detail"]!, StringComparison.Ordinal);
@@ -90,7 +90,7 @@ public sealed class QueryTests
     [Fact]
     public async Task A_cursor_that_no_page_gave_is_an_error_and_not_the_first_page()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/blocked", "/v1/chains/samples/anchors"])
         {

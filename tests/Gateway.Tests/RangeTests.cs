@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -16,12 +16,12 @@ public sealed class RangeTests
     [Fact]
     public async Task A_posted_range_is_accepted_named_and_filled()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        using HttpResponseMessage response = await door.Client.PostAsync("/v1/ranges", Json(Door.RangeBody(10, 200)), Token);
+        using HttpResponseMessage response = await door.Client.PostAsync("/v1/ranges", Json(TestGateway.RangeBody(10, 200)), Token);
 
         Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
-        string id = (string)(await Door.ReadAsync(response, HttpStatusCode.Accepted))["id"]!;
+        string id = (string)(await TestGateway.ReadAsync(response, HttpStatusCode.Accepted))["id"]!;
         Assert.Equal($"/v1/ranges/{id}", response.Headers.Location?.ToString());
         JsonNode range = await door.CompleteAsync(id);
         Assert.Equal(191UL, (ulong)range["stored"]!);
@@ -32,7 +32,7 @@ public sealed class RangeTests
     [Fact]
     public async Task A_range_may_begin_at_the_genesis_block()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
         Assert.Equal(TestChain.Right.IdAt(0), TestChain.Right.Spec.Genesis);
 
@@ -43,42 +43,42 @@ public sealed class RangeTests
     [Fact]
     public async Task The_same_range_posted_twice_is_one_job()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
 
         string first = await door.PostRangeAsync(1, 50), second = await door.PostRangeAsync(1, 50), other = await door.PostRangeAsync(1, 51);
 
         Assert.Equal(first, second);
         Assert.NotEqual(first, other);
         Assert.Equal(2, (await door.GetAsync("/v1/ranges"))["items"]!.AsArray().Count);
-        string urgent = Door.RangeBody(1, 50)[..^1] + ",\"priority\":7}";
+        string urgent = TestGateway.RangeBody(1, 50)[..^1] + ",\"priority\":7}";
         Assert.Equal(7, (int)(await door.PostAsync("/v1/ranges", urgent, HttpStatusCode.Accepted))["priority"]!);
-        Assert.Equal(7, (int)(await door.PostAsync("/v1/ranges", Door.RangeBody(1, 50), HttpStatusCode.Accepted))["priority"]!);
+        Assert.Equal(7, (int)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted))["priority"]!);
     }
 
     [Fact]
     public async Task A_repeated_idempotency_key_gets_the_first_answer_and_nothing_else_happens()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "one");
-        string first = (string)(await door.PostAsync("/v1/ranges", Door.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!;
+        string first = (string)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!;
         await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{first}", null, HttpStatusCode.OK);
 
         // Without the key this would be a new range, since the first one has ended.
-        Assert.Equal(first, (string)(await door.PostAsync("/v1/ranges", Door.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!);
+        Assert.Equal(first, (string)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!);
         Assert.NotEqual(first, await door.PostRangeAsync(1, 50));
-        await door.PostAsync("/v1/ranges", Door.RangeBody(1, 51), HttpStatusCode.UnprocessableEntity, key);
-        await door.PostAsync("/v1/ranges", Door.RangeBody(1, 50), HttpStatusCode.BadRequest, ("Idempotency-Key", new string('k', 129)));
+        await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 51), HttpStatusCode.UnprocessableEntity, key);
+        await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.BadRequest, ("Idempotency-Key", new string('k', 129)));
     }
 
     [Fact]
     public async Task A_failure_under_an_idempotency_key_may_be_tried_again()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "again");
         const string body = """{"chain":"samples","first":1,"last":50}""";
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.UnprocessableEntity, key);
         await door.PostAsync(
-            $"/v1/chains/{Door.ChainName}/anchors", $$"""{"number":50,"hash":"{{TestChain.Right.HashAt(50)}}"}""", HttpStatusCode.Created);
+            $"/v1/chains/{TestGateway.ChainName}/anchors", $$"""{"number":50,"hash":"{{TestChain.Right.HashAt(50)}}"}""", HttpStatusCode.Created);
 
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.Accepted, key);
     }
@@ -86,7 +86,7 @@ public sealed class RangeTests
     [Fact]
     public async Task A_range_can_be_paused_resumed_and_cancelled()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         string id = await door.PostRangeAsync(1, 50);
 
         Assert.Equal("paused", (string)(await door.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.OK))["state"]!);
@@ -101,7 +101,7 @@ public sealed class RangeTests
     [Fact]
     public async Task A_cancelled_range_still_tells_after_a_restart_how_far_it_came()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static number => number < 11));
         string id = await door.PostRangeAsync(1, 50);
         await World.UntilAsync(async () => (ulong)(await door.GetAsync($"/v1/ranges/{id}"))["stored"]! == 40, "It does not come so far.");
@@ -118,7 +118,7 @@ public sealed class RangeTests
     [Fact]
     public async Task A_range_tells_when_it_began_and_ended()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         DateTimeOffset before = TimeProvider.System.GetUtcNow();
         string id = await door.PostRangeAsync(1, 50);
 
@@ -134,7 +134,7 @@ public sealed class RangeTests
     [Fact]
     public async Task A_range_nobody_can_fill_says_why()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         string id = await door.PostRangeAsync(1, 50);
         JsonNode? stall = null;
         await World.UntilAsync(async () => (stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"]) is not null, "It does not stall.");
@@ -148,7 +148,7 @@ public sealed class RangeTests
     {
         ChainSpec right = TestChain.Right.Spec;
         ChainSpec wrong = new(right.ChainId, right.Genesis, right.GenesisTime, right.L1Genesis, ForkSchedule.FromGenesis(Fork.Holocene), right.BlockTimes);
-        await using Door door = await Door.OpenAsync(world: new WorldOptions { Rules = wrong });
+        await using TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Rules = wrong });
         await door.World.AddAsync(ScriptedPeer.Honest("peer"));
         string id = await door.PostRangeAsync(1, 50);
         JsonNode? stall = null;
@@ -160,14 +160,14 @@ public sealed class RangeTests
     [Fact]
     public async Task Lists_come_in_pages()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         List<string> posted = [];
         for (ulong last = 10; last < 17; last++) posted.Add(await door.PostRangeAsync(1, last));
         List<string> seen = [];
         string? cursor = null;
         do
         {
-            JsonNode page = await door.GetAsync($"/v1/ranges?limit=3&chain={Door.ChainName}{(cursor is null ? "" : "&cursor=" + cursor)}");
+            JsonNode page = await door.GetAsync($"/v1/ranges?limit=3&chain={TestGateway.ChainName}{(cursor is null ? "" : "&cursor=" + cursor)}");
             Assert.InRange(page["items"]!.AsArray().Count, 1, 3);
             seen.AddRange(page["items"]!.AsArray().Select(r => (string)r!["id"]!));
             cursor = (string?)page["next"];
@@ -204,7 +204,7 @@ public sealed class RangeTests
     [InlineData("""{"chain":"samples","first":1,"last":2}""", 422)]
     public async Task A_wrong_body_is_a_problem_with_words(string body, int status)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         JsonNode problem = await door.PostAsync("/v1/ranges", body, (HttpStatusCode)status);
 
         Assert.Equal(status, (int)problem["status"]!);
@@ -222,7 +222,7 @@ public sealed class RangeTests
     [InlineData("""{"chain":"samples","first":1,"last":2,"anchor":{"number":"2","hash":"0x"}}""", "at $.anchor.number")]
     public async Task A_wrong_body_is_explained_without_types_of_the_inside(string body, string words)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         string detail = (string)(await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest))["detail"]!;
 
         Assert.Contains(words, detail, StringComparison.Ordinal);
@@ -236,14 +236,14 @@ public sealed class RangeTests
     [InlineData("/v1/chains/samples/blocks?from=x", "from is a height: a whole number, 0 or more, not 'x'.")]
     public async Task A_wrong_parameter_is_named(string path, string detail)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         Assert.Equal(detail, (string)(await door.GetAsync(path, HttpStatusCode.BadRequest))["detail"]!);
     }
 
     [Fact]
     public async Task A_problem_can_be_read_in_a_terminal()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         using HttpResponseMessage response = await door.Client.GetAsync("/v1/ranges/x", Token);
         Assert.Contains("There is no range 'x'.", await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
     }
@@ -251,7 +251,7 @@ public sealed class RangeTests
     [Fact]
     public async Task What_is_not_there_is_not_found()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[]
         {
             "/v1/ranges/x", "/v1/ranges/7735701-0192f0c0aaaabbbbccccddddeeeeffff", "/v1/ranges/7-0192f0c0aaaabbbbccccddddeeeeffff", "/v1/ranges/7735701-../../x",
@@ -264,7 +264,7 @@ public sealed class RangeTests
 
         await door.SendAsync(HttpMethod.Put, "/v1/ranges", "{}", HttpStatusCode.MethodNotAllowed);
         using HttpResponseMessage form = await door.Client.PostAsync("/v1/ranges", new StringContent("a=b", Encoding.UTF8, "text/plain"), Token);
-        await Door.ReadAsync(form, HttpStatusCode.UnsupportedMediaType);
+        await TestGateway.ReadAsync(form, HttpStatusCode.UnsupportedMediaType);
     }
 
     private static StringContent Json(string text) => new(text, Encoding.UTF8, "application/json");

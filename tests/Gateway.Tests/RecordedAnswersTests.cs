@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -11,28 +11,28 @@ namespace OpSync.Gateway.Tests;
 /// line prints the same. OPSYNC_WRITE_DOCS=1 writes the record anew.</summary>
 public sealed partial class RecordedAnswersTests
 {
-    private const string Chain = $"/v1/chains/{Door.ChainName}", Peer = $"/v1/peers/{SettledGrains.Peer}";
+    private const string Chain = $"/v1/chains/{TestGateway.ChainName}", Peer = $"/v1/peers/{StubGrains.Peer}";
 
     /// <summary>Kinds of events, each with its number for these grains.</summary>
     private const int EventsTold = 9;
 
-    private static readonly string s_range = $"/v1/ranges/{TestChain.Id}-{SettledGrains.Full}";
+    private static readonly string s_range = $"/v1/ranges/{TestChain.Id}-{StubGrains.Full}";
 
     private static readonly string[] s_requests =
     [
         "GET /v1/status", "GET /v1/chains", $"GET {Chain}", $"GET {Chain}/anchors",
         $"POST {Chain}/anchors {{\"number\":4,\"hash\":\"{TestChain.Right.HashAt(4)}\"}}",
         $"GET {Chain}/store", $"POST {Chain}/prune {{\"below\":2}}",
-        "GET /v1/ranges", $"GET {s_range}", $"GET /v1/ranges/{TestChain.Id}-{SettledGrains.Bare}",
-        $"POST /v1/ranges {Door.RangeBody(4, 103)}", $"POST {s_range}/pause", $"POST {s_range}/resume", $"DELETE {s_range}",
+        "GET /v1/ranges", $"GET {s_range}", $"GET /v1/ranges/{TestChain.Id}-{StubGrains.Bare}",
+        $"POST /v1/ranges {TestGateway.RangeBody(4, 103)}", $"POST {s_range}/pause", $"POST {s_range}/resume", $"DELETE {s_range}",
         $"GET {Chain}/states", $"GET {Chain}/states/{TestChain.Right.HashAt(2)}", $"POST {Chain}/states {{\"block\":\"safe\"}}",
         "GET /v1/peers", $"GET {Peer}", $"POST {Peer}/block", $"POST {Peer}/unblock",
         $"POST {Peer}/protect", $"POST {Peer}/unprotect",
-        $"POST /v1/peers {{\"chain\":\"{Door.ChainName}\",\"address\":\"/ip4/10.0.0.7/tcp/9222/p2p/{SettledGrains.Peer}\"}}",
+        $"POST /v1/peers {{\"chain\":\"{TestGateway.ChainName}\",\"address\":\"/ip4/10.0.0.7/tcp/9222/p2p/{StubGrains.Peer}\"}}",
         "GET /v1/blocked", "POST /v1/blocked {\"network\":\"192.0.2.7\"}",
         "GET /v1/nodes", "GET /v1/nodes/engine-1", "GET /v1/nodes/node-2",
         "POST /v1/nodes/node-2/pause", "POST /v1/nodes/node-2/resume",
-        $"POST /v1/nodes {{\"name\":\"node-2\",\"chain\":\"{Door.ChainName}\",\"opNode\":\"http://10.0.0.2:9545\"}}",
+        $"POST /v1/nodes {{\"name\":\"node-2\",\"chain\":\"{TestGateway.ChainName}\",\"opNode\":\"http://10.0.0.2:9545\"}}",
         "POST /v1/nodes/node-2/pause?seconds=60&why=disks", "POST /v1/nodes/node-2/pause?seconds=0",
         "POST /v1/nodes/node-2/pause?why=disks", "POST /v1/fleet/pause?seconds=60&why=disks", "POST /v1/fleet/resume",
         "GET /v1/fleet/turn", "POST /v1/fleet/turn {\"command\":\"c\"}", "POST /v1/fleet/turn {\"command\":\"c\",\"atOnce\":0}",
@@ -47,7 +47,7 @@ public sealed partial class RecordedAnswersTests
     public async Task Answers_and_events_are_those_of_the_record()
     {
         string path = RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt");
-        await using Door door = await Door.OpenAsync(grains: SettledGrains.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: StubGrains.Over);
         List<string> lines = [];
         foreach (string[] request in s_requests.Select(static r => r.Split(' ', 3)))
         {

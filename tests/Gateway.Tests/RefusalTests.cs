@@ -4,7 +4,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -14,20 +15,20 @@ namespace OpSync.Gateway.Tests;
 [CollectionDefinition(nameof(RefusalTests), DisableParallelization = true)]   // the counters are those of the process
 public sealed partial class RefusalTests
 {
-    private const string Events = "/v1/events", Stream = $"/v1/chains/{Door.ChainName}/blocks?from=1&follow=true";
+    private const string Events = "/v1/events", Stream = $"/v1/chains/{TestGateway.ChainName}/blocks?from=1&follow=true";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
     public async Task Streams_subscribers_and_requests_beyond_their_limit_are_counted_by_limit()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { CallerStreamsMax = 1, StreamsMax = 1, CallerSubscribersMax = 1, SubscribersMax = 1, AnonymousRate = 1, BodyBytesMax = 1_024 });
-        using HttpClient other = door.NewClient(Door.Reader), nobody = door.NewClient();
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 1, StreamsMax = 1, CallerSubscribersMax = 1, SubscribersMax = 1, AnonymousRate = 1, BodyBytesMax = 1_024 });
+        using HttpClient other = door.NewClient(TestGateway.Reader), nobody = door.NewClient();
         foreach (string path in (string[])[Events, Stream])
         {
             using HttpResponseMessage open = await door.Client.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, Token);
             await door.GetAsync(path, HttpStatusCode.TooManyRequests);
-            await Door.ReadAsync(await other.GetAsync(path, Token), HttpStatusCode.ServiceUnavailable);
+            await TestGateway.ReadAsync(await other.GetAsync(path, Token), HttpStatusCode.ServiceUnavailable);
         }
 
         await door.PostAsync("/v1/ranges", new string(' ', 2_000), HttpStatusCode.RequestEntityTooLarge);
@@ -44,9 +45,9 @@ public sealed partial class RefusalTests
     public async Task Heads_bodies_and_answers_that_take_too_long_or_too_much_are_counted_by_limit()
     {
         TimeSpan soon = TimeSpan.FromSeconds(1);
-        await using Door counting = await Door.OpenAsync();   // the counters are those of the process, and here a question has its time
-        await using Door door = await Door.OpenAsync(new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
-        string head = $"Host: localhost\r\nAuthorization: Bearer {Door.Admin.Token}\r\nContent-Type: application/json\r\n";
+        await using TestGateway counting = await TestGateway.OpenAsync();   // the counters are those of the process, and here a question has its time
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
+        string head = $"Host: localhost\r\nAuthorization: Bearer {TestGateway.Admin.Token}\r\nContent-Type: application/json\r\n";
         CallerBudget room = (CallerBudget)door.Services.GetService(typeof(CallerBudget))!;
         long all = new GatewayLimits().BlockBytesMax, share = all / 32;   // what callers get up to the last byte
         for (long taken = 0; taken < all; taken += share) Assert.True(room.TryTake(new Caller((int)(taken / share)), share));
@@ -54,7 +55,7 @@ public sealed partial class RefusalTests
         string[] slow = await Task.WhenAll(
             AskAsync(door, "GET /v1/status HTTP/1.1\r\nHost: local"),
             AskAsync(door, $"POST /v1/ranges HTTP/1.1\r\n{head}Content-Length: 900\r\n\r\n{{"),
-            AskAsync(door, $"GET /v1/chains/{Door.ChainName}/blocks/1 HTTP/1.1\r\n{head}\r\n"));
+            AskAsync(door, $"GET /v1/chains/{TestGateway.ChainName}/blocks/1 HTTP/1.1\r\n{head}\r\n"));
         Assert.Equal(["HTTP/1.1 408", "HTTP/1.1 408", "HTTP/1.1 504"], slow);
         Assert.Equal("HTTP/1.1 431", await AskAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
 
@@ -84,10 +85,10 @@ public sealed partial class RefusalTests
     }
 
     /// <summary>Limits and how often they were met, in the order of their names.</summary>
-    private static async Task<string> CountedAsync(Door door) =>
+    private static async Task<string> CountedAsync(TestGateway door) =>
         string.Join(' ', Line().Matches(await door.Client.GetStringAsync("/metrics", Token)).Select(static m => $"{m.Groups[1].Value} {m.Groups[2].Value}").Order(StringComparer.Ordinal));
 
-    private static async Task<TcpClient> ConnectAsync(Door door)
+    private static async Task<TcpClient> ConnectAsync(TestGateway door)
     {
         TcpClient client = new();
         await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
@@ -95,7 +96,7 @@ public sealed partial class RefusalTests
     }
 
     /// <summary>Sends bytes; gives protocol and status of what comes back, or nothing if the connection is closed without.</summary>
-    private static async Task<string> AskAsync(Door door, string request)
+    private static async Task<string> AskAsync(TestGateway door, string request)
     {
         byte[] start = new byte["HTTP/1.1 200".Length];
         try

@@ -5,7 +5,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -21,7 +22,7 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task A_batch_of_a_thousand_calls_is_answered_whole_though_its_caller_may_make_fewer_at_once()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { TokenRate = 400 });
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 });
         string call = $$"""{"jsonrpc":"2.0","id":1000,"method":"eth_getBlockByHash","params":["{{TestChain.Right.HashAt(2)}}",false]}""";
 
         JsonArray answers = (await PostAsync(door.Client, $"[{string.Join(',', Enumerable.Repeat(call, 1_000))}]")).AsArray();
@@ -33,8 +34,8 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Each_call_of_a_batch_counts_against_the_rate_of_its_caller()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
-        using HttpClient reader = door.NewClient(Door.Reader);
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
+        using HttpClient reader = door.NewClient(TestGateway.Reader);
 
         JsonArray answers = (await PostAsync(reader, $"[{string.Join(',', Enumerable.Repeat(Call, 50))}]")).AsArray();
 
@@ -53,11 +54,11 @@ public sealed class RpcFairnessTests
     public async Task Who_sends_bodies_too_slowly_is_cut_off_and_others_are_served_meanwhile(string path)
     {
         TimeSpan timeout = TimeSpan.FromSeconds(1);
-        await using Door door = await Door.OpenAsync(new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
 
         // Much at first, which the server's own limit would take for a good pace for a while.
-        string head = $"POST {(path == "rpc" ? s_path : path)} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {Door.Syncer.Token}\r\nContent-Type: application/json\r\nContent-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
+        string head = $"POST {(path == "rpc" ? s_path : path)} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {TestGateway.Syncer.Token}\r\nContent-Type: application/json\r\nContent-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
         foreach (TcpClient client in slow)
         {
             await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
@@ -65,7 +66,7 @@ public sealed class RpcFairnessTests
         }
 
         // The same caller's own calls go on too: a body that comes in takes nobody's turn.
-        using HttpClient same = door.NewClient(Door.Syncer);
+        using HttpClient same = door.NewClient(TestGateway.Syncer);
         foreach (HttpClient client in new[] { door.Client, same }) Assert.NotNull((await PostAsync(client, Call))["result"]);
         foreach (TcpClient client in slow)
         {
@@ -78,7 +79,7 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Long_batch_is_sent_while_it_is_made_and_one_answer_has_its_length()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         string block = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
         using HttpResponseMessage batch = await SendAsync(door.Client, $"[{string.Join(',', Enumerable.Repeat(block, 40))}]");
@@ -91,7 +92,7 @@ public sealed class RpcFairnessTests
         Assert.True(single.Content.Headers.ContentLength > 100);
     }
 
-    private static async Task<JsonNode> PostAsync(HttpClient client, string body) => await Door.ReadAsync(await SendAsync(client, body), HttpStatusCode.OK);
+    private static async Task<JsonNode> PostAsync(HttpClient client, string body) => await TestGateway.ReadAsync(await SendAsync(client, body), HttpStatusCode.OK);
 
     private static Task<HttpResponseMessage> SendAsync(HttpClient client, string body) =>
         client.PostAsync(s_path, new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Rpc.Sockets;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -18,11 +18,11 @@ public sealed class SlowReaderTests
     [Fact]
     public async Task Who_lets_too_many_heads_wait_is_closed_with_the_reason()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(1, 1);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         HeadFeeds feeds = door.Services.GetRequiredService<HeadFeeds>();
-        GatewayChain chain = new(Door.ChainName, TestChain.Right.Spec);
+        GatewayChain chain = new(TestGateway.ChainName, TestChain.Right.Spec);
         using StuckSocket socket = new();
         using SocketWriter writer = new(socket, Patience, TimeProvider.System);
         await using Subscriptions subscriptions = new(feeds, writer, countMax: 1, TimeProvider.System, NullLogger.Instance);

@@ -6,7 +6,8 @@ using OpSync.Codec.OpStack;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -24,7 +25,7 @@ public sealed class SocketTests
     [InlineData("/rpc/samples")]
     public async Task Calls_and_batches_are_answered_on_every_path_of_json_rpc(string path)
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         using SocketClient client = await SocketClient.OpenAsync(door, path);
         JsonNode one = await client.CallAsync("""{"jsonrpc":"2.0","id":"a","method":"eth_chainId"}""");
         Assert.Equal(("a", $"0x{TestChain.Id:x}"), ((string)one["id"]!, (string)one["result"]!));
@@ -38,7 +39,7 @@ public sealed class SocketTests
     [Fact]
     public async Task An_answer_of_many_parts_is_one_message()
     {
-        Door door = await SharedDoor.GetAsync();
+        TestGateway door = await SharedTestGateway.GetAsync();
         using SocketClient client = await SocketClient.OpenAsync(door);
         string calls = string.Join(
             ',', Enumerable.Range(0, 500).Select(i => $$"""{"jsonrpc":"2.0","id":{{i}},"method":"web3_clientVersion"}"""));
@@ -49,9 +50,9 @@ public sealed class SocketTests
     [Fact]
     public async Task New_heads_are_told_one_by_one_and_after_a_reorganisation_again_from_its_first_height_on()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(290, 300);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         using SocketClient client = await SocketClient.OpenAsync(door);
         string id = (string)(await client.CallAsync(Subscribe))["result"]!;
         Assert.Matches("^0x[0-9a-f]{32}$", id);
@@ -71,9 +72,9 @@ public sealed class SocketTests
     [Fact]
     public async Task Many_subscribers_cost_one_open_call_and_a_long_gap_is_told_from_its_end()
     {
-        Tip tip = new();
+        FakeChainTip tip = new();
         tip.Grow(1, 1);
-        await using Door door = await Door.OpenAsync(grains: tip.Over);
+        await using TestGateway door = await TestGateway.OpenAsync(grains: tip.Over);
         SocketClient[] clients = [await SocketClient.OpenAsync(door), await SocketClient.OpenAsync(door)];
         List<(SocketClient Client, string Id)> open = [];
         foreach (SocketClient client in clients)
@@ -87,14 +88,14 @@ public sealed class SocketTests
         {
             string[] ids = [.. open.Where(o => o.Client == client).Select(o => o.Id)];
             Dictionary<string, List<ulong>> heard = ids.ToDictionary(i => i, _ => new List<ulong>());
-            for (int i = 0; i < 2 * HeadFeed.ToldMax; i++)
+            for (int i = 0; i < 2 * HeadFeed.ReplayHeadsMin; i++)
             {
                 JsonNode told = (await client.ReadAsync())["params"]!;
                 heard[(string)told["subscription"]!].Add(Convert.ToUInt64((string)told["result"]!["number"]!, 16));
             }
 
             Assert.All(
-                heard.Values, numbers => Assert.Equal(Enumerable.Range(345, HeadFeed.ToldMax).Select(n => (ulong)n), numbers));
+                heard.Values, numbers => Assert.Equal(Enumerable.Range(345, HeadFeed.ReplayHeadsMin).Select(n => (ulong)n), numbers));
             client.Dispose();
         }
 
@@ -106,7 +107,7 @@ public sealed class SocketTests
     [Fact]
     public async Task What_cannot_be_subscribed_to_is_said_clearly()
     {
-        await using Door door = await Door.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
+        await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { SubscriptionsMax = 1 });
         using SocketClient client = await SocketClient.OpenAsync(door);
         JsonNode pending =
             (await client.CallAsync(
@@ -122,8 +123,8 @@ public sealed class SocketTests
     [Fact]
     public async Task A_message_that_is_too_long_ends_the_connection_with_the_reason()
     {
-        await using Door door = await Door.OpenAsync(rpc: new RpcLimits { BodyBytesMax = 1_000 });
-        using SocketClient client = await SocketClient.OpenAsync(door, token: Door.Reader.Token);
+        await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { BodyBytesMax = 1_000 });
+        using SocketClient client = await SocketClient.OpenAsync(door, token: TestGateway.Reader.Token);
         await client.SendAsync(new string(' ', 200_000));
         (WebSocketCloseStatus? status, string? why) = await client.CloseStatusAsync();
         Assert.Equal((WebSocketCloseStatus.MessageTooBig, "the message is larger than 1000 bytes"), (status, why));
@@ -135,7 +136,7 @@ public sealed class SocketTests
     [InlineData(null, true)]
     public async Task A_page_of_another_origin_gets_in_by_name_only(string? origin, bool isTaken)
     {
-        Door door = await SharedDoor.GetAsync(static () => Door.OpenAsync(openRead: true, cors: ["https://app.example"]));
+        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(openRead: true, cors: ["https://app.example"]));
         Task<SocketClient> opening = SocketClient.OpenAsync(door, token: null, origin: origin);
         if (isTaken)
             Assert.NotNull((await (await opening).CallAsync("""{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""))["result"]);
@@ -146,13 +147,13 @@ public sealed class SocketTests
     [Fact]
     public async Task Tokens_and_limits_are_those_of_http()
     {
-        await using Door door = await Door.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
+        await using TestGateway door = await TestGateway.OpenAsync(rpc: new RpcLimits { CallerSocketsMax = 1 });
         Assert.Equal(HttpStatusCode.Unauthorized, await RefusalAsync(SocketClient.OpenAsync(door, token: null)));
         Assert.Equal(HttpStatusCode.NotFound, await RefusalAsync(SocketClient.OpenAsync(door, "/rpc/nowhere")));
-        using SocketClient reader = await SocketClient.OpenAsync(door, token: Door.Reader.Token);
+        using SocketClient reader = await SocketClient.OpenAsync(door, token: TestGateway.Reader.Token);
         JsonNode answer = await reader.CallAsync("""{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""");
         Assert.Equal(-32001, (int)answer["error"]!["code"]!);
-        Assert.Equal(HttpStatusCode.TooManyRequests, await RefusalAsync(SocketClient.OpenAsync(door, token: Door.Reader.Token)));
+        Assert.Equal(HttpStatusCode.TooManyRequests, await RefusalAsync(SocketClient.OpenAsync(door, token: TestGateway.Reader.Token)));
         using SocketClient other = await SocketClient.OpenAsync(door);
     }
 
@@ -160,7 +161,7 @@ public sealed class SocketTests
     public async Task A_service_that_stops_says_so()
     {
         SocketClient client;
-        await using (Door door = await Door.OpenAsync())
+        await using (TestGateway door = await TestGateway.OpenAsync())
         {
             client = await SocketClient.OpenAsync(door);
             Task<(WebSocketCloseStatus? Status, string? Why)> end = client.CloseStatusAsync();
@@ -177,7 +178,7 @@ public sealed class SocketTests
     [InlineData(200, 2_400)]   // Base: eight minutes all the same
     [InlineData(1, 2_500)]
     public void Of_a_fast_chain_more_heads_are_told(int blockTime, int told) =>
-        Assert.Equal(told, HeadFeed.ToldOf(new ChainSpec(
+        Assert.Equal(told, HeadFeed.ReplayLimitOf(new ChainSpec(
             1, default, 0, default, ForkSchedule.FromGenesis(Fork.Jovian), new BlockTime(0, (ulong)blockTime))));
 
     private static async Task<HttpStatusCode> RefusalAsync(Task<SocketClient> opening) =>

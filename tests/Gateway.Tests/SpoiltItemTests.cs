@@ -4,7 +4,8 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -19,9 +20,9 @@ public sealed class SpoiltItemTests
     [Fact]
     public async Task A_peer_that_cannot_be_read_is_in_its_place_in_every_list()
     {
-        await using Door door = await Door.OpenAsync(grains: static inner => StandIn.Over(inner, (method, args) =>
+        await using TestGateway door = await TestGateway.OpenAsync(grains: static inner => StubProxy.Over(inner, (method, args) =>
             method.ReturnType == typeof(IPeerGrain) && args[0] is Spoilt
-                ? StandIn.Of<IPeerGrain>(static (_, _) => Task.FromException<PeerReport>(Unreadable))
+                ? StubProxy.Of<IPeerGrain>(static (_, _) => Task.FromException<PeerReport>(Unreadable))
                 : null));
         await door.World.AddAsync(ScriptedPeer.Honest("honest"), ScriptedPeer.Honest(Spoilt));
 
@@ -38,9 +39,9 @@ public sealed class SpoiltItemTests
     public async Task A_range_that_cannot_be_read_is_in_its_place_in_the_list()
     {
         string spoilt = "";
-        await using Door door = await Door.OpenAsync(grains: inner => StandIn.Over(inner, (method, args) =>
+        await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, args) =>
             method.ReturnType == typeof(ISyncRangeGrain) && spoilt.Length > 0 && args.OfType<string>().Any(a => a.Contains(spoilt, StringComparison.Ordinal))
-                ? StandIn.Of<ISyncRangeGrain>(static (_, _) => Task.FromException<RangeReport>(Unreadable))
+                ? StubProxy.Of<ISyncRangeGrain>(static (_, _) => Task.FromException<RangeReport>(Unreadable))
                 : null));
         string[] ids = [await door.PostRangeAsync(1, 10), await door.PostRangeAsync(20, 30)];
         spoilt = ids[0].Split('-')[1];
@@ -55,14 +56,14 @@ public sealed class SpoiltItemTests
     [Fact]
     public async Task A_chain_that_is_silent_leaves_the_process_alive_and_ready_for_reads()
     {
-        await using Door door = await Door.OpenAsync(
+        await using TestGateway door = await TestGateway.OpenAsync(
             others: [new GatewayChain("well", Networks.OpSepolia)],
-            grains: static inner => StandIn.Over(inner, static (method, args) =>
+            grains: static inner => StubProxy.Over(inner, static (method, args) =>
                 args is not [long id, ..] || id != (long)TestChain.Id ? null
                 : method.ReturnType == typeof(IChainGrain)
-                    ? StandIn.Of<IChainGrain>(static (_, _) => new TaskCompletionSource<ChainReport>().Task)
+                    ? StubProxy.Of<IChainGrain>(static (_, _) => new TaskCompletionSource<ChainReport>().Task)
                 : method.ReturnType == typeof(IHeadGrain)
-                    ? StandIn.Of<IHeadGrain>(static (_, _) => Task.FromException<HeadsReport>(Unreadable))
+                    ? StubProxy.Of<IHeadGrain>(static (_, _) => Task.FromException<HeadsReport>(Unreadable))
                 : null));
         await door.GetAsync("/healthz");
         await door.GetAsync("/readyz/reads");
@@ -71,16 +72,16 @@ public sealed class SpoiltItemTests
     [Fact]
     public async Task A_chain_that_cannot_be_read_leaves_the_status_of_the_others()
     {
-        await using Door door = await Door.OpenAsync(
+        await using TestGateway door = await TestGateway.OpenAsync(
             others: [new GatewayChain(Spoilt, Networks.OpSepolia)],
-            grains: static inner => StandIn.Over(inner, static (method, args) =>
+            grains: static inner => StubProxy.Over(inner, static (method, args) =>
                 method.ReturnType == typeof(IChainGrain) && args[0] is (long)11_155_420
-                    ? StandIn.Of<IChainGrain>(static (_, _) => Task.FromException<ChainReport>(Unreadable))
+                    ? StubProxy.Of<IChainGrain>(static (_, _) => Task.FromException<ChainReport>(Unreadable))
                     : null));
 
         foreach (JsonArray chains in new[] { (await door.GetAsync("/v1/chains"))["items"]!.AsArray(), (await door.GetAsync("/v1/status"))["chains"]!.AsArray() })
         {
-            Assert.Equal([(Door.ChainName, false), (Spoilt, true)], chains.Select(c => ((string)c!["name"]!, c["problem"] is not null)));
+            Assert.Equal([(TestGateway.ChainName, false), (Spoilt, true)], chains.Select(c => ((string)c!["name"]!, c["problem"] is not null)));
         }
     }
 }

@@ -1,10 +1,11 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
-using OpSync.Contracts.Accounts;
-using OpSync.Gateway.Endpoints;
+using OpSync.Contracts.StateSync;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.Gateway.Views;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -12,12 +13,12 @@ namespace OpSync.Gateway.Tests;
 /// <summary>States over the REST interface.</summary>
 public sealed class StateTests
 {
-    private const string Path = $"/v1/chains/{Door.ChainName}/states";
+    private const string Path = $"/v1/chains/{TestGateway.ChainName}/states";
 
     [Fact]
     public async Task State_is_ordered_shown_and_given_up()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         string hash = TestChain.Right.HashAt(2).ToString();
         Assert.Equal("bad-block", await CodeAsync("newest", HttpStatusCode.BadRequest));
@@ -31,7 +32,7 @@ public sealed class StateTests
         Assert.Equal(hash, (string?)Assert.Single((await door.GetAsync(Path))["items"]!.AsArray())!["hash"]);
         await ShownAsync("running");
         Assert.Contains(
-            $"opsync_chain_states_done{Door.ChainLabels} 0\n",
+            $"opsync_chain_states_done{TestGateway.ChainLabels} 0\n",
             await door.Client.GetStringAsync("/metrics", TestContext.Current.CancellationToken), StringComparison.Ordinal);
         using HttpResponseMessage removed = await door.Client.DeleteAsync(
             $"{Path}/{hash}", TestContext.Current.CancellationToken);
@@ -53,13 +54,13 @@ public sealed class StateTests
     {
         int asked = 0;
         StateReport[] states = [Report(5, StateSyncState.Complete), Report(4, StateSyncState.Superseded)];
-        IStateSyncGrain grain = StandIn.Of<IStateSyncGrain>((_, _) =>
+        IStateSyncGrain grain = StubProxy.Of<IStateSyncGrain>((_, _) =>
         {
             asked++;
             return Task.FromResult(states);
         });
         ShiftedTime time = new(new FrozenTime());
-        StateViews views = new(new Reports(StandIn.Of<IGrainFactory>((_, _) => grain), NullLogger<Reports>.Instance), time);
+        StateReportCache views = new(new GrainReportReader(StubProxy.Of<IGrainFactory>((_, _) => grain), NullLogger<GrainReportReader>.Instance), time);
         for (int second = 0; second < 20; second++)
         {
             Assert.Equal(states[0], await views.FindAsync(TestChain.Id));
@@ -68,7 +69,7 @@ public sealed class StateTests
 
         Assert.Equal(2, asked);
         states = [Report(7, StateSyncState.Running) with { IsFollowed = true }, Report(6, StateSyncState.Running), .. states];
-        views.Forget(TestChain.Id);
+        views.Invalidate(TestChain.Id);
         for (int look = 0; look < 5; look++) Assert.Equal(states[1], await views.FindAsync(TestChain.Id));
         Assert.Equal(7, asked);
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -9,18 +9,18 @@ namespace OpSync.Gateway.Tests;
 /// <summary>Targets over the REST interface: who may name which block, and how they end.</summary>
 public sealed class TargetTests
 {
-    private const string Path = $"/v1/chains/{Door.ChainName}/targets";
+    private const string Path = $"/v1/chains/{TestGateway.ChainName}/targets";
 
     [Fact]
     public async Task Hash_takes_an_administrator_and_a_head_takes_somebody_who_knows_it()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         string hash = TestChain.Right.HashAt(50).ToString();
-        using HttpClient syncer = door.NewClient(Door.Syncer);
+        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
         using StringContent body = new(
             $"{{\"to\":\"{hash}\"}}", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
         using HttpResponseMessage refused = await syncer.PostAsync(Path, body, TestContext.Current.CancellationToken);
-        Assert.Equal("forbidden", (string?)(await Door.ReadAsync(refused, HttpStatusCode.Forbidden))["code"]);
+        Assert.Equal("forbidden", (string?)(await TestGateway.ReadAsync(refused, HttpStatusCode.Forbidden))["code"]);
         Assert.Equal(
             "no-head", (string?)(await door.PostAsync(Path, """{"to":"safe"}""", HttpStatusCode.UnprocessableEntity))["code"]);
         Assert.Equal(

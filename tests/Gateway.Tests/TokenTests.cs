@@ -1,4 +1,3 @@
-using OpSync.Codec.Json;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
@@ -8,11 +7,11 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Codec.Json;
 using OpSync.Gateway.Hosting;
-using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Tests;
@@ -28,13 +27,13 @@ public sealed class TokenTests
     [Fact]
     public async Task A_changing_route_takes_no_call_without_the_right_token()
     {
-        await using Door door = await Door.OpenAsync(openRead: true);
-        using HttpClient nobody = door.NewClient(), reader = door.NewClient(Door.Reader);
+        await using TestGateway door = await TestGateway.OpenAsync(openRead: true);
+        using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader);
         string[] wrong =
         [
-            "Bearer " + TokenBook.Create().Token, "Bearer", "Bearer ", "Basic YWRtaW46YWRtaW4=", "Bearer " + new string('x', 10_000),
-            "Bearer " + Door.Admin.Token + "x", "Bearer " + Convert.ToHexStringLower(Door.Admin.Hash), "Bearer a.b.c", "Bearer ..",
-            "Bearer " + JsonWebToken.Create(Door.JwtSecret, DateTimeOffset.UnixEpoch),
+            "Bearer " + TokenRegistry.Create().Token, "Bearer", "Bearer ", "Basic YWRtaW46YWRtaW4=", "Bearer " + new string('x', 10_000),
+            "Bearer " + TestGateway.Admin.Token + "x", "Bearer " + Convert.ToHexStringLower(TestGateway.Admin.Hash), "Bearer a.b.c", "Bearer ..",
+            "Bearer " + JsonWebToken.Create(TestGateway.JwtSecret, DateTimeOffset.UnixEpoch),
         ];
         int checkedRoutes = 0;
         foreach ((string method, string path, _) in Routes(door).Where(static r => r.Method is not ("GET" or "HEAD") && r.Endpoint.Metadata.GetMetadata<RpcReadsByPost>() is null))
@@ -54,7 +53,7 @@ public sealed class TokenTests
             foreach (HttpClient client in new[] { nobody, reader })
             {
                 using HttpResponseMessage refused = await client.PostAsync(rpc, new StringContent(post, new MediaTypeHeaderValue("application/json")), Token);
-                Assert.Equal(-32001, (int)(await Door.ReadAsync(refused, HttpStatusCode.OK))["error"]!["code"]!);
+                Assert.Equal(-32001, (int)(await TestGateway.ReadAsync(refused, HttpStatusCode.OK))["error"]!["code"]!);
             }
 
             foreach (string header in wrong) Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, "POST", rpc, header, post));
@@ -64,7 +63,7 @@ public sealed class TokenTests
     [Fact]
     public async Task A_route_to_read_takes_no_call_without_a_token_unless_reads_are_open()
     {
-        await using Door closed = await Door.OpenAsync();
+        await using TestGateway closed = await TestGateway.OpenAsync();
         using HttpClient nobody = closed.NewClient();
         foreach ((string method, string path, Endpoint endpoint) in Routes(closed))
         {
@@ -73,7 +72,7 @@ public sealed class TokenTests
             Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path));
         }
 
-        await using Door open = await Door.OpenAsync(openRead: true);
+        await using TestGateway open = await TestGateway.OpenAsync(openRead: true);
         using HttpClient reader = open.NewClient();
         Assert.Equal(HttpStatusCode.OK, await StatusAsync(reader, "GET", "/v1/status"));
     }
@@ -81,10 +80,10 @@ public sealed class TokenTests
     [Fact]
     public async Task A_token_without_the_admins_scope_changes_ranges_only()
     {
-        await using Door door = await Door.OpenAsync();
-        using HttpClient syncer = door.NewClient(Door.Syncer);
+        await using TestGateway door = await TestGateway.OpenAsync();
+        using HttpClient syncer = door.NewClient(TestGateway.Syncer);
 
-        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(syncer, "POST", "/v1/ranges", body: Door.RangeBody(1, 2)));
+        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(syncer, "POST", "/v1/ranges", body: TestGateway.RangeBody(1, 2)));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(syncer, "POST", "/v1/peers", body: """{"chain":"samples","address":"x"}"""));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(syncer, "POST", "/v1/chains/samples/anchors", body: "{}"));
     }
@@ -92,12 +91,12 @@ public sealed class TokenTests
     [Fact]
     public async Task A_jwt_under_the_secret_has_every_scope()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         using HttpClient engine = door.NewClient();
 
-        string header = "Bearer " + JsonWebToken.Create(Door.JwtSecret, TimeProvider.System.GetUtcNow());
+        string header = "Bearer " + JsonWebToken.Create(TestGateway.JwtSecret, TimeProvider.System.GetUtcNow());
 
-        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(engine, "POST", "/v1/ranges", header, Door.RangeBody(1, 2)));
+        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(engine, "POST", "/v1/ranges", header, TestGateway.RangeBody(1, 2)));
     }
 
     [Theory]
@@ -113,14 +112,14 @@ public sealed class TokenTests
     [InlineData("Via", "1.1 edge")]
     public async Task Without_a_token_no_other_site_and_no_proxy_is_answered(string name, string value)
     {
-        Door door = await SharedDoor.GetAsync(static () => Door.OpenAsync(tokens: false));
+        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(tokens: false));
         using HttpClient local = door.NewClient();
         Assert.Equal(HttpStatusCode.OK, await StatusAsync(local, "GET", "/v1/status"));
 
         local.DefaultRequestHeaders.Add(name, value);
 
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(local, "GET", "/v1/status"));
-        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(local, "POST", "/v1/ranges", body: Door.RangeBody(1, 2)));
+        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(local, "POST", "/v1/ranges", body: TestGateway.RangeBody(1, 2)));
     }
 
     [Theory]
@@ -153,7 +152,7 @@ public sealed class TokenTests
     [InlineData("sync.example.evil.example", HttpStatusCode.MisdirectedRequest)]
     public async Task Only_the_names_of_the_settings_are_answered_to_where_there_are_some(string host, HttpStatusCode status)
     {
-        Door door = await SharedDoor.GetAsync(static () => Door.OpenAsync(openRead: true, hosts: ["sync.example"]));
+        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
         using HttpClient client = door.NewClient();
         client.DefaultRequestHeaders.Add("Host", host);
 
@@ -164,7 +163,7 @@ public sealed class TokenTests
     [Fact]
     public async Task Probe_that_names_no_host_is_answered()
     {
-        Door door = await SharedDoor.GetAsync(static () => Door.OpenAsync(openRead: true, hosts: ["sync.example"]));
+        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
         using TcpClient client = new();
         await client.ConnectAsync(door.Address.Host, door.Address.Port, TestContext.Current.CancellationToken);
         await client.GetStream().WriteAsync("GET /healthz HTTP/1.0\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
@@ -184,8 +183,8 @@ public sealed class TokenTests
     [Fact]
     public async Task Guessing_is_slowed_down_and_other_callers_are_not()
     {
-        await using Door door = await Door.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
-        using HttpClient guesser = door.NewClient((TokenBook.Create().Token, [])), admin = door.NewClient(Door.Admin);
+        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
+        using HttpClient guesser = door.NewClient((TokenRegistry.Create().Token, [])), admin = door.NewClient(TestGateway.Admin);
         HttpStatusCode[] seen = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => StatusAsync(guesser, "GET", "/v1/status")));   // at once: the rate is that of a real clock
 
         Assert.Contains(HttpStatusCode.Unauthorized, seen);
@@ -196,7 +195,7 @@ public sealed class TokenTests
     [Fact]
     public async Task Every_answer_has_the_security_headers_and_none_allows_other_origins()
     {
-        await using Door door = await Door.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[] { "/v1/status", "/nothing", "/v1/chains/7", "/healthz" })
         {
             using HttpRequestMessage request = new(HttpMethod.Get, path);
@@ -210,12 +209,12 @@ public sealed class TokenTests
     }
 
     /// <summary>Every route with each of its methods, its parameters filled in.</summary>
-    private static IEnumerable<(string Method, string Path, Endpoint Endpoint)> Routes(Door door)
+    private static IEnumerable<(string Method, string Path, Endpoint Endpoint)> Routes(TestGateway door)
     {
         foreach (RouteEndpoint endpoint in door.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
         {
             string path = endpoint.RoutePattern.RawText!
-                .Replace("{chain}", Door.ChainName, StringComparison.Ordinal).Replace("{chainId}", "7735701", StringComparison.Ordinal)
+                .Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{chainId}", "7735701", StringComparison.Ordinal)
                 .Replace("{id}", "7735701-0192f0c0aaaabbbbccccddddeeeeffff", StringComparison.Ordinal)
                 .Replace("{peer}", "16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a", StringComparison.Ordinal)
                 .Replace("{block}", "1", StringComparison.Ordinal).Replace("{documentName}", "v1", StringComparison.Ordinal)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop;

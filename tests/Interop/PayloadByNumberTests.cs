@@ -9,7 +9,7 @@ using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Protocols.Ping;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Tests.TestKit;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 

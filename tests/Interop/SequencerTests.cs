@@ -2,7 +2,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 

@@ -56,7 +56,7 @@ public sealed class FollowersTests
         {
         }
 
-        Assert.Equal(129UL, world.Nodes[0].Record.Solid?.Number);
+        Assert.Equal(129UL, world.Nodes[0].Record.ContiguousHead?.Number);
     }
 
     /// <summary>A store that looks at the height of a block alone lets branches mix.</summary>

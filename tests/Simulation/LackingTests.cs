@@ -1,3 +1,4 @@
+using OpSync.GrainSimulationKit;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Simulation;

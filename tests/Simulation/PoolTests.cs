@@ -1,5 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Ranges;
 
@@ -21,13 +22,13 @@ public sealed class PoolTests
         FetchOutcome[] expected = [FetchOutcome.Good, FetchOutcome.NotFound, FetchOutcome.OurFault];
         Assert.All(world.Records, r => Assert.All(r.Ended, e => Assert.Contains(e.Key, expected)));
         Assert.InRange(world.Records.Sum(r => r.Ended.GetValueOrDefault(FetchOutcome.OurFault)), 0, 2);
-        Assert.True(world.Seconds() < (Ideal.Of(world.Plan).TotalSeconds * 1.5) + 2, $"{world.Seconds()} s, ideal {Ideal.Of(world.Plan)}");
+        Assert.True(world.Seconds() < (IdealSchedule.Of(world.Plan).TotalSeconds * 1.5) + 2, $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
     }
 
     [Fact]
     public void All_silent_peers_rest_longer_and_longer_are_never_banned_and_the_range_says_so()
     {
-        World world = new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", Manner.Silent))]));
+        World world = new(Scenario.Plan([.. Enumerable.Range(0, 10).Select(i => Scenario.Bad($"s{i}", PeerBehavior.Silent))]));
         world.Run(TimeSpan.FromMinutes(5));
         Assert.False(world.Poster.IsDone);
         world.NobodySuffers();
@@ -57,7 +58,7 @@ public sealed class PoolTests
     public void Liar_adds_tail_of_forged_blocks_and_is_the_only_one_blamed()
     {
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
-        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", Manner.Fork)]) with { Chains = [chain] }).Run();
+        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.Fork)]) with { Chains = [chain] }).Run();
         world.IsComplete();
         Assert.True(world.Record("liar").Charges > 0);
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
@@ -67,8 +68,8 @@ public sealed class PoolTests
     public void Two_liars_in_turn_that_come_back_every_100_ms_do_not_keep_a_range_from_its_end()
     {
         TimeSpan blink = TimeSpan.FromMilliseconds(100);
-        PeerPlan one = Scenario.Bad("one", Manner.Fork) with { Up = blink, Down = blink };
-        PeerPlan two = Scenario.Bad("two", Manner.Garbage) with { Up = blink * 1.5, Down = blink };
+        PeerPlan one = Scenario.Bad("one", PeerBehavior.Fork) with { Up = blink, Down = blink };
+        PeerPlan two = Scenario.Bad("two", PeerBehavior.Garbage) with { Up = blink * 1.5, Down = blink };
         World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), one, two]).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
@@ -78,7 +79,7 @@ public sealed class PoolTests
     [Fact]
     public void Bad_block_peer_among_four_is_put_aside_and_the_newcomer_syncs()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", Manner.Fork)]).Run();
+        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", PeerBehavior.Fork)]).Run();
         world.IsComplete();
         PeerReport bad = world.Peer("other chain");
         Assert.True(bad.RestingUntil is not null || bad.BannedUntil is not null);
@@ -92,7 +93,7 @@ public sealed class PoolTests
         world.IsComplete();
         world.NobodySuffers();
         Assert.Equal(0, world.Record("only").Server.Refused);
-        Assert.True(world.Seconds() < Ideal.Of(world.Plan).TotalSeconds * 1.1, $"{world.Seconds()} s");
+        Assert.True(world.Seconds() < IdealSchedule.Of(world.Plan).TotalSeconds * 1.1, $"{world.Seconds()} s");
     }
 
     [Fact]
@@ -120,7 +121,7 @@ public sealed class PoolTests
     [InlineData(20)]
     public void Cancel_in_each_phase_leaves_no_request_no_byte_and_no_timer(double seconds)
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Bad("silent", Manner.Silent), Scenario.Bad("liar", Manner.HalfFork)];
+        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("liar", PeerBehavior.HalfFork)];
         WorldPlan plan = Scenario.Plan(peers, 1_000, 1_200, Scenario.At(seconds, DisturbanceKind.Cancel, "r0"));
         World world = plan.Run();
         Assert.Equal(RangeState.Cancelled, world.Range().State);

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 
 namespace OpSync.Simulation;
 
@@ -17,7 +18,7 @@ public sealed class RetrieverTests
     [Fact]
     public void Retrieval_with_timeout_of_the_peer_asked_goes_on_with_the_next()
     {
-        World world = Scenario.Plan([Scenario.Bad("silent", Manner.Silent), Scenario.Honest("a")], 1_000, 1_003).Run();
+        World world = Scenario.Plan([Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Honest("a")], 1_000, 1_003).Run();
         world.IsComplete();
         world.NobodySuffers();
         Assert.True(world.Seconds() < 12, $"{world.Seconds()} s");
@@ -26,7 +27,7 @@ public sealed class RetrieverTests
     [Fact]
     public void All_peers_failing_are_asked_once_each_and_named()
     {
-        World world = new(Scenario.Plan([.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", Manner.Absent))], 1_000, 1_000));
+        World world = new(Scenario.Plan([.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", PeerBehavior.Absent))], 1_000, 1_000));
         world.Run(TimeSpan.FromSeconds(1));
         Assert.All(world.Records, r => Assert.Equal(1, r.Requests));
         RangeReport status = world.Range();
@@ -38,10 +39,10 @@ public sealed class RetrieverTests
     }
 
     [Theory]
-    [InlineData(Manner.Absent)]
-    [InlineData(Manner.Failing)]
-    [InlineData(Manner.Truncating)]
-    public void Server_status_other_than_a_block_is_no_lie_and_another_peer_is_asked(Manner manner)
+    [InlineData(PeerBehavior.Absent)]
+    [InlineData(PeerBehavior.Failing)]
+    [InlineData(PeerBehavior.Truncating)]
+    public void Server_status_other_than_a_block_is_no_lie_and_another_peer_is_asked(PeerBehavior manner)
     {
         World world = Scenario.Plan([Scenario.Bad("other", manner), Scenario.Honest("a")], 1_000, 1_040).Run();
         world.IsComplete();
@@ -49,12 +50,12 @@ public sealed class RetrieverTests
     }
 
     [Theory]
-    [InlineData(Manner.WrongNumber)]
-    [InlineData(Manner.Junk)]
-    [InlineData(Manner.Garbage)]
-    [InlineData(Manner.Fork)]
-    [InlineData(Manner.HalfFork)]
-    public void Reply_that_is_wrong_is_proven_and_the_next_peer_is_asked(Manner manner)
+    [InlineData(PeerBehavior.WrongNumber)]
+    [InlineData(PeerBehavior.Junk)]
+    [InlineData(PeerBehavior.Garbage)]
+    [InlineData(PeerBehavior.Fork)]
+    [InlineData(PeerBehavior.HalfFork)]
+    public void Reply_that_is_wrong_is_proven_and_the_next_peer_is_asked(PeerBehavior manner)
     {
         World world = Scenario.Plan([Scenario.Bad("liar", manner), Scenario.Honest("a")], 1_000, 1_100).Run();
         world.IsComplete();

@@ -1,5 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Peers;
 
@@ -18,10 +19,10 @@ internal static class Scenario
     /// <summary>A peer that is limited by nothing but what we allow ourselves.</summary>
     public static PeerPlan Open(string name, double seconds = 0.025) => Honest(name, seconds) with { Limits = ServerLimits.None };
 
-    public static PeerPlan Bad(string name, Manner manner) =>
+    public static PeerPlan Bad(string name, PeerBehavior manner) =>
         new() { Name = name, Manner = manner, Latency = TimeSpan.FromMilliseconds(5), Limits = ServerLimits.None };
 
-    public static WorldPlan Plan(PeerPlan[] peers, ulong first = 1_000, ulong last = 1_100, params Disturbance[] disturbances) => new()
+    public static WorldPlan Plan(PeerPlan[] peers, ulong first = 1_000, ulong last = 1_100, params InjectedFault[] disturbances) => new()
     {
         Seed = 1,
         Chains = [Chain],
@@ -33,7 +34,7 @@ internal static class Scenario
     /// <summary>As fast as peers that are limited by nothing: for scenarios in which rates play no part.</summary>
     public static WorldPlan Unhurried(this WorldPlan plan) => plan with { PeerOptions = new PeerPolicyOptions { Rate = 1_000, Burst = 1_000 } };
 
-    public static Disturbance At(double seconds, DisturbanceKind kind, string target = "") => new(TimeSpan.FromSeconds(seconds), kind, target);
+    public static InjectedFault At(double seconds, DisturbanceKind kind, string target = "") => new(TimeSpan.FromSeconds(seconds), kind, target);
 
     /// <summary>Runs a plan to its end.</summary>
     public static World Run(this WorldPlan plan)

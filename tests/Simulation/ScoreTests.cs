@@ -1,5 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
@@ -10,7 +11,7 @@ public sealed class ScoreTests
     [Fact]
     public void Pause_while_the_store_is_away_costs_no_peer_anything_and_resumes()
     {
-        Disturbance[] outage =
+        InjectedFault[] outage =
         [
             Scenario.At(1, DisturbanceKind.StoreFails), Scenario.At(2, DisturbanceKind.Pause, "r0"),
             Scenario.At(40, DisturbanceKind.StoreWorks), Scenario.At(45, DisturbanceKind.Resume, "r0"),
@@ -39,7 +40,7 @@ public sealed class ScoreTests
     [Fact]
     public void Batch_fetched_again_with_other_content_punishes_who_sent_the_wrong_one()
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", Manner.HalfFork)];
+        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.HalfFork)];
         World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.LoseQuarantine)).Run();
         world.IsComplete();
         Assert.True(world.Record("liar").Charges > 0);
@@ -62,7 +63,7 @@ public sealed class ScoreTests
     [Fact]
     public void Ban_keeps_a_liar_away_over_restarts_and_ends()
     {
-        WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Bad("liar", Manner.Fork)], 1_000, 1_200);
+        WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Bad("liar", PeerBehavior.Fork)], 1_000, 1_200);
         RangePlan[] later = [.. Enumerable.Range(1, 9).Select(i => plan.Ranges[0] with { Id = $"r{i}", First = (ulong)(2_000 * i), Last = (ulong)(2_000 * i) + 60, PostAt = TimeSpan.FromMinutes(11 * i) })];
         World world = new(plan with { Ranges = [.. plan.Ranges, .. later], Disturbances = [Scenario.At(3_000, DisturbanceKind.Restart)], Limit = TimeSpan.FromHours(3) });
         world.Run(TimeSpan.FromMinutes(45));
@@ -99,7 +100,7 @@ public sealed class ScoreTests
         World world = Scenario.Plan(peers, 1_000, 1_099).Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.True(world.Seconds() < (Ideal.Of(world.Plan).TotalSeconds * 2.5) + 2, $"{world.Seconds()} s, ideal {Ideal.Of(world.Plan)}");
+        Assert.True(world.Seconds() < (IdealSchedule.Of(world.Plan).TotalSeconds * 2.5) + 2, $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
     }
 
     [Fact]
@@ -123,7 +124,7 @@ public sealed class ScoreTests
     [Fact]
     public void Colluding_majority_does_not_outvote_an_anchor()
     {
-        PeerPlan[] peers = [Scenario.Honest("a", 0.2), .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"liar{i}", Manner.Fork) with { Fork = 4 })];
+        PeerPlan[] peers = [Scenario.Honest("a", 0.2), .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })];
         World world = Scenario.Plan(peers, 1_000, 1_080).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges);
@@ -132,7 +133,7 @@ public sealed class ScoreTests
     [Fact]
     public void Two_colluders_do_not_end_a_range_while_the_honest_peer_is_away_or_silent()
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"liar{i}", Manner.Fork) with { Fork = 4 })];
+        PeerPlan[] peers = [Scenario.Honest("a"), .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })];
         World world = Scenario.Plan(peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a")).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges);
@@ -143,9 +144,9 @@ public sealed class ScoreTests
     [Fact]
     public void Cursor_stalls_while_others_flow_and_its_holder_is_replaced()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", Manner.Silent)], 1_000, 1_150).Run();
+        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", PeerBehavior.Silent)], 1_000, 1_150).Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.True(world.Seconds() < Ideal.Of(world.Plan).TotalSeconds + 12, $"{world.Seconds()} s, ideal {Ideal.Of(world.Plan)}");
+        Assert.True(world.Seconds() < IdealSchedule.Of(world.Plan).TotalSeconds + 12, $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
     }
 }

@@ -1,7 +1,8 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainKit.Hosting;
+using OpSync.GrainSimulationKit;
+using OpSync.GrainSimulationKit.Hosting;
 using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
@@ -30,7 +31,7 @@ internal static class Service
     public static PeerPlan Honest(string name = "honest") => Scenario.Open(name);
 
     /// <summary>A peer that follows another branch.</summary>
-    public static PeerPlan Forked(string name = "forked") => Scenario.Open(name) with { Manner = Manner.Fork, Fork = Other };
+    public static PeerPlan Forked(string name = "forked") => Scenario.Open(name) with { Manner = PeerBehavior.Fork, Fork = Other };
 
     public static BlockId Id(ulong number, ulong fork = 0) => Chain.IdAt(number, fork);
 
@@ -56,17 +57,17 @@ internal static class Service
         public RangeReport Range(string id = "r0") => world.Plan.Ranges.Any(r => r.Id == id)
             ? world.Poster.Ask(id) : world.Wait(world.Grains.GetRange(Scenario.ChainId, id).GetReport());
 
-        public RangePosted Offer(RangePost post) => world.Wait(world.ChainGrain.PostRange(post));
+        public RangePostResult Offer(RangePost post) => world.Wait(world.ChainGrain.PostRange(post));
 
         /// <summary>Posts a range that must be taken.</summary>
         public string Post(RangePost post)
         {
-            RangePosted posted = world.Offer(post);
+            RangePostResult posted = world.Offer(post);
             Assert.Null(posted.Refusal);
             return posted.RangeId!;
         }
 
-        public AnchorPosted Anchor(ulong number, TrustRank rank, ulong fork = 0) =>
+        public AnchorPostResult Anchor(ulong number, TrustRank rank, ulong fork = 0) =>
             world.Wait(world.ChainGrain.PostAnchor(new Anchor(Id(number, fork), rank)));
 
         /// <summary>Lets time pass until an answer is as expected; gives that answer.</summary>

@@ -1,3 +1,4 @@
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
@@ -40,7 +41,7 @@ public sealed class WorldsTests
     [Fact]
     public void World_that_cannot_hold_is_reported_with_the_way_back_to_it()
     {
-        WorldPlan plan = Plans.FromSeed(6) with { Peers = [new PeerPlan { Name = "liar", Manner = Manner.Fork }], Limit = TimeSpan.FromMinutes(2) };
+        WorldPlan plan = Plans.FromSeed(6) with { Peers = [new PeerPlan { Name = "liar", Manner = PeerBehavior.Fork }], Limit = TimeSpan.FromMinutes(2) };
         string? fault = WorldRun.Run(plan, out _);
         Assert.NotNull(fault);
         Assert.Contains($"{SeedRun.SeedVariable}=6 dotnet test", fault);

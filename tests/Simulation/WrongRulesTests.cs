@@ -1,4 +1,5 @@
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 
 namespace OpSync.Simulation;
 
@@ -53,5 +54,5 @@ public sealed class WrongRulesTests
     }
 
     private static IEnumerable<PeerPlan> Liars(int count) =>
-        Enumerable.Range(0, count).Select(i => Scenario.Bad($"liar{i}", Manner.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
+        Enumerable.Range(0, count).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
 }

@@ -40,13 +40,13 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
         return default;
     }
 
-    public ValueTask<bool> RepointAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken)
+    public ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken)
     {
-        Before(nameof(RepointAsync), 0);
+        Before(nameof(SetCanonicalAsync), 0);
         return new(Repoint(blocks, rank));
     }
 
-    public ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after, CancellationToken cancellationToken)
+    public ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken)
     {
         Before(nameof(ReadChangesAsync), 0);
         return new(rows.ChangesAfter(after));
@@ -87,7 +87,7 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
             ? new BlockId(run.Range.Last, run.LastHash) : null);
     }
 
-    public ValueTask<IReadOnlyList<Island>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         Before(nameof(GetIslandsAsync), range.First);
@@ -104,7 +104,7 @@ public abstract class RowStore(StoredChain rows) : IBlockStore
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
-    public ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+    public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) => throw new NotSupportedException();
 

@@ -1,7 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.StorageWriter;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.StorageCrashHost;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -195,7 +195,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await Store.AppendAsync(fork.Items(7, 9, TrustRank.Signed), Token);
         Assert.Equal(Chain.Hash(7), (await Store.GetCanonicalAsync(7, Token))?.Hash);
 
-        Assert.True(await Store.RepointAsync([.. fork.Items(7, 9).Select(i => i.Block.Id)], TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync([.. fork.Items(7, 9).Select(i => i.Block.Id)], TrustRank.Signed, Token));
         for (ulong number = 7; number <= 9; number++)
         {
             Assert.Equal(
@@ -205,7 +205,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         }
 
         Assert.Equal(fork.Hash(9), Assert.Single(await Islands(Everything, TrustRank.Signed)).LastHash);
-        Assert.True(await Store.RepointAsync([.. Chain.Items(7, 9).Select(i => i.Block.Id)], TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync([.. Chain.Items(7, 9).Select(i => i.Block.Id)], TrustRank.Signed, Token));
         Assert.Equal(Chain.Hash(9), Assert.Single(await Islands(Everything, TrustRank.Signed)).LastHash);
         Assert.Equal(8, await Store.CountAsync(Token));
     }
@@ -219,7 +219,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         await Store.AppendAsync([Chain.Item(7, TrustRank.Signed), Chain.Item(8, stands), Fork.Item(7, TrustRank.Signed)], Token);
         if (isStored) await Store.AppendAsync([Fork.Item(8, TrustRank.Signed)], Token);
-        Assert.False(await Store.RepointAsync([Fork.Block(7).Id, Fork.Block(8).Id], rank, Token));
+        Assert.False(await Store.SetCanonicalAsync([Fork.Block(7).Id, Fork.Block(8).Id], rank, Token));
         Assert.Equal(
             (Chain.Hash(7), Chain.Hash(8)), (
                 (await Store.GetCanonicalAsync(7, Token))?.Hash, (await Store.GetCanonicalAsync(8, Token))?.Hash));
@@ -245,7 +245,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
             foreach ((AppendItem item, AppendResult result) in items.Zip(results).OrderBy(static i => i.First.Block.Number))
             {
                 (StoredBlock block, TrustRank rank) = item;
-                Placement put = LinkRules.Place(
+                Placement put = CanonicalAppendRules.Place(
                     block.Hash, block.ParentHash, rank, At(block.Number), At(block.Number - 1), At(block.Number + 1));
                 if (put.IsCanonical) canonical[block.Number] = new CanonicalRow(block.Hash, block.ParentHash, put.Rank);
                 Assert.Equal(new AppendResult(block.Id, stored.Add(block.Hash), put.Conflict, put.Replaced), result);
@@ -333,7 +333,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         await Store.AppendAsync([.. Chain.Items(10, 12), .. Fork.Items(13, 15)], Token);   // these are in doubt
         Assert.Equal(
-            [Linked(10, 12), new Island(new BlockRange(13, 15), Fork.Hash(15), Fork.Hash(12))], await Islands(Everything));
+            [Linked(10, 12), new BlockRun(new BlockRange(13, 15), Fork.Hash(15), Fork.Hash(12))], await Islands(Everything));
     }
 
     [Fact]
@@ -424,7 +424,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         TestChain fork = new(2, trunk: 1, splitAt: 12);
         await Store.AppendAsync([fork.Item(12, TrustRank.Signed), fork.Item(13, TrustRank.Caller)], Token);
         Assert.Equal(fork.Hash(12), (await Store.GetAsync(12, TrustRank.Signed, Token))?.Hash);
-        Assert.True(await Store.RepointAsync([.. Chain.Items(12, 14).Select(i => i.Block.Id)], TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync([.. Chain.Items(12, 14).Select(i => i.Block.Id)], TrustRank.Signed, Token));
         Assert.Equal([Linked(10, 15)], await Islands(Everything, TrustRank.Signed));
     }
 
@@ -517,7 +517,7 @@ public abstract class BlockStoreContract : IAsyncLifetime
         }));
         do
         {
-            foreach (Island island in await Islands(Everything))
+            foreach (BlockRun island in await Islands(Everything))
             {
                 Assert.Equal(0ul, island.Range.First % size);
                 Assert.Equal(size - 1ul, island.Range.Last % size);
@@ -543,10 +543,10 @@ public abstract class BlockStoreContract : IAsyncLifetime
         return bytes;
     }
 
-    private Island Linked(ulong first, ulong last) =>
+    private BlockRun Linked(ulong first, ulong last) =>
         new(new BlockRange(first, last), Chain.Hash(last), first == 0 ? default : Chain.Hash(first - 1));
 
-    private async Task<IReadOnlyList<Island>> Islands(BlockRange range, TrustRank rankMin = TrustRank.None) =>
+    private async Task<IReadOnlyList<BlockRun>> Islands(BlockRange range, TrustRank rankMin = TrustRank.None) =>
         await Store.GetIslandsAsync(range, rankMin, Token);
 
     private async Task<IEnumerable<ulong>> ReadNumbers(BlockRange range, int countMax, long bytesMax) =>
@@ -567,12 +567,12 @@ public abstract class BlockStoreContract : IAsyncLifetime
         await heads.LowerAsync(new BlockRange(8, ulong.MaxValue), TrustRank.None);
         Assert.Null(await heads.FindBelowAsync(Chain.Block(9).Id, 9, TrustRank.Signed));
         Assert.Equal(Chain.Block(2).Id, await heads.FindBelowAsync(Chain.Block(9).Id, 3, TrustRank.None));
-        Assert.Null(await heads.ShowAsync([Chain.Block(8).Id, Chain.Block(9).Id]));
+        Assert.Null(await heads.MakeCanonicalAsync([Chain.Block(8).Id, Chain.Block(9).Id]));
         Assert.Equal(Chain.Block(2).Id, await heads.FindBelowAsync(Chain.Block(9).Id, 3, TrustRank.Signed));
 
         await Store.AppendAsync([new(Fork.Block(9), TrustRank.Signed)], Token);
         await heads.RaiseAsync(new Anchor(Chain.Block(9).Id, TrustRank.Finalized));
-        Assert.Equal(TrustRank.Finalized, (await heads.ShowAsync([Fork.Block(9).Id]))?.Rank);
+        Assert.Equal(TrustRank.Finalized, (await heads.MakeCanonicalAsync([Fork.Block(9).Id]))?.Rank);
     }
 
     private sealed class TestHeadStore(IBlockStore store) : HeadStore(store, Networks.OpMainnet)

@@ -1,8 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -73,7 +74,7 @@ public sealed class CrashTests : IDisposable
                 MovesLog = false,
                 PayloadFileBytes = 40_000,
             });
-        using LogMover mover = new(Path.Combine(live, "blocks.db"), TimeSpan.Zero);
+        using WalCheckpointer mover = new(Path.Combine(live, "blocks.db"), TimeSpan.Zero);
         Image synced = Image.Take(live), before = synced;
         ulong last = Top;
         for (int group = 0; group < groups; group++)
@@ -99,7 +100,7 @@ public sealed class CrashTests : IDisposable
             if (random.Next(3) > 0) continue;
 
             // The log is synced, then copied into the database.
-            mover.Move();
+            mover.Checkpoint();
             synced = Image.Take(live);
             await AssertKeptAsync(synced with { Blocks = Tear(after.Blocks, synced.Blocks, random) }, first, first);
             copiesTorn++;
@@ -126,14 +127,14 @@ public sealed class CrashTests : IDisposable
         OldStore.Make(live, 2, _chain.Items(first, Top), []);
         await using DataDirectory directory = DataDirectory.OpenWriter(live, TestChain.Identity, options);
         Image before = Image.Take(live);
-        while (await directory.Blocks.TidyOnceAsync(Token))
+        while (await directory.Blocks.CompactOnceAsync(Token))
         {
             Image after = Image.Take(live);
             (before with { Payloads = after.Payloads }).Restore(torn, live);
             await using (DataDirectory restored = DataDirectory.OpenWriter(torn, TestChain.Identity, options))
             {
                 await AssertIntactAsync(restored, first, first);
-                await restored.Blocks.TidyAsync(Token);
+                await restored.Blocks.CompactAsync(Token);
                 await AssertIntactAsync(restored, first, first);
             }
 
@@ -186,8 +187,8 @@ public sealed class CrashTests : IDisposable
     {
         StoreProbe probe = new(directory.Blocks);
         Assert.Null(await directory.Blocks.CheckIntegrityAsync(Token));
-        IReadOnlyList<Island> islands = await directory.Blocks.GetIslandsAsync(new BlockRange(0, Top + 10), TrustRank.Caller, Token);
-        Island island = Assert.Single(islands);
+        IReadOnlyList<BlockRun> islands = await directory.Blocks.GetIslandsAsync(new BlockRange(0, Top + 10), TrustRank.Caller, Token);
+        BlockRun island = Assert.Single(islands);
         Assert.Equal(Top, island.Range.Last);
         if (lowestPossible is { } possible) Assert.Contains(island.Range.First, (ulong[])[lowest, possible]);
         else Assert.InRange(island.Range.First, 0ul, lowest);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.TestKit;
 using Xunit;
 
@@ -180,7 +180,7 @@ public sealed class DataDirectoryTests : IDisposable
             Assert.Equal(5, await reader.Blocks.CountAsync(Token));
         }
         await using DataDirectory last = DataDirectory.OpenReader(_temp.Path);
-        IReadOnlyList<Island> islands = await last.Blocks.GetIslandsAsync(new BlockRange(0, 100), TrustRank.Caller, Token);
+        IReadOnlyList<BlockRun> islands = await last.Blocks.GetIslandsAsync(new BlockRange(0, 100), TrustRank.Caller, Token);
         Assert.Equal(new BlockRange(1, 5), Assert.Single(islands).Range);
     }
 

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -87,7 +87,7 @@ public sealed class DiskFullTests : IDisposable
         SqliteBlockStore store = directory.Blocks;
         Assert.Null(await store.CheckIntegrityAsync(Token));
         Assert.Equal((long)range.Count, await store.CountAsync(Token));
-        IReadOnlyList<Island> islands = await store.GetIslandsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.Caller, Token);
+        IReadOnlyList<BlockRun> islands = await store.GetIslandsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.Caller, Token);
         Assert.Equal(range, Assert.Single(islands).Range);
         IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(range, TrustRank.None, int.MaxValue, long.MaxValue, Token);
         Assert.Equal(range.Count, (ulong)blocks.Count);

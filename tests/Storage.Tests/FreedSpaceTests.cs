@@ -1,6 +1,7 @@
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Storage.Tests;
@@ -106,7 +107,7 @@ public sealed class FreedSpaceTests : IDisposable
             await cut.Blocks.PruneBelowAsync(195, Token);
         using (Database former = Database.OpenWriter(_temp.File("blocks.db"), TimeSpan.Zero))
             former.Execute("ALTER TABLE files DROP COLUMN total; PRAGMA user_version = 4");
-        Assert.Contains(new StoredFile("blocks.db", 4, 5, 0), StoredFile.List(new DataPlaces(_temp.Path, [])));
+        Assert.Contains(new StoredFile("blocks.db", 4, 5, 0), StoredFile.List(new DataPaths(_temp.Path, [])));
 
         await using DataDirectory next = Open(Small);
         await TestTime.UntilAsync(() => Task.FromResult(Payloads()), static p => p < 200_000);
@@ -126,7 +127,7 @@ public sealed class FreedSpaceTests : IDisposable
                 await directory.Blocks.AppendAsync([.. Large(next, next + 4), .. Large(upper, upper + 5)], Token);
         });
         await directory.Blocks.PruneBelowAsync(1_000, Token);
-        await directory.Blocks.TidyAsync(Token);
+        await directory.Blocks.CompactAsync(Token);
         Assert.InRange(Payloads(), 1, 4_000_000);
         await directory.Blocks.AppendAsync(Large(upper, upper + 49), Token);
         await AssertHoldsAsync(directory.Blocks, 1_000, upper + 49);
@@ -150,7 +151,7 @@ public sealed class FreedSpaceTests : IDisposable
 
         await directory.Blocks.PruneBelowAsync(50, Token);
         int steps = 0;
-        while (await directory.Blocks.TidyOnceAsync(Token)) Assert.InRange(++steps, 0, 10);
+        while (await directory.Blocks.CompactOnceAsync(Token)) Assert.InRange(++steps, 0, 10);
         Assert.Null(await directory.Blocks.CheckIntegrityAsync(Token));
     }
 
@@ -182,11 +183,11 @@ public sealed class FreedSpaceTests : IDisposable
         using Database reader = Database.OpenReader(writer.File, TimeSpan.Zero);
         reader.Execute("BEGIN");
         reader.Scalar("SELECT count(*) FROM t");
-        using LogBound log = new(writer, new StorageOptions { LogBytesMax = 1 << 20, MovesLog = false });
+        using WalSizeLimiter log = new(writer, new StorageOptions { LogBytesMax = 1 << 20, MovesLog = false });
         for (int i = 0; i < 160; i++)
         {
             writer.Execute("INSERT INTO t VALUES (zeroblob(100000))");
-            log.Keep();
+            log.Enforce();
         }
 
         Assert.InRange(log.Waits, 1, 5);   // at 1, 2, 4, 8 and 16 MB

@@ -1,6 +1,6 @@
 using OpSync.Storage.Schema;
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests;

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -45,13 +45,13 @@ public abstract class OneChainContract : IAsyncLifetime
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(Split, 43, TrustRank.Signed), Token);
-        Assert.True(await Store.RepointAsync(Ids(_new, Split, 40), TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync(Ids(_new, Split, 40), TrustRank.Signed, Token));
         Assert.Equal([(1, 43)], await RunsAsync(TrustRank.Signed));
         Assert.Equal(_new.Block(43).Id, await Store.GetHeadAsync(TrustRank.Signed, Token));
-        BranchChange change = Assert.Single(await Store.ReadChangesAsync(0, Token));
+        StoredReorg change = Assert.Single(await Store.ReadChangesAsync(0, Token));
         Assert.Equal(
             (Split, _old.Hash(Split - 1), _old.Block(40).Id, _new.Block(43).Id),
-            (change.First, change.Parent, change.Left, change.Taken));
+            (change.First, change.Parent, change.OldHead, change.NewHead));
         Assert.Empty(await Store.ReadChangesAsync(change.Sequence, Token));
     }
 
@@ -60,16 +60,16 @@ public abstract class OneChainContract : IAsyncLifetime
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(Split, 30, TrustRank.Safe), Token);
-        Assert.True(await Store.RepointAsync(Ids(_new, Split, 30), TrustRank.Safe, Token));
+        Assert.True(await Store.SetCanonicalAsync(Ids(_new, Split, 30), TrustRank.Safe, Token));
         Assert.Equal([(1, 30)], await RunsAsync(TrustRank.Signed));
-        BranchChange change = Assert.Single(await Store.ReadChangesAsync(0, Token));
-        Assert.Equal((Split, _old.Block(40).Id, _new.Block(30).Id), (change.First, change.Left, change.Taken));
+        StoredReorg change = Assert.Single(await Store.ReadChangesAsync(0, Token));
+        Assert.Equal((Split, _old.Block(40).Id, _new.Block(30).Id), (change.First, change.OldHead, change.NewHead));
 
         // Its next blocks are simply more of the chain, and the old branch can come back.
         await Store.AppendAsync(_new.Items(31, 33, TrustRank.Signed), Token);
         Assert.Equal([(1, 33)], await RunsAsync(TrustRank.Signed));
         await Store.LowerRankAsync(Everything, TrustRank.Signed, Token);
-        Assert.True(await Store.RepointAsync(Ids(_old, Split, 40), TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync(Ids(_old, Split, 40), TrustRank.Signed, Token));
         Assert.Equal(_old.Block(40).Id, await Store.GetHeadAsync(TrustRank.Signed, Token));
         Assert.Equal(2, (await Store.ReadChangesAsync(0, Token)).Count);
     }
@@ -79,13 +79,13 @@ public abstract class OneChainContract : IAsyncLifetime
     {
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync(_new.Items(30, 40, TrustRank.Configured), Token);
-        Assert.True(await Store.RepointAsync(Ids(_new, 30, 40), TrustRank.Configured, Token));
+        Assert.True(await Store.SetCanonicalAsync(Ids(_new, 30, 40), TrustRank.Configured, Token));
         Assert.Equal([(1, 28), (30, 40)], await RunsAsync(TrustRank.Signed));
         Assert.Equal([(1, 29), (30, 40)], await RunsAsync(TrustRank.Doubted));
         Assert.Equal(29UL, Assert.Single(await Store.ReadChangesAsync(0, Token)).First);
 
         await Store.AppendAsync(_new.Items(Split, 29, TrustRank.Signed), Token);
-        Assert.True(await Store.RepointAsync(Ids(_new, Split, 29), TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync(Ids(_new, Split, 29), TrustRank.Signed, Token));
         Assert.Equal([(1, 40)], await RunsAsync(TrustRank.Signed));
     }
 
@@ -98,7 +98,7 @@ public abstract class OneChainContract : IAsyncLifetime
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.AppendAsync([_old.Item(safe, TrustRank.Safe)], Token);
         await Store.AppendAsync(_new.Items(Split, 40, TrustRank.Signed), Token);
-        Assert.Equal(isDone, await Store.RepointAsync(Ids(_new, Split, top), TrustRank.Signed, Token));
+        Assert.Equal(isDone, await Store.SetCanonicalAsync(Ids(_new, Split, top), TrustRank.Signed, Token));
         Assert.Equal([(1, 40)], await RunsAsync(TrustRank.Signed));
         Assert.Equal(isDone ? 1 : 0, (await Store.ReadChangesAsync(0, Token)).Count);
     }
@@ -109,20 +109,20 @@ public abstract class OneChainContract : IAsyncLifetime
         await Store.AppendAsync(_old.Items(1, 40, TrustRank.Signed), Token);
         await Store.LowerRankAsync(new BlockRange(30, ulong.MaxValue), TrustRank.None, Token);
         await Store.LowerRankAsync(new BlockRange(30, ulong.MaxValue), TrustRank.Caller, Token);
-        BranchChange change = Assert.Single(await Store.ReadChangesAsync(0, Token));
-        Assert.Equal((30UL, _old.Block(40).Id, _old.Block(29).Id), (change.First, change.Left, change.Taken));
+        StoredReorg change = Assert.Single(await Store.ReadChangesAsync(0, Token));
+        Assert.Equal((30UL, _old.Block(40).Id, _old.Block(29).Id), (change.First, change.OldHead, change.NewHead));
     }
 
     [Fact]
     public async Task Latest_changes_are_kept()
     {
         await Store.AppendAsync([.. _old.Items(20, 22, TrustRank.Signed), .. _new.Items(Split, 22, TrustRank.Signed)], Token);
-        for (int i = 0; i < BranchChange.KeptMax + 5; i++)
-            Assert.True(await Store.RepointAsync(Ids(i % 2 == 0 ? _new : _old, Split, 22), TrustRank.Signed, Token));
-        IReadOnlyList<BranchChange> kept = await Store.ReadChangesAsync(0, Token);
-        Assert.Equal(BranchChange.KeptMax, kept.Count);
+        for (int i = 0; i < StoredReorg.KeptMax + 5; i++)
+            Assert.True(await Store.SetCanonicalAsync(Ids(i % 2 == 0 ? _new : _old, Split, 22), TrustRank.Signed, Token));
+        IReadOnlyList<StoredReorg> kept = await Store.ReadChangesAsync(0, Token);
+        Assert.Equal(StoredReorg.KeptMax, kept.Count);
         Assert.Equal(kept.OrderBy(static c => c.Sequence), kept);
-        Assert.Equal(_new.Block(22).Id, kept[^1].Taken);
+        Assert.Equal(_new.Block(22).Id, kept[^1].NewHead);
     }
 
     /// <summary>Whoever writes, in whatever order: no reader meets two neighbours that do not link, and whoever hears of all
@@ -150,7 +150,7 @@ public abstract class OneChainContract : IAsyncLifetime
                 case 1:
                     await Store.LowerRankAsync(new BlockRange(first, last), lowered[random.Next(lowered.Length)], Token);
                     break;
-                case 2 or 3: await Store.RepointAsync(Ids(chain, first, last), rank, Token); break;
+                case 2 or 3: await Store.SetCanonicalAsync(Ids(chain, first, last), rank, Token); break;
                 case 4 when random.Next(4) == 0:
                     await Store.PruneBelowAsync(first, Token);
                     foreach (ulong number in copy.Keys.Where(n => n < first).ToArray()) copy.Remove(number);
@@ -158,7 +158,7 @@ public abstract class OneChainContract : IAsyncLifetime
                 default: await Store.AppendAsync(chain.Items(first, last, rank), Token); break;
             }
 
-            foreach (BranchChange change in await Store.ReadChangesAsync(seen, Token))
+            foreach (StoredReorg change in await Store.ReadChangesAsync(seen, Token))
             {
                 foreach (ulong number in copy.Keys.Where(n => n >= change.First).ToArray()) copy.Remove(number);
                 seen = change.Sequence;

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -85,11 +85,11 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
     public async Task A_chain_is_cut_where_blocks_and_receipts_together_have_so_many_bytes()
     {
         await Blocks.AppendAsync(Chain.Items(1, 1_000), Token);
-        long blocks = (await Blocks.GetRoomAsync(Token)).Bytes;
+        long blocks = (await Blocks.GetUsageAsync(Token)).Bytes;
         Assert.Equal(await Blocks.FindCutAsync(blocks / 2, Token), await FindCutAsync(blocks / 2));
         await Store.AppendAsync([.. Enumerable.Range(1, 1_000).Select(static n => Make(Chain, (ulong)n))], 1_000, Token);
         long all = blocks + await Store.SizeFromAsync(0, Token);
-        Assert.Equal(all - blocks, (await Blocks.GetRoomAsync(Token)).ReceiptBytes);
+        Assert.Equal(all - blocks, (await Blocks.GetUsageAsync(Token)).ReceiptBytes);
         ulong cut = await FindCutAsync(all / 2);
         Assert.InRange(cut, 450ul, 550ul);
         Assert.Equal(0ul, await FindCutAsync(all));
@@ -97,7 +97,7 @@ public abstract class ReceiptStoreContract : IAsyncLifetime
 
     private async Task<ulong> FindCutAsync(long bytes)
     {
-        SizeCut cut = new(bytes, await Store.SizeFromAsync(0, Token));
+        SizeRetentionSearch cut = new(bytes, await Store.SizeFromAsync(0, Token));
         ulong end;
         do end = await Blocks.FindCutAsync(cut.Blocks, Token);
         while (cut.Take(end, await Store.SizeFromAsync(end, Token)));

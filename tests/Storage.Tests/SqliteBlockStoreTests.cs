@@ -1,5 +1,5 @@
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -53,7 +53,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         items[30] = items[30] with { Rank = TrustRank.Caller };
         string path = _temp.File("old");
         OldStore.Make(path, version, items, besides: [Fork.Item(9)]);
-        Island[] islands = [Linked(1, 20), Forked(21), Linked(22, 60)];
+        BlockRun[] islands = [Linked(1, 20), Forked(21), Linked(22, 60)];
 
         await using (DataDirectory reader = DataDirectory.OpenReader(path))
         {
@@ -61,7 +61,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
 
             // It was opened before a writer of this version, and goes on beside it.
             await using DataDirectory beside = OpenOld();
-            await beside.Blocks.TidyAsync(Token);
+            await beside.Blocks.CompactAsync(Token);
             await AssertHoldsAsync(reader.Blocks);
         }
 
@@ -81,7 +81,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
             Assert.Equal(islands, await store.GetIslandsAsync(new BlockRange(0, ulong.MaxValue), TrustRank.None, Token));
             Assert.Equal(items[^1].Block.Id, await store.GetHeadAsync(TrustRank.Configured, Token));
             List<StoredBlock> blocks = [];
-            foreach (Island island in islands)
+            foreach (BlockRun island in islands)
             {
                 BlockRange rest = new(island.Range.First, 60);   // a page ends where the chain does
                 blocks.AddRange(await store.ReadAsync(rest, TrustRank.None, 99, long.MaxValue, Token));
@@ -104,7 +104,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         await using (DataDirectory writer = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { MovesPayloads = false }))
         {
-            while (await writer.Blocks.TidyOnceAsync(Token)) most = Math.Max(most, TempDirectory.DiskUse(path));
+            while (await writer.Blocks.CompactOnceAsync(Token)) most = Math.Max(most, TempDirectory.DiskUse(path));
             Assert.Null(await writer.Blocks.CheckIntegrityAsync(Token));
             Assert.Equal(2_500, await writer.Blocks.CountAsync(Token));
         }
@@ -137,7 +137,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         await using DataDirectory writer = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { MovesPayloads = false, PayloadBytesMax = 1 });
         await writer.Blocks.PruneBelowAsync(1_490, Token);
-        await Assert.ThrowsAsync<StoreFullException>(async () => await writer.Blocks.TidyOnceAsync(Token));
+        await Assert.ThrowsAsync<StoreFullException>(async () => await writer.Blocks.CompactOnceAsync(Token));
         Assert.InRange(TempDirectory.DiskUse(path), 0, before / 4);
     }
 
@@ -199,7 +199,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
 
         // A file of which little is left is given up, and what is left moves.
         await store.PruneBelowAsync(98, Token);
-        await store.TidyAsync(Token);
+        await store.CompactAsync(Token);
         Assert.InRange(Payloads(), full / 2, (full / 2) + 100_000);
         Assert.Null(await store.CheckIntegrityAsync(Token));
         foreach (StoredBlock block in await store.ReadAsync(new BlockRange(98, 199), TrustRank.None, 999, long.MaxValue, Token))
@@ -212,12 +212,12 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
     public async Task Cut_leaves_as_many_bytes_as_it_is_asked_for()
     {
         await Store.AppendAsync([.. Large(1, 30), Fork.Item(7), .. Chain.Items(31, 60)], Token);
-        long all = (await Store.GetRoomAsync(Token)).Bytes;
+        long all = (await Store.GetUsageAsync(Token)).Bytes;
         Assert.Equal(0ul, await Store.FindCutAsync(all, Token));
         Assert.Equal(11ul, await Store.FindCutAsync(all - 300_000 - Fork.Block(7).Wire.Length, Token));
         Assert.Equal(12ul, await Store.FindCutAsync(all - 300_001 - Fork.Block(7).Wire.Length, Token));
         await Store.PruneBelowAsync(11, Token);
-        Assert.Equal(all - 300_000 - Fork.Block(7).Wire.Length, (await Store.GetRoomAsync(Token)).Bytes);
+        Assert.Equal(all - 300_000 - Fork.Block(7).Wire.Length, (await Store.GetUsageAsync(Token)).Bytes);
     }
 
     /// <summary>Their size is that of pages, which hold more than blocks.</summary>
@@ -229,7 +229,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         await using DataDirectory writer = DataDirectory.OpenWriter(
             path, TestChain.Identity, new StorageOptions { MovesPayloads = false });
         Assert.Equal(0ul, await writer.Blocks.FindCutAsync(30 * 30_000, Token));
-        await writer.Blocks.TidyAsync(Token);
+        await writer.Blocks.CompactAsync(Token);
         Assert.Equal(31ul, await writer.Blocks.FindCutAsync(30 * 30_000, Token));
     }
 
@@ -248,7 +248,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
             {
                 case 0: await Store.RaiseRankAsync(new Anchor(last, chain.Hash(last), rank), first, Token); break;
                 case 1: await Store.LowerRankAsync(new BlockRange(first, last), (TrustRank)random.Next(3), Token); break;
-                case 2: await Store.RepointAsync([chain.Block(first).Id, chain.Block(first + 1).Id], rank, Token); break;
+                case 2: await Store.SetCanonicalAsync([chain.Block(first).Id, chain.Block(first + 1).Id], rank, Token); break;
                 case 3 when random.Next(5) == 0: await Store.PruneBelowAsync((ulong)random.Next(60), Token); break;
                 case 4: await Store.AppendAsync([chain.Item(first, rank), chain.Item(last + 30, rank)], Token); break;
                 default: await Store.AppendAsync(chain.Items(first, last, rank), Token); break;
@@ -258,26 +258,26 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
             BlockRange part = new(first, last + 10);
             foreach (TrustRank rankMin in (TrustRank[])[TrustRank.None, .. ranks])
             {
-                List<Island> expected = await WalkAsync(part, rankMin);
-                IReadOnlyList<Island> found = await Store.GetIslandsAsync(part, rankMin, Token);
+                List<BlockRun> expected = await WalkAsync(part, rankMin);
+                IReadOnlyList<BlockRun> found = await Store.GetIslandsAsync(part, rankMin, Token);
                 Assert.True(expected.SequenceEqual(found),
                     $"Round {round}, {part}, {rankMin}: {Text(found)}, not {Text(expected)}");
             }
         }
     }
 
-    private static string Text(IEnumerable<Island> islands) => string.Join(' ', islands.Select(static i => i.Range));
+    private static string Text(IEnumerable<BlockRun> islands) => string.Join(' ', islands.Select(static i => i.Range));
 
     /// <summary>Islands as the heights tell them one by one.</summary>
-    private async Task<List<Island>> WalkAsync(BlockRange range, TrustRank rankMin)
+    private async Task<List<BlockRun>> WalkAsync(BlockRange range, TrustRank rankMin)
     {
-        List<Island> islands = [];
+        List<BlockRun> islands = [];
         for (ulong number = range.First; number <= range.Last; number++)
         {
             if (await Store.GetAsync(number, rankMin, Token) is not { } block) continue;
             if (islands is [.., { } open] && open.Range.Last == number - 1 && open.LastHash == block.ParentHash)
                 islands[^1] = open with { Range = new BlockRange(open.Range.First, number), LastHash = block.Hash };
-            else islands.Add(new Island(new BlockRange(number, number), block.Hash, block.ParentHash));
+            else islands.Add(new BlockRun(new BlockRange(number, number), block.Hash, block.ParentHash));
         }
 
         return islands;
@@ -358,7 +358,7 @@ public sealed class SqliteBlockStoreTests : BlockStoreContract
         }
     }
 
-    private Island Linked(ulong first, ulong last) => new(new BlockRange(first, last), Chain.Hash(last), Chain.Hash(first - 1));
+    private BlockRun Linked(ulong first, ulong last) => new(new BlockRange(first, last), Chain.Hash(last), Chain.Hash(first - 1));
 
-    private Island Forked(ulong number) => new(new BlockRange(number, number), Fork.Hash(number), Fork.Hash(number - 1));
+    private BlockRun Forked(ulong number) => new(new BlockRange(number, number), Fork.Hash(number), Fork.Hash(number - 1));
 }

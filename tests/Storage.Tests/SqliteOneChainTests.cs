@@ -1,4 +1,4 @@
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests;

@@ -1,5 +1,5 @@
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -34,7 +34,7 @@ public sealed class SqliteReceiptStoreTests : ReceiptStoreContract
         await Blocks.Receipts!.AppendAsync([item], 5, Token);
         Assert.Equal([item.List.ToArray()], await reader.Blocks.Receipts.ReadAsync([item.Block], 1, Token));
         Assert.Contains(
-            StoredFile.List(new DataPlaces(_temp.Path, [])), static f => f.Name == "receipts.db" && f.Schema == f.Newest);
+            StoredFile.List(new DataPaths(_temp.Path, [])), static f => f.Name == "receipts.db" && f.Schema == f.Newest);
 
         // An older version leaves it alone; whoever deletes it loses nothing that cannot be fetched again.
         await reader.DisposeAsync();

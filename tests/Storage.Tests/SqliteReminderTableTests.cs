@@ -1,5 +1,5 @@
 using OpSync.Storage.GrainStorage;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using Xunit;
 
 namespace OpSync.Storage.Tests;

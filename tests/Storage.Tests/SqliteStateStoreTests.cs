@@ -1,4 +1,4 @@
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 
 namespace OpSync.Storage.Tests;
 

@@ -1,6 +1,6 @@
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
-using OpSync.Sync.Accounts;
+using OpSync.StorageCrashHost;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 using Xunit;
 

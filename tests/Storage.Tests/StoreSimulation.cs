@@ -1,7 +1,7 @@
 using OpSync.Storage.Payloads;
 using OpSync.Storage.Schema;
 using OpSync.Storage.Sqlite;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests;
@@ -190,7 +190,7 @@ internal sealed class StoreSimulation : IDisposable
     {
         try
         {
-            for (int steps = 0; Writer.Tidy(); steps++) Require(steps < 200, "moving does not end");
+            for (int steps = 0; Writer.Compact(); steps++) Require(steps < 200, "moving does not end");
         }
         catch (StoreFullException) when (!_disk.HasFailed)
         {
@@ -208,7 +208,7 @@ internal sealed class StoreSimulation : IDisposable
         if (_backup is not null) return;
         Count("backup");
         string scratch = Directory.CreateDirectory(Path.Combine(_root, "scratch")).FullName;
-        _backup = (DirectorySnapshot.Take(new DataPlaces(_disk.Place, []), scratch), [.. _acknowledged]);
+        _backup = (DirectorySnapshot.Take(new DataPaths(_disk.Place, []), scratch), [.. _acknowledged]);
     }
 
     /// <summary>The files are read long after the snapshot was taken.</summary>
@@ -267,7 +267,7 @@ internal sealed class StoreSimulation : IDisposable
             Require(reader.Count() == _acknowledged.Count, $"{reader.Count()} blocks are there, not {_acknowledged.Count}");
         }
 
-        if (!_writer.IsTidy) Tidy();
+        if (!_writer.IsCompacted) Tidy();
     }
 
     /// <summary>What a reader has seen counts as acknowledged: nobody fetches it again.</summary>

@@ -1,6 +1,6 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage.Tests;
 

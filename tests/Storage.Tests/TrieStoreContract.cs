@@ -1,6 +1,6 @@
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Codec.StateTrie;
+using OpSync.Sync.StateSync;
 using Xunit;
 
 namespace OpSync.Storage.Tests;

@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 
 namespace OpSync.Storage.Tests;
 
-/// <summary>Runs tests/StorageWriter as a process of its own.</summary>
+/// <summary>Runs tests/StorageCrashHost as a process of its own.</summary>
 internal static class WriterProcess
 {
     public readonly record struct Outcome(int ExitCode, string Output, string Error);

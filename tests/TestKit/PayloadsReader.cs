@@ -43,7 +43,7 @@ public ref struct PayloadsReader
         ReadOnlySpan<byte> signature = default;
         while (!_ended)
         {
-            int wanted = _frames.Wanted;
+            int wanted = _frames.BytesNeeded;
             if (_rest.Length < wanted) return Stop(BulkFault.Truncated);
             ReadOnlySpan<byte> part = _rest[..wanted];
             _rest = _rest[wanted..];

@@ -189,7 +189,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
         string root = version.HasEnvelope() ? $",\"parentBeaconBlockRoot\":{parameters[2].GetRawText()}" : "";
         using JsonDocument envelope = JsonDocument.Parse($"{{\"executionPayload\":{payload.GetRawText()}{root}}}");
         return PayloadJson.ReadEnvelope(envelope.RootElement, _chain, out ExecutionPayload read, out _) is { } fault
-            ? Result(Status(new NodeAnswer(NodeStatusCode.Invalid, fault)))
+            ? Result(Status(new NodeRpcResponse(NodeStatusCode.Invalid, fault)))
             : Result(Status(Model.NewPayload(new BlockId(read.BlockNumber, read.BlockHash), read.ParentHash)));
     }
 
@@ -202,12 +202,12 @@ public sealed class ScriptedEngine : IAsyncDisposable
         }
 
         Orders++;
-        NodeAnswer answer = Model.Choose(Of("headBlockHash")!.Value, Of("safeBlockHash"), Of("finalizedBlockHash"));
+        NodeRpcResponse answer = Model.Choose(Of("headBlockHash")!.Value, Of("safeBlockHash"), Of("finalizedBlockHash"));
         return answer.Status == NodeStatusCode.BadHeads
             ? Error(-38002, answer.Text) : Result($"{{\"payloadStatus\":{Status(answer)},\"payloadId\":null}}");
     }
 
-    private static string Status(NodeAnswer answer) =>
+    private static string Status(NodeRpcResponse answer) =>
         $"{{\"status\":\"{answer.Status.ToString().ToUpperInvariant()}\",\"latestValidHash\":null,"
         + $"\"validationError\":{(answer.Text.Length == 0 ? "null" : JsonSerializer.Serialize(answer.Text))}}}";
 

@@ -1,6 +1,6 @@
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 
 namespace OpSync.TestKit;
 
@@ -31,7 +31,7 @@ public sealed class TestState
     public Hash32 Root { get; private set; }
 
     /// <summary>The nodes and codes of all roots so far, as a source has them.</summary>
-    public Dictionary<PieceKey, byte[]> Items { get; } = [];
+    public Dictionary<StateItemKey, byte[]> Items { get; } = [];
 
     /// <summary>Gives some accounts another nonce or more storage, as blocks do.</summary>
     public void Change(int accounts)
@@ -59,13 +59,13 @@ public sealed class TestState
     public static int Count(Hash32 root, IReadOnlyDictionary<Hash32, byte[]> store)
     {
         HashSet<Hash32> seen = [];
-        Walk(new PieceKey(root, IsCode: false), 0, isStorage: false);
+        Walk(new StateItemKey(root, IsCode: false), 0, isStorage: false);
         return seen.Count;
 
-        void Walk(PieceKey key, int depth, bool isStorage)
+        void Walk(StateItemKey key, int depth, bool isStorage)
         {
-            if (key.Hash == StateAccount.EmptyRoot || !seen.Add(key.Stored)) return;
-            Check(store.TryGetValue(key.Stored, out byte[]? bytes), $"{key} is missing.");
+            if (key.Hash == StateAccount.EmptyRoot || !seen.Add(key.StoreKey)) return;
+            Check(store.TryGetValue(key.StoreKey, out byte[]? bytes), $"{key} is missing.");
             if (key.IsCode) return;
             Check(TrieNodeView.TryRead(bytes, depth, out TrieNodeView view), $"{key} is no node.");
             Visit(view, depth, isStorage);
@@ -77,8 +77,8 @@ public sealed class TestState
             {
                 if (isStorage) return;
                 Check(StateAccount.TryRead(view.Value, out StateAccount account), "A leaf is no account.");
-                Walk(new PieceKey(account.StorageRoot, IsCode: false), 0, isStorage: true);
-                if (account.HasCode) Walk(new PieceKey(account.CodeHash, IsCode: true), 0, isStorage: true);
+                Walk(new StateItemKey(account.StorageRoot, IsCode: false), 0, isStorage: true);
+                if (account.HasCode) Walk(new StateItemKey(account.CodeHash, IsCode: true), 0, isStorage: true);
                 return;
             }
 
@@ -86,7 +86,7 @@ public sealed class TestState
             {
                 TrieChild child = view.Kind == TrieNodeKind.Branch ? view.ChildAt(i) : view.Child;
                 int below = depth + Math.Max(1, view.PathLength);
-                if (child.IsHash) Walk(new PieceKey(child.Hash, IsCode: false), below, isStorage);
+                if (child.IsHash) Walk(new StateItemKey(child.Hash, IsCode: false), below, isStorage);
                 else if (!child.IsEmpty && TrieNodeView.TryRead(child.Embedded, below, out TrieNodeView embedded))
                     Visit(embedded, below, isStorage);
             }
@@ -117,14 +117,14 @@ public sealed class TestState
     private Hash32 AddCode(byte[] code)
     {
         Hash32 hash = Keccak256.Hash(code);
-        if (code.Length > 0) Items[new PieceKey(hash, IsCode: true)] = code;
+        if (code.Length > 0) Items[new StateItemKey(hash, IsCode: true)] = code;
         return hash;
     }
 
     private void Seal()
     {
         StateTrieBuilder builder = new((in Hash32 hash, ReadOnlySpan<byte> node) =>
-            Items[new PieceKey(hash, IsCode: false)] = node.ToArray());
+            Items[new StateItemKey(hash, IsCode: false)] = node.ToArray());
         Dictionary<Hash32, StateAccount> accounts = [];
         Span<byte> value = stackalloc byte[StateTrieBuilder.ValueSizeMax];
         foreach ((Hash32 key, var account) in _accounts)

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using OpSync.Bench.Gossip;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
@@ -14,6 +13,7 @@ using OpSync.Silo.Hosting;
 using OpSync.Storage;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 
 namespace OpSync.Bench.Micro.Feeding;
 
@@ -54,7 +54,7 @@ internal static class NodeBench
             new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.AddOpSyncSilo(new SiloSettings
         {
-            Chains = [new ServedChain(chain, store.Blocks) { Following = new ChainFollowing { Signer = default(Address) } }],
+            Chains = [new ServedChain(chain, store.Blocks) { Following = new FollowOptions { Signer = default(Address) } }],
             State = store.State,
             Identity = identity,
         });
@@ -112,9 +112,9 @@ internal static class NodeBench
         [.. blocks.Select(static b => new AppendItem(b, TrustRank.Signed))], CancellationToken.None);
 
     private static Task HearAsync(IGrainFactory grains, ChainSpec chain, StoredBlock block) =>
-        grains.GetHeads(chain.ChainId).Heard(
-        new HeardBlocks(
-            [new HeardBlock(new L2BlockRef(block.Id, block.ParentHash, block.Timestamp, null, 0), true, true)], 1, "bench"));
+        grains.GetHeads(chain.ChainId).ReportGossip(
+        new GossipedBlocks(
+            [new GossipedBlock(new L2BlockRef(block.Id, block.ParentHash, block.Timestamp, null, 0), true, true)], 1, "bench"));
 
     private static void Say(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));
 }

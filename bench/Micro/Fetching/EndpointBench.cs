@@ -83,7 +83,7 @@ internal static class EndpointBench
         string directory = Directory.CreateTempSubdirectory("opsync-bench-").FullName;
         try
         {
-            BlockEndpoint endpoint = new(url, AskOrder.Usual, []);
+            BlockEndpoint endpoint = new(url, PeerPreference.Usual, []);
             await using DataDirectory store = DataDirectory.OpenWriter(
                 directory, ChainIdentity.Of(chain.Spec));
             using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
@@ -101,7 +101,7 @@ internal static class EndpointBench
             IChainGrain grain = grains.GetChain(chain.Spec.ChainId);
             await grain.AddPeer(endpoint.Key.Value, [endpoint.Address], configured: true);
             long began = Stopwatch.GetTimestamp();
-            RangePosted posted = await grain.PostRange(new RangePost(1, last.Number, last, TrustRank.Configured, null, 0));
+            RangePostResult posted = await grain.PostRange(new RangePost(1, last.Number, last, TrustRank.Configured, null, 0));
             ISyncRangeGrain range = grains.GetRange(chain.Spec.ChainId, posted.RangeId!);
             while ((await range.GetReport()).State != RangeState.Complete) await Task.Delay(20);
             double rate = last.Number / Stopwatch.GetElapsedTime(began).TotalSeconds;

@@ -138,7 +138,7 @@ internal static class ExecutionBench
         long began = Stopwatch.GetTimestamp();
         TimeSpan worked = Environment.CpuUsage.TotalTime;
         long allocated = GC.GetTotalAllocatedBytes();
-        RangePosted posted = await grain.PostRange(new RangePost(1, last.Number, last, TrustRank.Configured, null, 0));
+        RangePostResult posted = await grain.PostRange(new RangePost(1, last.Number, last, TrustRank.Configured, null, 0));
         ISyncRangeGrain range = grains.GetRange(chain.Spec.ChainId, posted.RangeId!);
         while ((await range.GetReport()).State != RangeState.Complete) await Task.Delay(20);
         double rate = last.Number / Stopwatch.GetElapsedTime(began).TotalSeconds;
@@ -153,11 +153,11 @@ internal static class ExecutionBench
     /// <summary>A client that holds genesis alone.</summary>
     private sealed class NoBlocks(SampleChain chain) : IEthBlocks
     {
-        public HeldBlocks Held => new(0, 0, chain.Spec.Genesis.Hash, chain.Spec.GenesisTime);
+        public ServedBlockRange Served => new(0, 0, chain.Spec.Genesis.Hash, chain.Spec.GenesisTime);
 
-        public ValueTask ReadHeadersAsync(HeadersQuery query, EthAnswer answer, CancellationToken cancellationToken) => default;
+        public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken) => default;
 
-        public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthAnswer answer, CancellationToken cancellationToken) =>
+        public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken) =>
             default;
 
         public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) => default;

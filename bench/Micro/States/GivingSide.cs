@@ -1,16 +1,16 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 using OpSync.Demo.Samples;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
-using OpSync.Silo.Accounts;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Serving;
+using OpSync.Silo.StateSync;
+using OpSync.SimulationKit;
 using OpSync.Storage;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Bench.Micro.States;
 
@@ -64,10 +64,10 @@ internal sealed class GivingSide : IAsyncDisposable
             new StateRoot(block, root));
         ITrieStore store = made._directory.OpenTrie(TrieLinks.Below);
         await store.WantRootAsync(made.Root, default);
-        foreach ((PieceKey Key, byte[] Bytes)[] part in state.Items().Chunk(4_096))
+        foreach ((StateItemKey Key, byte[] Bytes)[] part in state.Items().Chunk(4_096))
         {
             await store.AppendAsync(
-                [.. part.Select(i => new TrieItem(i.Key.Stored, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
+                [.. part.Select(i => new TrieItem(i.Key.StoreKey, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
                 default);
         }
 
@@ -95,7 +95,7 @@ internal sealed class GivingSide : IAsyncDisposable
 
     private async Task AddAsync(ITrieStore store, ServeOptions options, bool isLying)
     {
-        ITrieStore watched = StandIn.Over(store, (method, args) => method.Name == nameof(ITrieStore.GetAsync)
+        ITrieStore watched = StubProxy.Over(store, (method, args) => method.Name == nameof(ITrieStore.GetAsync)
             ? new ValueTask<IReadOnlyList<byte[]?>>(GetAsync((IReadOnlyList<Hash32>)args[0]!)) : null);
         ServedChain chain = new(Chain.Spec, _directory.Blocks)
         {

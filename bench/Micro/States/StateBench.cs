@@ -1,9 +1,9 @@
 using System.Globalization;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 using OpSync.Demo.Samples;
 using OpSync.Storage;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Bench.Micro.States;
 
@@ -57,7 +57,7 @@ internal static class StateBench
         long leaves = 0;
         while (!walk.IsDone && walk.Fault is null)
         {
-            if (walk.Wanted(256) is { Count: > 0 } keys) walk.Take(await store.GetAsync(keys, default));
+            if (walk.NextKeys(256) is { Count: > 0 } keys) walk.Take(await store.GetAsync(keys, default));
             walk.Read(items);
             leaves += items.Count;
             items.Clear();

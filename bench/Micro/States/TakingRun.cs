@@ -4,14 +4,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Accounts;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
 using OpSync.Demo.Samples;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
-using OpSync.Silo.Accounts;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
+using OpSync.Silo.StateSync;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 
@@ -47,7 +47,7 @@ internal static class TakingRun
     {
         SampleChain chain = GivingSide.ChainOf(Hash32.Parse(args[1]));
         SampleBlock block = chain.Blocks(1).Single();
-        BlockFacts facts = block.Facts;
+        BlockInfo facts = block.Facts;
         await using DataDirectory store = DataDirectory.OpenWriter(
             args[0], ChainIdentity.Of(chain.Spec));
         StoredBlock stored = new(facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, block.ToWire());
@@ -73,7 +73,7 @@ internal static class TakingRun
         using Process self = Process.GetCurrentProcess();
         TimeSpan before = self.TotalProcessorTime;
         long began = Stopwatch.GetTimestamp();
-        IStateSyncGrain states = grains.GetStates(chain.Spec.ChainId);
+        IStateSyncGrain states = grains.GetStateSync(chain.Spec.ChainId);
         StateReport report = (await states.Post(facts.Id)).Report!;
         for (; report.State == StateSyncState.Running; report = (await states.List())[0]) await Task.Delay(50);
         TimeSpan took = Stopwatch.GetElapsedTime(began);

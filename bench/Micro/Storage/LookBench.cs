@@ -1,43 +1,43 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.Storage;
 
 /// <summary>Looks at the heads of a stored chain that is kept from its first block on. The sequencer has signed the newest one,
 /// and a source names a safe and a final one. Ranks are left as they are: the grain of the chain gives them.</summary>
-internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32> hashOf) : IHeadRanges
+internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32> hashOf) : IBackfillRanges
 {
     private readonly ChainSpec _chain = new(
         901, new BlockId(0, hashOf(0)), 0, default, ForkSchedule.FromGenesis(Fork.Lagoon), new BlockTime(0, 1_000));
 
     private readonly Instant _now = (Instant)DateTimeOffset.FromUnixTimeSeconds((long)tip);
-    private HeadLook _look = null!;
+    private HeadReconciler _look = null!;
 
     /// <summary>The first look of a process, which knows no block yet.</summary>
     public async Task BeginAsync()
     {
-        ChainFollowing following = new() { Depth = ChainFollowing.All };
-        _look = new HeadLook(_chain, following, new Unranked(store, _chain), this, static _ => default, new HeadRecord(), _now);
-        await _look.HearAsync(Block(tip), _now);
+        FollowOptions following = new() { Depth = FollowOptions.All };
+        _look = new HeadReconciler(_chain, following, new Unranked(store, _chain), this, static _ => default, new PersistedHeadState(), _now);
+        await _look.OnSignedBlockAsync(Block(tip), _now);
         await LookAsync();
     }
 
     public async Task LookAsync()
     {
-        _look.Tell(new SourceAgreement(Block(tip), Block(tip - 400), Block(tip - 900)));
+        _look.OnQuorum(new QuorumHeads(Block(tip), Block(tip - 400), Block(tip - 900)));
         await _look.TickAsync(_now);
-        if (_look.Heads.Whole?.Number != tip || _look.Heads.Choice?.Final?.Number != tip - 900)
+        if (_look.Heads.ContiguousHead?.Number != tip || _look.Heads.ForkChoice?.Finalized?.Number != tip - 900)
             throw new InvalidOperationException($"The look has found {_look.Heads}");
     }
 
-    ValueTask<(string Id, Gap Gap)?> IHeadRanges.PostAsync(Gap gap) => throw new InvalidOperationException($"{gap} is missing");
+    ValueTask<(string Id, Gap Gap)?> IBackfillRanges.PostAsync(Gap gap) => throw new InvalidOperationException($"{gap} is missing");
 
-    ValueTask<RangeStanding> IHeadRanges.FindAsync(string rangeId) => default;
+    ValueTask<BackfillProgress> IBackfillRanges.FindAsync(string rangeId) => default;
 
-    ValueTask IHeadRanges.EndAsync(string rangeId) => default;
+    ValueTask IBackfillRanges.EndAsync(string rangeId) => default;
 
     private L2BlockRef Block(ulong number) => new(new BlockId(number, hashOf(number)), hashOf(number - 1), number, null, 0);
 

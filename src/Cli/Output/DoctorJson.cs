@@ -8,8 +8,8 @@ internal sealed record DoctorJson
 
     public required string Text { get; init; }
 
-    public required IReadOnlyList<TrialJson> Trials { get; init; }
+    public required IReadOnlyList<CheckJson> Trials { get; init; }
 }
 
 /// <param name="Level">ok, notice, warning or critical.</param>
-internal sealed record TrialJson(string About, string Level, string Text, string? Advice);
+internal sealed record CheckJson(string About, string Level, string Text, string? Advice);

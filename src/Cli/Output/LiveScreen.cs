@@ -8,7 +8,7 @@ internal sealed class LiveScreen
 {
     private int _shown;
 
-    private static bool IsLive => Window.Width is not null && Window.CanGoBack;
+    private static bool IsLive => Terminal.Width is not null && Terminal.SupportsCursorControl;
 
     public void Show(IReadOnlyList<string> lines)
     {

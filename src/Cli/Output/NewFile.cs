@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using Microsoft.Win32.SafeHandles;
-using OpSync.Cli.Local;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
 using OpSync.Storage;
 
 namespace OpSync.Cli.Output;

@@ -17,7 +17,7 @@ internal sealed class ProgressLine : IDisposable
 
     public void Show(RangeReport report, TimeSpan elapsed)
     {
-        if (!LiveLine.IsSeen || (_drawnAt != TimeSpan.MinValue && elapsed - _drawnAt < RedrawPeriod)) return;
+        if (!LiveLine.IsVisible || (_drawnAt != TimeSpan.MinValue && elapsed - _drawnAt < RedrawPeriod)) return;
         _drawnAt = elapsed;
         ulong all = report.Last - report.First + 1;
         if (_sampled is { } before && elapsed > _sampledAt)
@@ -28,7 +28,7 @@ internal sealed class ProgressLine : IDisposable
         }
 
         (_sampled, _sampledAt) = (report.Stored, elapsed);
-        _line.Explain(report.IsStalled ? Window.Clean(report.StallText) : null);
+        _line.Explain(report.IsStalled ? Terminal.Clean(report.StallText) : null);
         double share = all == 0 ? 1 : (double)report.Stored / all;
         int filled = (int)(share * BarWidth);
         string left = report.IsStalled ? "stalled"

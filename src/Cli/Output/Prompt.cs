@@ -1,3 +1,5 @@
+using OpSync.Hosting;
+
 namespace OpSync.Cli.Output;
 
 /// <summary>Asks whoever sits at a terminal before something of theirs is lost. A script is not asked: what it says is

@@ -1,3 +1,5 @@
+using OpSync.Hosting;
+
 namespace OpSync.Cli.Output;
 
 /// <summary>Ids as people see and type them: as much of each as tells it from all others.</summary>
@@ -7,7 +9,7 @@ internal static class ShortId
 
     /// <summary>Shortens ids for a window. What goes to a pipe or a file has them in full.</summary>
     /// <param name="ids">All that must be told apart.</param>
-    public static Func<string, string> For(IEnumerable<string> ids) => Window.Width is null ? static id => id : Within(ids);
+    public static Func<string, string> For(IEnumerable<string> ids) => Terminal.Width is null ? static id => id : Within(ids);
 
     /// <summary>Shortens each of some ids to the same length.</summary>
     public static Func<string, string> Within(IEnumerable<string> ids)

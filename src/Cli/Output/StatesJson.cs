@@ -1,4 +1,4 @@
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.Output;
 
@@ -20,7 +20,7 @@ internal sealed record StatesJson
     internal sealed record State(
         ulong Number, string Hash, string StateRoot, bool Complete, long? Accounts = null, long? Slots = null)
     {
-        public static State Of(StateRoot root, bool isWhole = true) =>
-            new(root.Block.Number, root.Block.Hash.ToString(), root.Root.ToString(), isWhole);
+        public static State Of(StateRoot root, bool isComplete = true) =>
+            new(root.Block.Number, root.Block.Hash.ToString(), root.Root.ToString(), isComplete);
     }
 }

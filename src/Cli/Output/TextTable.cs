@@ -31,9 +31,9 @@ internal static class TextTable
     /// <summary>Prints a table, and to stderr what was left out.</summary>
     public static void Print<T>(IReadOnlyList<T> rows, params IReadOnlyList<TableColumn<T>> columns)
     {
-        (IReadOnlyList<string> lines, IReadOnlyList<string> leftOut) = Format(rows, columns, Window.Width, Window.HasColors);
+        (IReadOnlyList<string> lines, IReadOnlyList<string> leftOut) = Format(rows, columns, Terminal.Width, Terminal.HasColors);
         foreach (string line in lines) Console.Out.WriteLine(line);
-        if (leftOut.Count > 0) Window.Say($"A wider window also shows: {string.Join(", ", leftOut)}.");
+        if (leftOut.Count > 0) Terminal.WriteError($"A wider window also shows: {string.Join(", ", leftOut)}.");
     }
 
     /// <param name="width">Characters in a line; null for any number.</param>
@@ -50,10 +50,10 @@ internal static class TextTable
             leftOut.Add(least.Column.Name);
         }
 
-        if (width is { } room && shown.Find(static s => s.Column.IsText) is { } text)
+        if (width is { } available && shown.Find(static s => s.Column.IsText) is { } text)
         {
             int others = Sum(shown.Select(s => s == text ? 0 : s.Width));
-            text.Width = Math.Min(text.Width, Math.Max(text.WidthMin, room - others));
+            text.Width = Math.Min(text.Width, Math.Max(text.WidthMin, available - others));
         }
 
         List<string> lines = [Line(shown.Select(s => Pad(s.Column.Name, s, isColored ? Tone.Quiet : Tone.Plain)))];
@@ -75,7 +75,7 @@ internal static class TextTable
     private static string Pad<T>(string text, Shown<T> column, Tone tone)
     {
         string rest = new(' ', Math.Max(0, column.Width - text.Length));
-        return column.IsNumeric ? rest + Paint.Text(text, tone) : Paint.Text(text, tone) + rest;
+        return column.IsNumeric ? rest + AnsiColors.Text(text, tone) : AnsiColors.Text(text, tone) + rest;
     }
 
     private static string Line(IEnumerable<string> cells) => new StringBuilder().AppendJoin(Space, cells).ToString().TrimEnd();
@@ -87,7 +87,7 @@ internal static class TextTable
         public Shown(TableColumn<T> column, IReadOnlyList<T> rows)
         {
             Column = column;
-            _cells = [.. rows.Select(r => Window.Clean(column.Cell(r)))];
+            _cells = [.. rows.Select(r => Terminal.Clean(column.Cell(r)))];
             Width = _cells.Append(column.Name).Max(static t => t.Length);
         }
 
@@ -105,6 +105,6 @@ internal static class TextTable
             static c => c.Length > 0 && c.All(static d => char.IsAsciiDigit(d) || d is '.' or '-' or '%' or ' '));
 
         public string[] Lines(int row, bool isWrapped) =>
-            Column.IsText && isWrapped ? [.. Window.Wrap(_cells[row], Width)] : [_cells[row]];
+            Column.IsText && isWrapped ? [.. Terminal.Wrap(_cells[row], Width)] : [_cells[row]];
     }
 }

@@ -1,4 +1,4 @@
-using OpSync.Contracts.Watching;
+using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Cli.Output;
 
@@ -14,21 +14,21 @@ internal enum Tone
 }
 
 /// <summary>Colours a text as terminals understand it.</summary>
-internal static class Paint
+internal static class AnsiColors
 {
     /// <summary>That of something by how bad it is; null for what is well.</summary>
-    public static Tone ToneOf(TroubleLevel? level) => level switch
+    public static Tone ToneOf(Severity? level) => level switch
     {
         null => Tone.Good,
-        TroubleLevel.Notice => Tone.Quiet,
-        TroubleLevel.Warning => Tone.Warn,
+        Severity.Notice => Tone.Quiet,
+        Severity.Warning => Tone.Warn,
         _ => Tone.Bad,
     };
 
     /// <summary>That of a thing that the verdict may have something about: nothing looks alarmed where all is well.</summary>
     /// <param name="usual">Its tone where the verdict has nothing.</param>
-    public static Tone ToneOf(Incident? trouble, Tone usual) =>
-        trouble is { Level: > TroubleLevel.Notice } bad ? ToneOf(bad.Level) : usual;
+    public static Tone ToneOf(Incident? problem, Tone usual) =>
+        problem is { Level: > Severity.Notice } bad ? ToneOf(bad.Level) : usual;
 
     public static string Text(string text, Tone tone) => tone == Tone.Plain || text.Length == 0 ? text : tone switch
     {

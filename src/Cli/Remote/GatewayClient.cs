@@ -7,6 +7,7 @@ using OpSync.Cli.Output;
 using OpSync.Codec.Json;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Security;
+using OpSync.Hosting;
 
 namespace OpSync.Cli.Remote;
 
@@ -17,17 +18,17 @@ internal sealed class GatewayClient : IDisposable
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A silence that is longer than this is told.</summary>
-    private static readonly TimeSpan HitchMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SlowResponseThreshold = TimeSpan.FromSeconds(2);
 
     /// <summary>An answer that is on its way when the time of the command is over is still taken.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     /// <summary>Bytes of an answer. The largest is a block with all of its transactions, of 20 MiB.</summary>
-    private const int AnswerBytesMax = 64 << 20;
+    private const int ResponseBytesMax = 64 << 20;
 
     private readonly HttpClient _http;
-    private readonly bool _isHurried;
-    private readonly OwnService? _own;
+    private readonly bool _hasShortDeadline;
+    private readonly LocalService? _own;
 
     /// <summary>A later gateway may tell more than this client knows of.</summary>
     private static readonly JsonSerializerOptions Lenient = new(GatewayJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip };
@@ -35,17 +36,17 @@ internal sealed class GatewayClient : IDisposable
     /// <param name="token">What it lets in; null for none.</param>
     /// <param name="seconds">How long the command may take; 0 for as long as it takes.</param>
     /// <param name="own">The service that is meant, if the configuration here says it.</param>
-    public GatewayClient(Uri address, string? token, double seconds = 0, OwnService? own = null)
+    public GatewayClient(Uri address, string? token, double seconds = 0, LocalService? own = null)
     {
         _own = own;
-        _isHurried = seconds > 0 && seconds < (TimeoutMax - Grace).TotalSeconds;
+        _hasShortDeadline = seconds > 0 && seconds < (TimeoutMax - Grace).TotalSeconds;
         // Behind a proxy it may be below a path, of which a base without a slash would lose the last part.
         string text = address.GetLeftPart(UriPartial.Path);
         _http = new HttpClient
         {
             BaseAddress = new Uri(text.EndsWith('/') ? text : text + "/"),
-            MaxResponseContentBufferSize = AnswerBytesMax,
-            Timeout = _isHurried ? TimeSpan.FromSeconds(seconds) + Grace : TimeoutMax,
+            MaxResponseContentBufferSize = ResponseBytesMax,
+            Timeout = _hasShortDeadline ? TimeSpan.FromSeconds(seconds) + Grace : TimeoutMax,
         };
         if (token is not null) _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
     }
@@ -69,31 +70,31 @@ internal sealed class GatewayClient : IDisposable
     public async Task<T> WatchAsync<T>(string path, LiveLine live, CancellationToken cancellationToken)
     {
         long started = Stopwatch.GetTimestamp();
-        string? silence = null;
+        string? outageReason = null;
         while (true)
         {
-            Task<T> asking = GetAsync<T>(path, cancellationToken);
+            Task<T> pending = GetAsync<T>(path, cancellationToken);
             try
             {
-                await Task.WhenAny(asking, Task.Delay(HitchMax, cancellationToken));
-                if (!asking.IsCompleted && !cancellationToken.IsCancellationRequested) Tell("it takes long");
-                T answer = await asking;
-                if (silence is not null) live.Note("The service answers again.");
-                return answer;
+                await Task.WhenAny(pending, Task.Delay(SlowResponseThreshold, cancellationToken));
+                if (!pending.IsCompleted && !cancellationToken.IsCancellationRequested) ReportOutage("it takes long");
+                T content = await pending;
+                if (outageReason is not null) live.Note("The service answers again.");
+                return content;
             }
             catch (Exception e) when (
-                e is RemoteException { IsPassing: true } or HttpRequestException
+                e is RemoteException { IsTransient: true } or HttpRequestException
                     && Stopwatch.GetElapsedTime(started) < _http.Timeout)   // a service that is replaced is back by then
             {
-                if (Stopwatch.GetElapsedTime(started) > HitchMax) Tell(e.InnerException?.Message ?? e.Message);
+                if (Stopwatch.GetElapsedTime(started) > SlowResponseThreshold) ReportOutage(e.InnerException?.Message ?? e.Message);
                 await Task.Delay(RetryAfter, cancellationToken);
             }
         }
 
-        void Tell(string reason)
+        void ReportOutage(string reason)
         {
-            if (silence is not null) return;
-            silence = reason;
+            if (outageReason is not null) return;
+            outageReason = reason;
             live.Note($"The service at {Address} does not answer: {reason.TrimEnd('.')}. It is asked again for a minute.");
         }
     }
@@ -103,10 +104,10 @@ internal sealed class GatewayClient : IDisposable
 
     public async Task<T> SendAsync<T>(HttpMethod method, string path, object? body, CancellationToken cancellationToken)
     {
-        byte[] answer = await SendAsync(method, path, body, cancellationToken);
+        byte[] content = await SendAsync(method, path, body, cancellationToken);
         try
         {
-            return (T?)JsonSerializer.Deserialize(answer, Lenient.GetTypeInfo(typeof(T)))
+            return (T?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(T)))
                 ?? throw new RemoteException("The gateway answered null.");
         }
         catch (JsonException)
@@ -118,7 +119,7 @@ internal sealed class GatewayClient : IDisposable
     /// <summary>Sends a request and gives the bytes of its answer.</summary>
     public async Task<byte[]> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancellationToken)
     {
-        if (method != HttpMethod.Get && _own is { Doubt: not null, Identity: null })
+        if (method != HttpMethod.Get && _own is { ConfigError: not null, Identity: null })
         {
             throw new UsageException(
                 $"Nothing was changed: the service at {Address} may be another one. Mend {_own.File}, or give --gateway URL.");
@@ -134,14 +135,14 @@ internal sealed class GatewayClient : IDisposable
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         }
 
-        using HttpResponseMessage response = await AskAsync(request, cancellationToken);
-        byte[] answer = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        return response.IsSuccessStatusCode ? answer : throw Explain(response.StatusCode, answer);
+        using HttpResponseMessage response = await SendRequestAsync(request, cancellationToken);
+        byte[] content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+        return response.IsSuccessStatusCode ? content : throw Explain(response.StatusCode, content);
     }
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<HttpResponseMessage> AskAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> SendRequestAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         try
         {
@@ -162,15 +163,15 @@ internal sealed class GatewayClient : IDisposable
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
             string text = $"The gateway at {_http.BaseAddress} did not answer within {_http.Timeout.TotalSeconds:0.#} s.";
-            throw _isHurried ? new DeadlineException(text) : new TimeoutException(text);
+            throw _hasShortDeadline ? new DeadlineException(text) : new TimeoutException(text);
         }
     }
 
-    private static RemoteException Explain(HttpStatusCode status, byte[] answer)
+    private static RemoteException Explain(HttpStatusCode status, byte[] content)
     {
         try
         {
-            ProblemJson? problem = (ProblemJson?)JsonSerializer.Deserialize(answer, Lenient.GetTypeInfo(typeof(ProblemJson)));
+            ProblemJson? problem = (ProblemJson?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(ProblemJson)));
             string detail = problem?.Detail ?? $"The gateway answered {(int)status}.";
             if (status == HttpStatusCode.Unauthorized) detail += " Give the token with --token-file or OPSYNC_TOKEN.";
 

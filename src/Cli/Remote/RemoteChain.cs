@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using OpSync.Cli.Commands;
 using OpSync.Gateway.Json;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Remote;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OpSync.Cli.Commands;
+using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Gateway.Json;
 
@@ -10,7 +10,7 @@ namespace OpSync.Cli.Remote;
 /// <param name="idOf">The id of one, which may be cut short; null for those that have names.</param>
 /// <param name="nameOf">The name of one that has a name.</param>
 internal sealed class RemoteCommands<T>(
-    RemoteOptions remote, string thing, string path, Action<IReadOnlyList<T>> print, Func<T, string>? idOf = null,
+    RemoteOptions remote, string resourceName, string path, Action<IReadOnlyList<T>> print, Func<T, string>? idOf = null,
     Func<T, string>? nameOf = null)
     where T : class
 {
@@ -43,7 +43,7 @@ internal sealed class RemoteCommands<T>(
     public Command One(string name, string description, HttpMethod method, string suffix, Action<T>? more = null)
     {
         Argument<string> id = Id();
-        return new Command(name, description) { id }.Asking(remote, async (parsed, client, isJson, cancellationToken) =>
+        return new Command(name, description) { id }.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             T one = await FindAsync(client, parsed.GetValue(id)!, found => SendAsync(
                 client, method, $"/{Uri.EscapeDataString(found)}{suffix}", null, isJson, cancellationToken), cancellationToken);
@@ -57,13 +57,13 @@ internal sealed class RemoteCommands<T>(
     {
         Argument<string[]> ids = Names();
         ids.Arity = ArgumentArity.OneOrMore;
-        return new Command("remove", description) { ids }.Asking(remote, async (parsed, client, isJson, cancellationToken) =>
+        return new Command("remove", description) { ids }.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             foreach (string id in parsed.GetValue(ids)!.Distinct())
             {
                 if (first is not null && await first(client, id, cancellationToken))
                 {
-                    await SayGoneAsync(id, "Forgotten", isJson);
+                    await PrintRemovedAsync(id, "Forgotten", isJson);
                     continue;
                 }
 
@@ -82,9 +82,9 @@ internal sealed class RemoteCommands<T>(
         Argument<string> id = new("id")
         {
             Description = idOf is null
-                ? $"Name of the {thing}" : $"Id of the {thing}, or as much of its beginning as no other one has",
+                ? $"Name of the {resourceName}" : $"Id of the {resourceName}, or as much of its beginning as no other one has",
         };
-        if ((nameOf ?? idOf) is { } word) id.CompletionSources.Add(context => Suggest(context.ParseResult, word));
+        if ((nameOf ?? idOf) is { } selector) id.CompletionSources.Add(context => Suggest(context.ParseResult, selector));
         return id;
     }
 
@@ -94,20 +94,20 @@ internal sealed class RemoteCommands<T>(
         Argument<string[]> names = new("id")
         {
             Description = idOf is null
-                ? $"Names of {thing}s" : $"Ids of {thing}s, or as much of the beginning of each as no other one has",
+                ? $"Names of {resourceName}s" : $"Ids of {resourceName}s, or as much of the beginning of each as no other one has",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        if ((nameOf ?? idOf) is { } word) names.CompletionSources.Add(context => Suggest(context.ParseResult, word));
+        if ((nameOf ?? idOf) is { } selector) names.CompletionSources.Add(context => Suggest(context.ParseResult, selector));
         return names;
     }
 
     /// <summary>What a shell may offer; nothing where the service does not answer at once.</summary>
-    private IEnumerable<string> Suggest(ParseResult parsed, Func<T, string> word)
+    private IEnumerable<string> Suggest(ParseResult parsed, Func<T, string> selector)
     {
         try
         {
             using GatewayClient client = remote.Connect(parsed, SuggestSeconds);
-            return [.. Task.Run(() => AllAsync(client, null, CancellationToken.None)).GetAwaiter().GetResult().Select(word)];
+            return [.. Task.Run(() => AllAsync(client, null, CancellationToken.None)).GetAwaiter().GetResult().Select(selector)];
         }
         catch (Exception e) when (!ExitCode.IsFault(e))
         {
@@ -168,12 +168,12 @@ internal sealed class RemoteCommands<T>(
         GatewayClient client, string suffix, string id, string done, bool isJson, CancellationToken cancellationToken)
     {
         await client.SendAsync(HttpMethod.Delete, path + suffix, null, cancellationToken);
-        await SayGoneAsync(id, done, isJson);
+        await PrintRemovedAsync(id, done, isJson);
     }
 
-    private async Task SayGoneAsync(string id, string done, bool isJson)
+    private async Task PrintRemovedAsync(string id, string done, bool isJson)
     {
-        GoneJson gone = new() { Kind = thing, Id = id };
+        GoneJson gone = new() { Kind = resourceName, Id = id };
         await Console.Out.WriteLineAsync(isJson ? GatewayClient.ToJson(gone) : $"{done}: {id}");
     }
 
@@ -181,14 +181,14 @@ internal sealed class RemoteCommands<T>(
     {
         if (hasChains) command.Options.Add(_chain);
         if (Others is { Flag: { } flag }) command.Options.Add(flag);
-        return command.Asking(remote, async (parsed, client, isJson, cancellationToken) =>
+        return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string others = Others is { } o && parsed.GetValue(o.Flag) ? o.Filter : "";
             IReadOnlyList<T> all = await AllAsync(
                 client, hasChains ? parsed.GetValue(_chain) : null, cancellationToken, others);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(new PageJson<T>([.. all], null)));
-            else if (all.Count > 0 || Window.Width is null) print(all);
-            else Window.Say($"There is no {thing}.");
+            else if (all.Count > 0 || Terminal.Width is null) print(all);
+            else Terminal.WriteError($"There is no {resourceName}.");
         });
     }
 }

@@ -1,8 +1,9 @@
 using System.CommandLine;
-using OpSync.Cli.Commands;
-using OpSync.Cli.Configuration;
+using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Gateway;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Remote;
 
@@ -32,7 +33,7 @@ internal sealed class RemoteOptions
         if (parsed.GetValue(_gateway) is not null) return true;
         bool isLocal = local.Any(o => parsed.GetResult(o) is { Implicit: false });
         if (string.IsNullOrEmpty(Variables.Get(Variable)) || isLocal) return false;
-        Window.Say($"The service at {Variables.Get(Variable)} is asked, as {Variable} says.");
+        Terminal.WriteError($"The service at {Variables.Get(Variable)} is asked, as {Variable} says.");
         return true;
     }
 
@@ -41,8 +42,8 @@ internal sealed class RemoteOptions
     public GatewayClient Connect(ParseResult parsed, double seconds = 0)
     {
         string? named = parsed.GetValue(_gateway) ?? Variables.Get(Variable);
-        OwnService? own = string.IsNullOrEmpty(named) ? OwnService.Find() : null;
-        if (own?.Doubt is { } doubt) Window.Say($"{doubt} So the service is looked for at {own.Address}.");
+        LocalService? own = string.IsNullOrEmpty(named) ? LocalService.Find() : null;
+        if (own?.ConfigError is { } configError) Terminal.WriteError($"{configError} So the service is looked for at {own.Address}.");
         string text = own?.Address.ToString() ?? named!;
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {
@@ -55,33 +56,33 @@ internal sealed class RemoteOptions
     }
 
     private static string ReadToken(string file) =>
-        TextFile.TryReadWord(file, out string? token, out string? error) ? token : throw new UsageException($"The token file '{file}' {error}.");
+        TextFile.TryReadTrimmed(file, out string? token, out string? error) ? token : throw new UsageException($"The token file '{file}' {error}.");
 }
 
 /// <summary>Commands that are nothing but a question to a running service.</summary>
-internal static class RemoteQuestion
+internal static class RemoteQueryCommand
 {
     /// <summary>Gives a command the options of its group, and lets it ask.</summary>
     /// <param name="remote">The same for all commands of a group, so that they may stand before the verb too.</param>
-    /// <param name="ask">Asks and prints; the switch says whether as JSON.</param>
-    public static Command Asking(
-        this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task> ask) =>
-        command.Asking(remote, async (parsed, client, isJson, cancellationToken) =>
+    /// <param name="action">Asks and prints; the switch says whether as JSON.</param>
+    public static Command WithRemoteAction(
+        this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task> action) =>
+        command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
-            await ask(parsed, client, isJson, cancellationToken);
+            await action(parsed, client, isJson, cancellationToken);
             return ExitCode.Done;
         });
 
     /// <summary>The same for one whose exit code says something.</summary>
-    public static Command Asking(
-        this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task<int>> ask)
+    public static Command WithRemoteAction(
+        this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task<int>> action)
     {
         command.Options.Add(remote.Json);
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using GatewayClient client = remote.Connect(parsed);
-            return await ask(parsed, client, parsed.GetValue(remote.Json), cancellationToken);
+            return await action(parsed, client, parsed.GetValue(remote.Json), cancellationToken);
         });
         return command;
     }

@@ -26,7 +26,7 @@ public sealed record AncestorsReply(BulkCode Code, IReadOnlyList<AncestorBlock> 
         ReadOnlySpan<byte> source, in AncestorsRequest request, ChainSpec chain, out AncestorsReply? reply)
     {
         reply = null;
-        BulkFault fault = BulkAnswer.ReadCode(source, out BulkCode code, out TimeSpan retryAfter);
+        BulkFault fault = BulkResponse.ReadCode(source, out BulkCode code, out TimeSpan retryAfter);
         if (fault != BulkFault.None) return fault;
         if (code != BulkCode.Success)
         {
@@ -52,14 +52,14 @@ public sealed record AncestorsReply(BulkCode Code, IReadOnlyList<AncestorBlock> 
             int head = PayloadItem.HeadSize + (flags == HasSignature ? PayloadItem.SignatureSize : 0);
             if (source.Length < head + (int)length) return BulkFault.Truncated;
             ReadOnlySpan<byte> wire = source.Slice(head, (int)length);
-            if (reader.Read(wire, number, out BlockFacts facts) != PayloadFault.None) return BulkFault.BadBlock;
-            if (facts.Hash != expected) return BulkFault.WrongHash;
-            blocks.Add(new AncestorBlock(facts, reader.ToWire(wire)));
-            expected = facts.ParentHash;
+            if (reader.Read(wire, number, out BlockInfo info) != PayloadFault.None) return BulkFault.BadBlock;
+            if (info.Hash != expected) return BulkFault.WrongHash;
+            blocks.Add(new AncestorBlock(info, reader.ToWire(wire)));
+            expected = info.ParentHash;
             source = source[(head + (int)length)..];
         }
 
-        fault = BulkAnswer.ReadEnd(source[4..], out BulkEnd end, out retryAfter);
+        fault = BulkResponse.ReadEnd(source[4..], out BulkEnd end, out retryAfter);
         if (fault != BulkFault.None) return fault;
         if (blocks.Count == 0) return BulkFault.Senseless;
         reply = new AncestorsReply(BulkCode.Success, blocks, end, retryAfter);
@@ -68,6 +68,6 @@ public sealed record AncestorsReply(BulkCode Code, IReadOnlyList<AncestorBlock> 
 }
 
 /// <summary>A block whose content and hash were checked.</summary>
-/// <param name="Facts">What is known of it.</param>
+/// <param name="Info">What is known of it.</param>
 /// <param name="Wire">The block as a success response of payload_by_number, of exact size.</param>
-public sealed record AncestorBlock(BlockFacts Facts, byte[] Wire);
+public sealed record AncestorBlock(BlockInfo Info, byte[] Wire);

@@ -10,7 +10,7 @@ namespace OpSync.Codec.Bulk;
 public static class BulkProtocols
 {
     /// <summary>Bytes of a refusal: code and milliseconds.</summary>
-    public const int RefusalSize = 5;
+    public const int ErrorResponseSize = 5;
 
     /// <summary>Bytes behind the items of a success: a length of zero (two bytes for headers, four for payloads) is followed by the
     /// end code and the milliseconds after which to ask for more.</summary>

@@ -16,10 +16,10 @@ public static class HeaderExtractor
     public static int Extract(ChainSpec chain, ReadOnlySpan<byte> wire, BlockId id, Span<byte> target)
     {
         PayloadVersion version = chain.VersionAt(chain.TimestampOf(id.Number));
-        bool isWhole = PayloadResponse.TryUnpack(wire, version, out ExecutionPayloadView payload, out byte[] ssz);
-        int written = !isWhole ? 0
-            : BlockHeaderView.Of(payload, payload.Transactions.ComputeRoot(KeccakBackend.Auto)).Write(target);
+        bool isUnpacked = PayloadResponse.TryUnpack(wire, version, out ExecutionPayloadView payload, out byte[] ssz);
+        int written = !isUnpacked ? 0
+            : BlockHeaderView.From(payload, payload.Transactions.ComputeRoot(KeccakBackend.Auto)).Write(target);
         if (ssz.Length > 0) ArrayPool<byte>.Shared.Return(ssz);
-        return isWhole && Keccak256.Hash(target[..written]) == id.Hash ? written : 0;
+        return isUnpacked && Keccak256.Hash(target[..written]) == id.Hash ? written : 0;
     }
 }

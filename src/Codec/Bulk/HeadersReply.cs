@@ -19,7 +19,7 @@ public sealed record HeadersReply(BulkCode Code, Hash32[] Hashes, Hash32 BottomP
     public static BulkFault Read(ReadOnlySpan<byte> source, in HeadersRequest request, out HeadersReply? reply)
     {
         reply = null;
-        BulkFault fault = BulkAnswer.ReadCode(source, out BulkCode code, out TimeSpan retryAfter);
+        BulkFault fault = BulkResponse.ReadCode(source, out BulkCode code, out TimeSpan retryAfter);
         if (fault != BulkFault.None) return fault;
         if (code != BulkCode.Success)
         {
@@ -39,15 +39,15 @@ public sealed record HeadersReply(BulkCode Code, Hash32[] Hashes, Hash32 BottomP
             if (length > BlockHeaderView.SizeMax) return BulkFault.TooLarge;
             if (hashes.Count == request.Count) return BulkFault.TooMany;
             if (source.Length < length) return BulkFault.Truncated;
-            if (!HeaderFacts.TryRead(source[..length], out HeaderFacts facts)) return BulkFault.BadHeader;
-            if ((ulong)hashes.Count > request.Number || facts.Number != request.Number - (ulong)hashes.Count) return BulkFault.WrongNumber;
-            if (expected is { } hash && hash != facts.Hash) return BulkFault.WrongHash;
-            hashes.Add(facts.Hash);
-            expected = facts.ParentHash;
+            if (!HeaderInfo.TryRead(source[..length], out HeaderInfo info)) return BulkFault.BadHeader;
+            if ((ulong)hashes.Count > request.Number || info.Number != request.Number - (ulong)hashes.Count) return BulkFault.WrongNumber;
+            if (expected is { } hash && hash != info.Hash) return BulkFault.WrongHash;
+            hashes.Add(info.Hash);
+            expected = info.ParentHash;
             source = source[length..];
         }
 
-        fault = BulkAnswer.ReadEnd(source, out BulkEnd end, out retryAfter);
+        fault = BulkResponse.ReadEnd(source, out BulkEnd end, out retryAfter);
         if (fault != BulkFault.None) return fault;
         if (hashes.Count == 0) return BulkFault.Senseless;
         reply = new HeadersReply(BulkCode.Success, [.. hashes], expected!.Value, end, retryAfter);

@@ -39,7 +39,7 @@ public sealed class HeadersWriter
     public void End(BulkEnd end, TimeSpan retryAfter)
     {
         BinaryPrimitives.WriteUInt16LittleEndian(_target.AsSpan(Written), 0);
-        BulkAnswer.WriteEnd(end, retryAfter, _target.AsSpan(Written + 2));
+        BulkResponse.WriteEnd(end, retryAfter, _target.AsSpan(Written + 2));
         Written += 2 + BulkProtocols.EndSize;
     }
 }

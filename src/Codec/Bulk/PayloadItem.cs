@@ -33,7 +33,7 @@ public static class PayloadItem
     public static int WriteEnd(Span<byte> target, BulkEnd end, TimeSpan retryAfter)
     {
         BinaryPrimitives.WriteInt32LittleEndian(target, 0);
-        BulkAnswer.WriteEnd(end, retryAfter, target[4..]);
+        BulkResponse.WriteEnd(end, retryAfter, target[4..]);
         return 4 + BulkProtocols.EndSize;
     }
 }

@@ -10,23 +10,23 @@ namespace OpSync.Codec.Bulk;
 public struct PayloadsFrames
 {
     /// <summary>Bytes of the longest part.</summary>
-    public const int WantedMax = PayloadItem.SignatureSize;
+    public const int BytesNeededMax = PayloadItem.SignatureSize;
 
     private const int EndedSize = 4 + BulkProtocols.EndSize;   // an item's first bytes are no fewer than a whole end
     private const byte HasSignature = 1;
 
     private readonly PayloadsRequest _request;
-    private Place _place;
+    private ParserState _state;
     private ulong _number;
 
     /// <summary>Begins before the first byte.</summary>
     public PayloadsFrames(in PayloadsRequest request)
     {
         _request = request;
-        Wanted = 1;
+        BytesNeeded = 1;
     }
 
-    private enum Place : byte
+    private enum ParserState : byte
     {
         Code,
         Refusal,
@@ -35,8 +35,8 @@ public struct PayloadsFrames
         Signature,
     }
 
-    /// <summary>Bytes that <see cref="Take"/> needs next, 1 to <see cref="WantedMax"/>.</summary>
-    public int Wanted { get; private set; }
+    /// <summary>Bytes that <see cref="Take"/> needs next, 1 to <see cref="BytesNeededMax"/>.</summary>
+    public int BytesNeeded { get; private set; }
 
     /// <summary>Result code, once it was taken.</summary>
     public BulkCode Code { get; private set; }
@@ -57,21 +57,21 @@ public struct PayloadsFrames
     public int WireLength { get; private set; }
 
     /// <summary>Takes the next part.</summary>
-    /// <param name="part">Exactly <see cref="Wanted"/> bytes.</param>
+    /// <param name="part">Exactly <see cref="BytesNeeded"/> bytes.</param>
     public PayloadsFrame Take(ReadOnlySpan<byte> part)
     {
-        switch (_place)
+        switch (_state)
         {
-            case Place.Code:
+            case ParserState.Code:
                 Code = (BulkCode)part[0];
-                if (Code > BulkCode.RateLimited) return Refuse(BulkFault.BadCode);
-                return Code == BulkCode.Success ? Next(Place.Item, EndedSize) : Next(Place.Refusal, BulkProtocols.RefusalSize - 1);
-            case Place.Refusal:
-                RetryAfter = BulkAnswer.ReadMilliseconds(part);
+                if (Code > BulkCode.RateLimited) return Fail(BulkFault.BadCode);
+                return Code == BulkCode.Success ? Next(ParserState.Item, EndedSize) : Next(ParserState.Refusal, BulkProtocols.ErrorResponseSize - 1);
+            case ParserState.Refusal:
+                RetryAfter = BulkResponse.ReadMilliseconds(part);
                 return PayloadsFrame.End;
-            case Place.Item:
+            case ParserState.Item:
                 return TakeItem(part);
-            case Place.ItemRest:
+            case ParserState.ItemRest:
                 return TakeItemRest(part);
             default:
                 return Announce();
@@ -81,17 +81,17 @@ public struct PayloadsFrames
     private PayloadsFrame TakeItem(ReadOnlySpan<byte> part)
     {
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(part);
-        if (length > PayloadByNumber.SizeMax) return Refuse(BulkFault.TooLarge);
+        if (length > PayloadByNumber.SizeMax) return Fail(BulkFault.TooLarge);
         if (length > 0)
         {
             WireLength = (int)length;
             _number = BinaryPrimitives.ReadUInt32LittleEndian(part[4..]) | (ulong)part[8] << 32;
-            return Next(Place.ItemRest, PayloadItem.HeadSize - EndedSize);
+            return Next(ParserState.ItemRest, PayloadItem.HeadSize - EndedSize);
         }
 
-        BulkFault fault = BulkAnswer.ReadEnd(part[4..], out BulkEnd end, out TimeSpan retryAfter);
+        BulkFault fault = BulkResponse.ReadEnd(part[4..], out BulkEnd end, out TimeSpan retryAfter);
         if (fault == BulkFault.None && Count == 0) fault = BulkFault.Senseless;
-        if (fault != BulkFault.None) return Refuse(fault);
+        if (fault != BulkFault.None) return Fail(fault);
         (End, RetryAfter) = (end, retryAfter);
         return PayloadsFrame.End;
     }
@@ -100,28 +100,28 @@ public struct PayloadsFrames
     {
         _number |= (ulong)part[0] << 40 | (ulong)part[1] << 48 | (ulong)part[2] << 56;
         byte flags = part[3];
-        if (flags > HasSignature) return Refuse(BulkFault.BadCode);
-        if (Count == _request.Count) return Refuse(BulkFault.TooMany);
-        if (_number != _request.First + (ulong)Count) return Refuse(BulkFault.WrongNumber);
-        return flags == HasSignature ? Next(Place.Signature, PayloadItem.SignatureSize) : Announce();
+        if (flags > HasSignature) return Fail(BulkFault.BadCode);
+        if (Count == _request.Count) return Fail(BulkFault.TooMany);
+        if (_number != _request.First + (ulong)Count) return Fail(BulkFault.WrongNumber);
+        return flags == HasSignature ? Next(ParserState.Signature, PayloadItem.SignatureSize) : Announce();
     }
 
     private PayloadsFrame Announce()
     {
         Count++;
-        Next(Place.Item, EndedSize);
+        Next(ParserState.Item, EndedSize);
         return PayloadsFrame.Payload;
     }
 
-    private PayloadsFrame Refuse(BulkFault fault)
+    private PayloadsFrame Fail(BulkFault fault)
     {
         Fault = fault;
         return PayloadsFrame.Fault;
     }
 
-    private PayloadsFrame Next(Place place, int wanted)
+    private PayloadsFrame Next(ParserState state, int bytesNeeded)
     {
-        (_place, Wanted) = (place, wanted);
+        (_state, BytesNeeded) = (state, bytesNeeded);
         return PayloadsFrame.More;
     }
 }

@@ -7,7 +7,7 @@ namespace OpSync.Codec.Bulk;
 /// <code>
 /// code (1) ║ length (4) │ bytes ║ length │ bytes ║ ... ║ 0 (4) │ end (1) │ milliseconds (4)
 /// </code>
-/// The items come in the order in which they were asked for. <see cref="NotHere"/> in place of a length says that the server
+/// The items come in the order in which they were asked for. <see cref="MissingItem"/> in place of a length says that the server
 /// lacks the item. An answer that ends early says nothing of the rest.
 /// </remarks>
 /// <param name="Code">Result code. Other than success, nothing but <paramref name="RetryAfter"/> follows.</param>
@@ -18,7 +18,7 @@ namespace OpSync.Codec.Bulk;
 public sealed record StateItemsReply(BulkCode Code, IReadOnlyList<byte[]?> Items, BulkEnd End, TimeSpan RetryAfter)
 {
     /// <summary>Stands in place of a length where the server lacks the item.</summary>
-    public const uint NotHere = uint.MaxValue;
+    public const uint MissingItem = uint.MaxValue;
 
     /// <summary>Bytes of the longest item, which is code: as much as a store keeps.</summary>
     public const int ItemSizeMax = 48 << 10;
@@ -39,7 +39,7 @@ public sealed record StateItemsReply(BulkCode Code, IReadOnlyList<byte[]?> Items
     public static BulkFault Read(ReadOnlySpan<byte> source, int count, out StateItemsReply? reply)
     {
         reply = null;
-        BulkFault fault = BulkAnswer.ReadCode(source, out BulkCode code, out TimeSpan retryAfter);
+        BulkFault fault = BulkResponse.ReadCode(source, out BulkCode code, out TimeSpan retryAfter);
         if (fault != BulkFault.None) return fault;
         if (code != BulkCode.Success)
         {
@@ -56,7 +56,7 @@ public sealed record StateItemsReply(BulkCode Code, IReadOnlyList<byte[]?> Items
             source = source[LengthSize..];
             if (length == 0) break;
             if (items.Count == count) return BulkFault.TooMany;
-            if (length == NotHere)
+            if (length == MissingItem)
             {
                 items.Add(null);
                 continue;
@@ -68,7 +68,7 @@ public sealed record StateItemsReply(BulkCode Code, IReadOnlyList<byte[]?> Items
             source = source[(int)length..];
         }
 
-        fault = BulkAnswer.ReadEnd(source, out BulkEnd end, out retryAfter);
+        fault = BulkResponse.ReadEnd(source, out BulkEnd end, out retryAfter);
         if (fault != BulkFault.None) return fault;
         if (items.Count == 0 || (end == BulkEnd.Complete && items.Count < count)) return BulkFault.Senseless;
         reply = new StateItemsReply(BulkCode.Success, items, end, retryAfter);

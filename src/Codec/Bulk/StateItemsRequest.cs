@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 
 namespace OpSync.Codec.Bulk;
 
@@ -12,7 +12,7 @@ namespace OpSync.Codec.Bulk;
 /// </remarks>
 /// <param name="Items">What is wanted, 1 to <see cref="CountMax"/>.</param>
 /// <param name="BytesMax">Bytes of items at most; at least one is answered.</param>
-public sealed record StateItemsRequest(IReadOnlyList<PieceKey> Items, int BytesMax)
+public sealed record StateItemsRequest(IReadOnlyList<StateItemKey> Items, int BytesMax)
 {
     /// <summary>Bytes before the items.</summary>
     public const int HeadSize = 2 + 4;
@@ -30,7 +30,7 @@ public sealed record StateItemsRequest(IReadOnlyList<PieceKey> Items, int BytesM
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, (ushort)Items.Count);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(2), BytesMax);
         Span<byte> rest = bytes.AsSpan(HeadSize);
-        foreach (PieceKey item in Items)
+        foreach (StateItemKey item in Items)
         {
             rest[0] = item.IsCode ? (byte)1 : (byte)0;
             item.Hash.CopyTo(rest[1..]);
@@ -56,12 +56,12 @@ public sealed record StateItemsRequest(IReadOnlyList<PieceKey> Items, int BytesM
         request = null;
         if (source.Length < HeadSize || !TryReadHead(source, out int count)) return false;
         if (source.Length != HeadSize + (count * ItemSize)) return false;
-        PieceKey[] items = new PieceKey[count];
+        StateItemKey[] items = new StateItemKey[count];
         for (int i = 0; i < count; i++)
         {
             ReadOnlySpan<byte> item = source.Slice(HeadSize + (i * ItemSize), ItemSize);
             if (item[0] > 1) return false;
-            items[i] = new PieceKey(new Hash32(item[1..]), item[0] == 1);
+            items[i] = new StateItemKey(new Hash32(item[1..]), item[0] == 1);
         }
 
         request = new StateItemsRequest(items, BinaryPrimitives.ReadInt32LittleEndian(source[2..]));

@@ -3,10 +3,10 @@ using System.Buffers.Binary;
 namespace OpSync.Codec.Bulk;
 
 /// <summary>What a peer says of itself: what it holds and what it grants. A claim: it steers, and decides nothing.</summary>
-/// <param name="Held">Runs of heights, ascending, at most <see cref="SpansMax"/>: the newest where there are more.</param>
+/// <param name="Available">Runs of heights, ascending, at most <see cref="SpansMax"/>: the newest where there are more.</param>
 /// <param name="BlocksPerSecond">Blocks per second it grants this asker; a header costs a part of one.</param>
 /// <param name="HeadersPerBlock">Headers that cost as much as one block.</param>
-public sealed record StatusReply(IReadOnlyList<HeldSpan> Held, double BlocksPerSecond, int Burst, int HeadersPerBlock)
+public sealed record StatusReply(IReadOnlyList<AvailableSpan> Available, double BlocksPerSecond, int Burst, int HeadersPerBlock)
 {
     /// <summary>A request in bytes: its version, 0.</summary>
     public const int RequestSize = 1;
@@ -24,21 +24,21 @@ public sealed record StatusReply(IReadOnlyList<HeldSpan> Held, double BlocksPerS
     /// spans.</summary>
     public byte[] Write()
     {
-        byte[] answer = new byte[1 + FixedSize + (Held.Count * SpanSize)];
-        Span<byte> target = answer;
+        byte[] response = new byte[1 + FixedSize + (Available.Count * SpanSize)];
+        Span<byte> target = response;
         BinaryPrimitives.WriteUInt64LittleEndian(target[1..], (ulong)(BlocksPerSecond * 1_000));
         BinaryPrimitives.WriteInt32LittleEndian(target[9..], Burst);
         BinaryPrimitives.WriteInt32LittleEndian(target[13..], HeadersPerBlock);
-        target[17] = checked((byte)Held.Count);
+        target[17] = checked((byte)Available.Count);
         target = target[(1 + FixedSize)..];
-        foreach (HeldSpan span in Held)
+        foreach (AvailableSpan span in Available)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(target, span.First);
             BinaryPrimitives.WriteUInt64LittleEndian(target[8..], span.Last);
             target = target[SpanSize..];
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>Checks an answer.</summary>
@@ -46,7 +46,7 @@ public sealed record StatusReply(IReadOnlyList<HeldSpan> Held, double BlocksPerS
     public static BulkFault Read(ReadOnlySpan<byte> source, out BulkCode code, out StatusReply? reply)
     {
         reply = null;
-        BulkFault fault = BulkAnswer.ReadCode(source, out code, out _);
+        BulkFault fault = BulkResponse.ReadCode(source, out code, out _);
         if (fault != BulkFault.None || code != BulkCode.Success) return fault;
         if (source.Length < 1 + FixedSize) return BulkFault.Truncated;
         int count = source[17];
@@ -54,17 +54,17 @@ public sealed record StatusReply(IReadOnlyList<HeldSpan> Held, double BlocksPerS
         int size = 1 + FixedSize + (count * SpanSize);
         if (source.Length != size) return source.Length < size ? BulkFault.Truncated : BulkFault.TrailingBytes;
 
-        HeldSpan[] held = new HeldSpan[count];
+        AvailableSpan[] available = new AvailableSpan[count];
         for (int i = 0; i < count; i++)
         {
             ReadOnlySpan<byte> at = source[(1 + FixedSize + (i * SpanSize))..];
-            held[i] = new HeldSpan(BinaryPrimitives.ReadUInt64LittleEndian(at), BinaryPrimitives.ReadUInt64LittleEndian(at[8..]));
-            if (held[i].First > held[i].Last || (i > 0 && held[i].First <= held[i - 1].Last)) return BulkFault.Senseless;
+            available[i] = new AvailableSpan(BinaryPrimitives.ReadUInt64LittleEndian(at), BinaryPrimitives.ReadUInt64LittleEndian(at[8..]));
+            if (available[i].First > available[i].Last || (i > 0 && available[i].First <= available[i - 1].Last)) return BulkFault.Senseless;
         }
 
         int burst = BinaryPrimitives.ReadInt32LittleEndian(source[9..]), headers = BinaryPrimitives.ReadInt32LittleEndian(source[13..]);
         if (burst < 0 || headers < 0) return BulkFault.Senseless;
-        reply = new StatusReply(held, BinaryPrimitives.ReadUInt64LittleEndian(source[1..]) / 1_000.0, burst, headers);
+        reply = new StatusReply(available, BinaryPrimitives.ReadUInt64LittleEndian(source[1..]) / 1_000.0, burst, headers);
         return BulkFault.None;
     }
 }

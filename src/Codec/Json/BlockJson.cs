@@ -26,11 +26,11 @@ public static class BlockJson
         writer.WriteStartObject();
         WriteHeaderFields(writer, payload);
         writer.WriteStartArray("transactions"u8);
-        TransactionPlace place = PlaceOf(payload, receipts);
+        TransactionPosition position = PositionOf(payload, receipts);
         long start = Length(writer);
         for (int i = 0; i < payload.Transactions.Count; i++)
         {
-            TransactionJson.Write(writer, payload.Transactions[i], place, i);
+            TransactionJson.Write(writer, payload.Transactions[i], position, i);
             if (Length(writer) - start > bytesMax) return false;
         }
 
@@ -45,7 +45,7 @@ public static class BlockJson
     /// <param name="receipts">Those of the block, if they are known.</param>
     public static void WriteTransaction(
         Utf8JsonWriter writer, ExecutionPayloadView payload, int index, IReadOnlyList<Receipt>? receipts = null) =>
-        TransactionJson.Write(writer, payload.Transactions[index], PlaceOf(payload, receipts), index);
+        TransactionJson.Write(writer, payload.Transactions[index], PositionOf(payload, receipts), index);
 
     /// <summary>Writes a block with its transactions as hashes.</summary>
     public static void WriteWithHashes(Utf8JsonWriter writer, ExecutionPayloadView payload)
@@ -66,7 +66,7 @@ public static class BlockJson
         writer.WriteEndObject();
     }
 
-    private static TransactionPlace PlaceOf(ExecutionPayloadView payload, IReadOnlyList<Receipt>? receipts) =>
+    private static TransactionPosition PositionOf(ExecutionPayloadView payload, IReadOnlyList<Receipt>? receipts) =>
         new(payload.BlockHash, payload.BlockNumber, payload.Timestamp, payload.BaseFeePerGas, payload.Version, receipts)
         {
             BlockTimestampMs = TimeDeposit.TimeOf(payload),
@@ -122,7 +122,7 @@ public static class BlockJson
     private static long SizeOf(ExecutionPayloadView payload, Hash32 transactionsRoot)
     {
         Span<byte> header = stackalloc byte[BlockHeaderView.SizeMax];
-        int headerSize = BlockHeaderView.Of(payload, transactionsRoot).Write(header);
+        int headerSize = BlockHeaderView.From(payload, transactionsRoot).Write(header);
 
         int transactionsSize = 0;
         for (int i = 0; i < payload.Transactions.Count; i++)

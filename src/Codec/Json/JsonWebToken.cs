@@ -17,7 +17,7 @@ public static class JsonWebToken
     /// <summary>How far ahead <c>nbf</c> may lie: clocks of two machines differ. Nothing is added to <c>exp</c>.</summary>
     public static readonly TimeSpan SkewMax = TimeSpan.FromSeconds(5);
 
-    private static readonly SearchValues<char> s_letters = SearchValues.Create(
+    private static readonly SearchValues<char> s_alphabet = SearchValues.Create(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 
     /// <summary>Checks signature first, then header and time.</summary>
@@ -25,13 +25,13 @@ public static class JsonWebToken
     {
         int first = text.IndexOf('.', StringComparison.Ordinal), second = text.LastIndexOf('.');
         if (first <= 0 || second <= first) return false;
-        Span<byte> given = stackalloc byte[HMACSHA256.HashSizeInBytes], right = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        Span<byte> given = stackalloc byte[HMACSHA256.HashSizeInBytes], expected = stackalloc byte[HMACSHA256.HashSizeInBytes];
         ReadOnlySpan<char> signature = text.AsSpan(second + 1);
         if (!TryDecode(signature, given, out int length) || length != given.Length) return false;
-        HMACSHA256.HashData(secret.Bytes, Encoding.ASCII.GetBytes(text, 0, second), right);
-        if (!CryptographicOperations.FixedTimeEquals(given, right)) return false;
-        return IsHeader(text.AsSpan(0, first))
-            && IsNow(text.AsSpan(first + 1, second - first - 1), (now - DateTimeOffset.UnixEpoch).TotalSeconds);
+        HMACSHA256.HashData(secret.Bytes, Encoding.ASCII.GetBytes(text, 0, second), expected);
+        if (!CryptographicOperations.FixedTimeEquals(given, expected)) return false;
+        return IsValidHeader(text.AsSpan(0, first))
+            && HasValidTimes(text.AsSpan(first + 1, second - first - 1), (now - DateTimeOffset.UnixEpoch).TotalSeconds);
     }
 
     /// <summary>A token issued now.</summary>
@@ -43,7 +43,7 @@ public static class JsonWebToken
     }
 
     /// <summary>Extensions that must be understood ("crit", RFC 7515, section 4.1.11) are not.</summary>
-    private static bool IsHeader(ReadOnlySpan<char> part)
+    private static bool IsValidHeader(ReadOnlySpan<char> part)
     {
         using JsonDocument? document = Decode(part);
         return document is not null && document.RootElement.TryGetProperty("alg", out JsonElement value)
@@ -51,7 +51,7 @@ public static class JsonWebToken
             && !document.RootElement.TryGetProperty("crit", out _);
     }
 
-    private static bool IsNow(ReadOnlySpan<char> part, double now)
+    private static bool HasValidTimes(ReadOnlySpan<char> part, double now)
     {
         using JsonDocument? document = Decode(part);
         return document is not null
@@ -96,7 +96,7 @@ public static class JsonWebToken
     private static bool TryDecode(ReadOnlySpan<char> text, Span<byte> target, out int length)
     {
         length = 0;
-        return !text.ContainsAnyExcept(s_letters) && Base64Url.IsValid(text)
+        return !text.ContainsAnyExcept(s_alphabet) && Base64Url.IsValid(text)
             && Base64Url.TryDecodeFromChars(text, target, out length);
     }
 }

@@ -74,11 +74,11 @@ public static class PayloadJson
         version = chain.VersionAt(payload.Timestamp);
         ReadLaterFields(fields, payload, version);
         if (version.HasEnvelope()) payload.ParentBeaconBlockRoot = outer.Hash("parentBeaconBlockRoot");
-        long room = PayloadByNumber.SizeMax;
+        long bytesLeft = PayloadByNumber.SizeMax;
         foreach (JsonElement item in fields.Items("transactions", TransactionList.CountMax))
         {
-            byte[] transaction = fields.Data(item, "transactions", (int)room);
-            room -= transaction.Length;
+            byte[] transaction = fields.Data(item, "transactions", (int)bytesLeft);
+            bytesLeft -= transaction.Length;
             payload.Transactions.Add(transaction);
             if (fields.Error is not null) break;
         }

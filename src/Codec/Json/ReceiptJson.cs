@@ -23,13 +23,13 @@ public static class ReceiptJson
     public static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, ChainSpec chain, IReadOnlyList<Receipt> receipts, int? only = null)
     {
-        BlockFigures figures = new(L1Fees.Of(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Of(payload));
+        BlockFigures context = new(L1Fees.From(payload, chain), TimeDeposit.TimeOf(payload), GasRefunds.Read(payload));
         ulong gas = 0;
         int logs = 0;
         if (only is null) writer.WriteStartArray();
         for (int i = 0; i <= (only ?? receipts.Count - 1); i++)
         {
-            if (only is null || only == i) Write(writer, payload, receipts[i], i, gas, logs, figures);
+            if (only is null || only == i) Write(writer, payload, receipts[i], i, gas, logs, context);
             gas = receipts[i].CumulativeGasUsed;
             logs += CountLogs(receipts[i]);
         }
@@ -137,7 +137,7 @@ public static class ReceiptJson
 
     private static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, in Receipt receipt, int index, ulong gasBefore, int logsBefore,
-        in BlockFigures figures)
+        in BlockFigures context)
     {
         ReadOnlySpan<byte> bytes = payload.Transactions[index];
         Hash32 hash = Keccak256.Hash(bytes);
@@ -157,11 +157,11 @@ public static class ReceiptJson
         writer.WriteData("logsBloom"u8, bloom);
         writer.WriteStartArray("logs"u8);
         for (LogReader logs = receipt.ReadLogs(); logs.TryRead(out LogView log);)
-            WriteLog(writer, log, block, payload.Timestamp, figures.TimestampMs, hash, index, logsBefore++);
+            WriteLog(writer, log, block, payload.Timestamp, context.TimestampMs, hash, index, logsBefore++);
         writer.WriteEndArray();
         if (TransactionView.TryRead(bytes, out TransactionView transaction))
-            WriteOfTransaction(writer, transaction, payload, receipt, figures.Fees);
-        if (figures.Refunds.TryGetValue((ulong)index, out ulong refund)) writer.WriteQuantity("opGasRefund"u8, refund);
+            WriteOfTransaction(writer, transaction, payload, receipt, context.Fees);
+        if (context.Refunds.TryGetValue((ulong)index, out ulong refund)) writer.WriteQuantity("opGasRefund"u8, refund);
         writer.WriteEndObject();
     }
 
@@ -196,7 +196,7 @@ public static class ReceiptJson
 
     private static void WriteFees(Utf8JsonWriter writer, L1Fees fees, ReadOnlySpan<byte> transaction)
     {
-        (UInt256 fee, UInt256 gas, ulong footprint) = fees.Charge(transaction);
+        (UInt256 fee, UInt256 gas, ulong footprint) = fees.ComputeFee(transaction);
         writer.WriteQuantity("l1GasPrice"u8, fees.BaseFee);
         writer.WriteQuantity("l1GasUsed"u8, gas);
         writer.WriteQuantity("l1Fee"u8, fee);

@@ -12,7 +12,7 @@ namespace OpSync.Codec.Json;
 internal static class TransactionFields
 {
     /// <summary>What the RLP can be longer than its text: by what stands for fields that are not there.</summary>
-    private const int RoomMore = 512;
+    private const int ExtraBufferSize = 512;
 
     private static readonly string[]
         s_legacy = ["nonce", "gasPrice", "gas", "to", "value", "input", "v", "r", "s"],
@@ -32,7 +32,7 @@ internal static class TransactionFields
     {
         bytes = [];
         HexFields fields = new(json);
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(JsonMarshal.GetRawUtf8Value(json).Length + RoomMore);
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(JsonMarshal.GetRawUtf8Value(json).Length + ExtraBufferSize);
         try
         {
             RlpWriter writer = new(buffer);

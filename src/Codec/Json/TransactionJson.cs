@@ -13,7 +13,7 @@ namespace OpSync.Codec.Json;
 /// <param name="BaseFeePerGas">Base fee of the block, from which the price paid follows.</param>
 /// <param name="Version">Layout of the payload: from Canyon on deposits have receipts of version 1.</param>
 /// <param name="Receipts">Those of the block, which have the nonces of its deposits; null where they are not known.</param>
-public readonly record struct TransactionPlace(
+public readonly record struct TransactionPosition(
     Hash32 BlockHash, ulong BlockNumber, ulong BlockTimestamp, UInt256 BaseFeePerGas, PayloadVersion Version,
     IReadOnlyList<Receipt>? Receipts = null)
 {
@@ -33,16 +33,16 @@ public static class TransactionJson
     /// <summary>Writes a transaction object. <c>from</c> is null where no account can have made the signature.</summary>
     /// <param name="transaction">The bytes that the block carries, whatever they are.</param>
     /// <param name="index">Place within the block.</param>
-    public static void Write(Utf8JsonWriter writer, ReadOnlySpan<byte> transaction, in TransactionPlace place, int index)
+    public static void Write(Utf8JsonWriter writer, ReadOnlySpan<byte> transaction, in TransactionPosition position, int index)
     {
         writer.WriteStartObject();
-        writer.WriteData("blockHash"u8, place.BlockHash);
-        writer.WriteQuantity("blockNumber"u8, place.BlockNumber);
-        writer.WriteQuantity("blockTimestamp"u8, place.BlockTimestamp);
-        if (place.BlockTimestampMs is { } milliseconds) writer.WriteQuantity("blockTimestampMs"u8, milliseconds);
+        writer.WriteData("blockHash"u8, position.BlockHash);
+        writer.WriteQuantity("blockNumber"u8, position.BlockNumber);
+        writer.WriteQuantity("blockTimestamp"u8, position.BlockTimestamp);
+        if (position.BlockTimestampMs is { } milliseconds) writer.WriteQuantity("blockTimestampMs"u8, milliseconds);
         writer.WriteQuantity("transactionIndex"u8, (ulong)index);
         if (!TransactionView.TryRead(transaction, out TransactionView view)) WriteRaw(writer, transaction);
-        else WriteFields(writer, view, place, index);
+        else WriteFields(writer, view, position, index);
         writer.WriteEndObject();
     }
 
@@ -82,7 +82,7 @@ public static class TransactionJson
         return fields.Error is null && Keccak256.Hash(bytes) == hash;
     }
 
-    private static void WriteFields(Utf8JsonWriter writer, TransactionView transaction, in TransactionPlace place, int index)
+    private static void WriteFields(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
         if (transaction.TryGetSender(out Address sender)) writer.WriteData("from"u8, sender);
         else writer.WriteNull("from"u8);
@@ -92,12 +92,12 @@ public static class TransactionJson
         writer.WriteQuantity("value"u8, transaction.Value);
         writer.WriteQuantity("type"u8, (ulong)transaction.Type);
         if (transaction.Type == TransactionType.PostExecution) return;
-        WriteFees(writer, transaction, place, index);
+        WriteFees(writer, transaction, position, index);
         if (transaction.To.IsEmpty) writer.WriteNull("to"u8);
         else writer.WriteData("to"u8, transaction.To);
         if (transaction.Type == TransactionType.Deposit)
         {
-            WriteDeposit(writer, transaction, place, index);
+            WriteDeposit(writer, transaction, position, index);
         }
         else
         {
@@ -114,10 +114,10 @@ public static class TransactionJson
             writer.WriteQuantity("yParity"u8, (ulong)transaction.YParity);
     }
 
-    private static void WriteFees(Utf8JsonWriter writer, TransactionView transaction, in TransactionPlace place, int index)
+    private static void WriteFees(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
         // In another currency the base fee is another, and only the receipt has it.
-        UInt256 baseFee = place.Receipts?.ElementAtOrDefault(index).BaseFee ?? place.BaseFeePerGas;
+        UInt256 baseFee = position.Receipts?.ElementAtOrDefault(index).BaseFee ?? position.BaseFeePerGas;
         writer.WriteQuantity("gasPrice"u8, transaction.PriceAt(baseFee));
         if (!transaction.FeeCurrency.IsEmpty) writer.WriteData("feeCurrency"u8, transaction.FeeCurrency);
         if (transaction.Type is not (TransactionType.DynamicFee or TransactionType.SetCode or TransactionType.FeeCurrency))
@@ -126,14 +126,14 @@ public static class TransactionJson
         writer.WriteQuantity("maxPriorityFeePerGas"u8, transaction.MaxPriorityFeePerGas);
     }
 
-    private static void WriteDeposit(Utf8JsonWriter writer, TransactionView transaction, in TransactionPlace place, int index)
+    private static void WriteDeposit(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
         // As execution clients do: 0 where the receipt has none. Without a number ethers throws.
-        writer.WriteQuantity("nonce"u8, place.Receipts?.ElementAtOrDefault(index).DepositNonce ?? 0);
+        writer.WriteQuantity("nonce"u8, position.Receipts?.ElementAtOrDefault(index).DepositNonce ?? 0);
         writer.WriteData("sourceHash"u8, transaction.SourceHash);
         writer.WriteQuantity("mint"u8, transaction.Mint ?? 0);
         if (transaction.IsSystemTransaction) writer.WriteBoolean("isSystemTx"u8, true);
-        if (place.Version >= PayloadVersion.V2) writer.WriteQuantity("depositReceiptVersion"u8, 1UL);
+        if (position.Version >= PayloadVersion.V2) writer.WriteQuantity("depositReceiptVersion"u8, 1UL);
     }
 
     private static void WriteAccessList(Utf8JsonWriter writer, AccessListReader entries)

@@ -20,8 +20,8 @@ public static class Keccak256
     /// <summary>The hash of two pieces that follow each other.</summary>
     /// <param name="head">First piece, shorter than a block.</param>
     /// <param name="body">Second piece, any length.</param>
-    /// <param name="isPlain">Whether to do without vectors.</param>
-    internal static Hash32 Hash(scoped ReadOnlySpan<byte> head, ReadOnlySpan<byte> body, bool isPlain = false)
+    /// <param name="forceScalar">Whether to do without vectors.</param>
+    internal static Hash32 Hash(scoped ReadOnlySpan<byte> head, ReadOnlySpan<byte> body, bool forceScalar = false)
     {
         Span<ulong> state = stackalloc ulong[KeccakPermutation.Words];
         state.Clear();
@@ -32,16 +32,16 @@ public static class Keccak256
             int taken = BlockSize - head.Length;
             head.CopyTo(edge);
             body[..taken].CopyTo(edge[head.Length..]);
-            Absorb(state, edge, isPlain);
+            Absorb(state, edge, forceScalar);
             head = default;
             body = body[taken..];
         }
 
-        int whole = body.Length - body.Length % BlockSize;
-        if (whole > 0) Absorb(state, body[..whole], isPlain);
+        int fullBlocksSize = body.Length - body.Length % BlockSize;
+        if (fullBlocksSize > 0) Absorb(state, body[..fullBlocksSize], forceScalar);
 
-        PadFinal(head, body[whole..], edge);
-        Absorb(state, edge, isPlain);
+        PadFinal(head, body[fullBlocksSize..], edge);
+        Absorb(state, edge, forceScalar);
         return new Hash32(MemoryMarshal.AsBytes(state)[..Hash32.Size]);
     }
 
@@ -62,11 +62,11 @@ public static class Keccak256
     /// <summary>Takes blocks of <see cref="BlockSize"/> bytes into the state.</summary>
     /// <param name="state">The 25 words.</param>
     /// <param name="blocks">Whole blocks, end to end.</param>
-    /// <param name="isPlain">Whether to do without vectors.</param>
-    internal static void Absorb(Span<ulong> state, ReadOnlySpan<byte> blocks, bool isPlain = false)
+    /// <param name="forceScalar">Whether to do without vectors.</param>
+    internal static void Absorb(Span<ulong> state, ReadOnlySpan<byte> blocks, bool forceScalar = false)
     {
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(blocks);
-        if (KeccakPlanes.IsSupported && !isPlain)
+        if (KeccakPlanes.IsSupported && !forceScalar)
         {
             KeccakPlanes.Absorb(state, words);
             return;

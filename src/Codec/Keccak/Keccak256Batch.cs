@@ -32,7 +32,7 @@ public static unsafe class Keccak256Batch
             throw new ArgumentException($"This processor has no {backend}.", nameof(backend));
         if (backend == KeccakBackend.Auto) backend = KeccakBackends.Best;
 
-        bool isPlain = backend == KeccakBackend.Scalar;
+        bool forceScalar = backend == KeccakBackend.Scalar;
 
         // One message alone is hashed faster without lanes.
         if (messages.Length == 1) backend = KeccakBackend.Scalar;
@@ -53,7 +53,7 @@ public static unsafe class Keccak256Batch
                     HashLanes<Vector256<ulong>, Avx2Lanes>(heads, bodies, piece, order[..count], target);
                     break;
                 default:
-                    HashOneByOne(heads, bodies, piece, target, isPlain);
+                    HashOneByOne(heads, bodies, piece, target, forceScalar);
                     break;
             }
         }
@@ -92,13 +92,13 @@ public static unsafe class Keccak256Batch
 
     private static void HashOneByOne(
         ReadOnlySpan<byte> heads, ReadOnlySpan<byte> bodies, ReadOnlySpan<KeccakMessage> messages, Span<Hash32> hashes,
-        bool isPlain)
+        bool forceScalar)
     {
         for (int i = 0; i < messages.Length; i++)
         {
             KeccakMessage m = messages[i];
             hashes[i] = Keccak256.Hash(
-                heads.Slice(m.HeadOffset, m.HeadLength), bodies.Slice(m.BodyOffset, m.BodyLength), isPlain);
+                heads.Slice(m.HeadOffset, m.HeadLength), bodies.Slice(m.BodyOffset, m.BodyLength), forceScalar);
         }
     }
 

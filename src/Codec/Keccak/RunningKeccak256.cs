@@ -24,10 +24,10 @@ public sealed class RunningKeccak256
             Keccak256.Absorb(_state, _block);
         }
 
-        int whole = piece.Length - piece.Length % _block.Length;
-        if (whole > 0) Keccak256.Absorb(_state, piece[..whole]);
-        piece[whole..].CopyTo(_block);
-        _filled = piece.Length - whole;
+        int fullBlocksSize = piece.Length - piece.Length % _block.Length;
+        if (fullBlocksSize > 0) Keccak256.Absorb(_state, piece[..fullBlocksSize]);
+        piece[fullBlocksSize..].CopyTo(_block);
+        _filled = piece.Length - fullBlocksSize;
     }
 
     /// <summary>The digest of all pieces so far. The state stays as it is, so more can follow.</summary>

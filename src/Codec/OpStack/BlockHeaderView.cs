@@ -87,7 +87,7 @@ public readonly ref struct BlockHeaderView
 
     /// <summary>The header of a payload.</summary>
     /// <param name="transactionsRoot">The root of its transactions.</param>
-    public static BlockHeaderView Of(ExecutionPayloadView payload, Hash32 transactionsRoot) => new()
+    public static BlockHeaderView From(ExecutionPayloadView payload, Hash32 transactionsRoot) => new()
     {
         Version = payload.Version,
         ParentHash = payload.ParentHash,

@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 namespace OpSync.Codec.OpStack;
 
 /// <summary>What has to be known of an L2 chain to judge its blocks. One instance serves the whole process. Only the
-/// times of forks that are still to come can change: see <see cref="Take"/>.</summary>
+/// times of forks that are still to come can change: see <see cref="AdoptForkTimes"/>.</summary>
 /// <remarks>Files: see <see cref="RollupConfig"/>. Known chains: see <see cref="Networks"/>.</remarks>
 public sealed class ChainSpec
 {
@@ -19,7 +19,7 @@ public sealed class ChainSpec
 
     private readonly ulong? _denimTime;
 
-    private volatile ChainSpec? _now;   // what was taken since
+    private volatile ChainSpec? _updated;   // what was taken since
 
     /// <summary>Creates a chain.</summary>
     /// <param name="chainId">L2 chain id.</param>
@@ -68,24 +68,24 @@ public sealed class ChainSpec
     public ulong SequencingWindow { get; init; } = SequencingWindowDefault;
 
     /// <summary>Fork times.</summary>
-    public ForkSchedule Forks { get => _now?.Forks ?? field; private init; }
+    public ForkSchedule Forks { get => _updated?.Forks ?? field; private init; }
 
     /// <summary>When Denim becomes active, in seconds since 1970; null where it is not planned. Only Base has it.</summary>
     public ulong? DenimTime
     {
         get => _denimTime;
-        init => (_denimTime, FirstOfDenim) = (value, value is { } time ? FirstNumberFrom(time) : null);
+        init => (_denimTime, FirstDenimBlock) = (value, value is { } time ? FirstNumberFrom(time) : null);
     }
 
     /// <summary>When Base's forks before Denim become active. Blocks do not show them, but execution clients tell chains apart
     /// by them.</summary>
-    public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks { get => _now?.BaseForks ?? field; init; }
+    public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks { get => _updated?.BaseForks ?? field; init; }
 
     /// <summary>Whether the chain is one of Base's, which have forks and execution clients of their own.</summary>
-    public bool IsOfBase => DenimTime is not null || BaseForks != default;
+    public bool IsBaseChain => DenimTime is not null || BaseForks != default;
 
     /// <summary>The first block of Denim. From it on a block says its milliseconds: see <see cref="TimeDeposit"/>.</summary>
-    public ulong? FirstOfDenim { get; private init; }
+    public ulong? FirstDenimBlock { get; private init; }
 
     /// <summary>Block times; the first entry is that of genesis.</summary>
     public ReadOnlySpan<BlockTime> BlockTimes => _blockTimes;
@@ -93,23 +93,23 @@ public sealed class ChainSpec
     /// <summary>True if other rules differ from these in nothing but the times of forks that both have after a moment. Then all
     /// that was found of blocks so far holds. Denim is no such fork: it changes the times of blocks.</summary>
     /// <param name="unixSeconds">Seconds since 1970.</param>
-    public bool CanTake(ChainSpec other, ulong unixSeconds)
+    public bool CanAdoptForkTimes(ChainSpec other, ulong unixSeconds)
     {
         ArgumentNullException.ThrowIfNull(other);
         return Fixed(this) == Fixed(other) && BlockTimes.SequenceEqual(other.BlockTimes)
             && Passed(this).SequenceEqual(Passed(other));
 
         static (ulong, BlockId, ulong, BlockId, ulong, ulong?, bool) Fixed(ChainSpec c) =>
-            (c.ChainId, c.Genesis, c.GenesisTime, c.L1Genesis, c.SequencingWindow, c.DenimTime, c.IsOfBase);
+            (c.ChainId, c.Genesis, c.GenesisTime, c.L1Genesis, c.SequencingWindow, c.DenimTime, c.IsBaseChain);
 
         IEnumerable<ulong?> Passed(ChainSpec c) => Enumerable.Range(0, ForkSchedule.Count).Select(f => c.Forks[(Fork)f])
             .Concat([c.BaseForks.Azul, c.BaseForks.Beryl, c.BaseForks.Cobalt]).Select(t => t <= unixSeconds ? t : null);
     }
 
-    /// <summary>Goes on with the fork times of other rules, which <see cref="CanTake"/> has allowed.</summary>
-    public void Take(ChainSpec now)
+    /// <summary>Goes on with the fork times of other rules, which <see cref="CanAdoptForkTimes"/> has allowed.</summary>
+    public void AdoptForkTimes(ChainSpec now)
     {
-        if (now != this) _now = now;
+        if (now != this) _updated = now;
     }
 
     /// <summary>The latest fork that is active at a time.</summary>

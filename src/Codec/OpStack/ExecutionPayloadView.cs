@@ -118,7 +118,7 @@ public readonly ref struct ExecutionPayloadView
     /// <summary>The block hash that follows from the content.</summary>
     /// <param name="backend">Instructions to hash the transactions with.</param>
     public Hash32 ComputeBlockHash(KeccakBackend backend = KeccakBackend.Auto) =>
-        BlockHeaderView.Of(this, Transactions.ComputeRoot(backend)).ComputeHash();
+        BlockHeaderView.From(this, Transactions.ComputeRoot(backend)).ComputeHash();
 
     private static uint Offset(ReadOnlySpan<byte> payload, int at) => BinaryPrimitives.ReadUInt32LittleEndian(payload[at..]);
 

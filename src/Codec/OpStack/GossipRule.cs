@@ -70,6 +70,6 @@ public static class GossipRules
     public static bool IsRejected(this GossipRule rule) => rule != GossipRule.None && !rule.IsIgnored();
 
     /// <summary>True if the bytes alone prove the fault: neither our clock nor our configuration can be the cause.</summary>
-    public static bool IsProof(this GossipRule rule) =>
+    public static bool ProvesMisbehavior(this GossipRule rule) =>
         rule is GossipRule.BadLength or GossipRule.TooLarge or GossipRule.TooShort or GossipRule.BadSnappy;
 }

@@ -41,7 +41,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         block = default;
         signer = default;
         _length = 0;
-        GossipRule rule = Unpack(data, out int length);
+        GossipRule rule = Decompress(data, out int length);
         if (rule != GossipRule.None) return rule;
         if (signers.Current is null) return GossipRule.NoSigner;
         ReadOnlySpan<byte> ssz = _scratch.AsSpan(BlockSignature.Size, length - BlockSignature.Size);
@@ -51,7 +51,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
             return GossipRule.BadPayload;
         if (payload.Transactions.ContainsEmpty()) return GossipRule.BadPayload;
         Timestamp = payload.Timestamp;
-        rule = Judge(payload, unixSeconds);
+        rule = Validate(payload, unixSeconds);
         if (rule != GossipRule.None) return rule;
         if (!L2BlockRef.TryRead(payload, chain, out block)) return GossipRule.BadPayload;
         _length = length;
@@ -71,21 +71,21 @@ public sealed class GossipedBlockReader(ChainSpec chain)
     {
         SnappyFault fault = SnappyBlock.Decompress(data, _scratch, out int length);
         _length = 0;
-        bool isWhole = fault == SnappyFault.None;
+        bool isDecompressed = fault == SnappyFault.None;
         Span<byte> head = stackalloc byte[sizeof(uint) + sizeof(ulong)];
         int topicLength = Encoding.UTF8.GetByteCount(topic);
-        BinaryPrimitives.WriteUInt32LittleEndian(head, isWhole ? 1u : 0u);
+        BinaryPrimitives.WriteUInt32LittleEndian(head, isDecompressed ? 1u : 0u);
         BinaryPrimitives.WriteUInt64LittleEndian(head[sizeof(uint)..], (ulong)topicLength);
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         hash.AppendData(head);
         hash.AppendData(Encoding.UTF8.GetBytes(topic));
-        hash.AppendData(isWhole ? _scratch.AsSpan(0, length) : data);
+        hash.AppendData(isDecompressed ? _scratch.AsSpan(0, length) : data);
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
         hash.GetCurrentHash(digest);
         digest[..IdSize].CopyTo(id);
     }
 
-    private GossipRule Unpack(ReadOnlySpan<byte> data, out int length)
+    private GossipRule Decompress(ReadOnlySpan<byte> data, out int length)
     {
         // A length that the bytes cannot yield is no reason to look further, and op-node finds it when it unpacks.
         SnappyFault fault = SnappyBlock.TryReadLength(data, out length, out _);
@@ -96,7 +96,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         return SnappyBlock.Decompress(data, _scratch, out length) == SnappyFault.None ? GossipRule.None : GossipRule.BadSnappy;
     }
 
-    private GossipRule Judge(in ExecutionPayloadView payload, long unixSeconds)
+    private GossipRule Validate(in ExecutionPayloadView payload, long unixSeconds)
     {
         if (payload.Timestamp < (ulong)Math.Max(0, unixSeconds - GossipTimes.PastMaxSeconds)) return GossipRule.TooOld;
         if (payload.Timestamp > (ulong)Math.Max(0, unixSeconds + GossipTimes.FutureMaxSeconds)) return GossipRule.TooEarly;
@@ -105,7 +105,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
         if (payload.BlobGasUsed != 0 && chain.ForkAt(payload.Timestamp) < Fork.Jovian)
             return chain.Forks[Fork.Jovian] is null ? GossipRule.OtherLayout : GossipRule.BlobGas;
         if (chain.VersionAt(payload.Timestamp) != payload.Version) return GossipRule.OtherLayout;
-        return TimeDeposit.IsRight(chain, in payload) ? GossipRule.None : GossipRule.TimeDeposit;
+        return TimeDeposit.IsValid(chain, in payload) ? GossipRule.None : GossipRule.TimeDeposit;
     }
 }
 

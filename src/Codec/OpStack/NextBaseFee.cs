@@ -14,8 +14,8 @@ namespace OpSync.Codec.OpStack;
 /// </remarks>
 public static class NextBaseFee
 {
-    private const uint UsualElasticity = 6, UsualDenominator = 50, UsualDenominatorFromCanyon = 250;
-    private const int ParametersSize = 9, LeastFeeSize = 8;
+    private const uint DefaultElasticity = 6, DefaultDenominator = 50, DefaultDenominatorFromCanyon = 250;
+    private const int ParametersSize = 9, MinBaseFeeSize = 8;
 
     /// <param name="payload">The block.</param>
     /// <param name="chain">Its chain.</param>
@@ -23,16 +23,16 @@ public static class NextBaseFee
     {
         ReadOnlySpan<byte> extra = payload.ExtraData;
         bool isCanyon = chain.VersionAt(chain.TimestampOf(payload.BlockNumber + 1)) >= PayloadVersion.V2;
-        uint denominator = isCanyon ? UsualDenominatorFromCanyon : UsualDenominator;
-        uint elasticity = UsualElasticity;
-        ulong least = 0, used = payload.GasUsed;
+        uint denominator = isCanyon ? DefaultDenominatorFromCanyon : DefaultDenominator;
+        uint elasticity = DefaultElasticity;
+        ulong minBaseFee = 0, used = payload.GasUsed;
         if (chain.Forks[Fork.Holocene] <= payload.Timestamp && extra.Length >= ParametersSize)
         {
             denominator = BinaryPrimitives.ReadUInt32BigEndian(extra[1..]);
             elasticity = BinaryPrimitives.ReadUInt32BigEndian(extra[5..]);
-            if (extra.Length >= ParametersSize + LeastFeeSize)
+            if (extra.Length >= ParametersSize + MinBaseFeeSize)
             {
-                least = BinaryPrimitives.ReadUInt64BigEndian(extra[ParametersSize..]);
+                minBaseFee = BinaryPrimitives.ReadUInt64BigEndian(extra[ParametersSize..]);
                 used = Math.Max(used, payload.BlobGasUsed);   // the room that data takes on L1 counts as well
             }
         }
@@ -42,12 +42,12 @@ public static class NextBaseFee
         ulong target = payload.GasLimit / Math.Max(1, elasticity);
         if (target > 0 && denominator > 0 && used != target)
         {
-            ulong apart = used > target ? used - target : target - used;
-            UInt128 step = fee * apart / target / denominator;
+            ulong gasDelta = used > target ? used - target : target - used;
+            UInt128 step = fee * gasDelta / target / denominator;
             fee = used > target ? fee + UInt128.Max(step, 1) : fee - UInt128.Min(step, fee);
         }
 
-        fee = UInt128.Max(fee, least);
+        fee = UInt128.Max(fee, minBaseFee);
         return new UInt256((ulong)fee, (ulong)(fee >> 64), 0, 0);
     }
 }

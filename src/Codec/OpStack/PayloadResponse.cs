@@ -32,10 +32,10 @@ public static class PayloadResponse
     }
 
     /// <summary>Marks a response whose block has fields that no payload known here has a place for. It is refused, and
-    /// <see cref="PayloadResponseReader.FindGap"/> tells why. It never travels.</summary>
+    /// <see cref="PayloadResponseReader.FindRulesMismatch"/> tells why. It never travels.</summary>
     /// <param name="response">A success response, or the head of one.</param>
     public static void MarkLaterFork(Span<byte> response) =>
-        BinaryPrimitives.WriteUInt32LittleEndian(response[1..], RulesGapFinder.WireVersionMax);
+        BinaryPrimitives.WriteUInt32LittleEndian(response[1..], ChainRulesMismatchFinder.WireVersionMax);
 
     /// <summary>Packs a plain response.</summary>
     public static byte[] Pack(ReadOnlySpan<byte> plain)

@@ -32,7 +32,7 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
     /// <summary>Checks a response.</summary>
     /// <param name="response">All bytes of the stream, from the result code on.</param>
     /// <param name="number">The number that was asked for.</param>
-    /// <param name="facts">What is known of the block, when there is no fault.</param>
+    /// <param name="info">What is known of the block, when there is no fault.</param>
     /// <param name="isPlain">True for one of <see cref="PayloadResponse.WritePlainHead"/>: nobody has packed it yet.</param>
     /// <remarks>
     /// The layout follows from the time that a block of this number has on the chain, as in op-node, and neither the version
@@ -40,10 +40,10 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
     /// needs the changes in the <see cref="ChainSpec"/>. To take the payload's own timestamp alone would do without them, but
     /// would let a peer choose by which rules its bytes are read.
     /// </remarks>
-    public PayloadFault Read(ReadOnlySpan<byte> response, ulong number, out BlockFacts facts, bool isPlain = false)
+    public PayloadFault Read(ReadOnlySpan<byte> response, ulong number, out BlockInfo info, bool isPlain = false)
     {
         _length = 0;
-        facts = default;
+        info = default;
 
         // Some servers send more than the one byte of a refusal.
         if (response.IsEmpty) return PayloadFault.Empty;
@@ -69,7 +69,7 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
         else fault = Decompress(response, out length, out hasOptionalChunks);
         if (fault != PayloadFault.None) return fault;
 
-        fault = ReadBlock(_scratch.AsSpan(0, length), number, out facts);
+        fault = ReadBlock(_scratch.AsSpan(0, length), number, out info);
         if (fault != PayloadFault.None) return IsCutBetweenChunks(fault, length) ? PayloadFault.Truncated : fault;
 
         _length = length;
@@ -81,14 +81,14 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
 
     /// <summary>Of a response that <see cref="Read"/> found malformed: whether it is a good block by other rules than the chain's. Forgets
     /// the last block.</summary>
-    public RulesGap? FindGap(ReadOnlySpan<byte> response, ulong number, bool isPlain = false)
+    public ChainRulesMismatch? FindRulesMismatch(ReadOnlySpan<byte> response, ulong number, bool isPlain = false)
     {
         _length = 0;
-        return RulesGapFinder.Find(chain, isPlain ? PayloadResponse.Pack(response) : response, number, _scratch, backend);
+        return ChainRulesMismatchFinder.Find(chain, isPlain ? PayloadResponse.Pack(response) : response, number, _scratch, backend);
     }
 
     /// <summary>True if the last response held a block and may be kept and served as it is.</summary>
-    public bool CanKeep => _length > 0 && _isOurFraming;
+    public bool CanStoreAsIs => _length > 0 && _isOurFraming;
 
     /// <summary>The last accepted block as a response, in an array of exact size to keep and to serve.</summary>
     /// <param name="response">The bytes that were read.</param>
@@ -120,7 +120,7 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
     private PayloadFault Decompress(ReadOnlySpan<byte> response, out int length, out bool hasOptionalChunks)
     {
         SnappyFault fault = SnappyFraming.Decode(
-            response[PayloadByNumber.ResponseHeaderSize..], _scratch, out length, out FramingFacts framing);
+            response[PayloadByNumber.ResponseHeaderSize..], _scratch, out length, out FramingInfo framing);
         hasOptionalChunks = framing.HasOptionalChunks;
         return fault switch
         {
@@ -131,20 +131,20 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
         };
     }
 
-    private PayloadFault ReadBlock(ReadOnlySpan<byte> ssz, ulong number, out BlockFacts facts)
+    private PayloadFault ReadBlock(ReadOnlySpan<byte> ssz, ulong number, out BlockInfo info)
     {
-        facts = default;
+        info = default;
         PayloadFault fault = ExecutionPayloadView.Read(ssz, _version, out ExecutionPayloadView payload);
         if (fault != PayloadFault.None) return fault;
         if (payload.BlockNumber != number) return PayloadFault.WrongNumber;
         if (chain.VersionAt(payload.Timestamp) != _version) return PayloadFault.WrongFork;
         if (payload.Transactions.ContainsEmpty()) return PayloadFault.EmptyTransaction;
 
-        _headerLength = BlockHeaderView.Of(payload, payload.Transactions.ComputeRoot(backend)).Write(_header);
+        _headerLength = BlockHeaderView.From(payload, payload.Transactions.ComputeRoot(backend)).Write(_header);
         Hash32 hash = Keccak256.Hash(_header.AsSpan(0, _headerLength));
         if (hash != payload.BlockHash) return PayloadFault.WrongHash;
 
-        facts = new BlockFacts(
+        info = new BlockInfo(
             number, hash, payload.ParentHash, payload.Timestamp, _version, ssz.Length, payload.Transactions.Count);
         return PayloadFault.None;
     }

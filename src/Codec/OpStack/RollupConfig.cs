@@ -8,7 +8,7 @@ namespace OpSync.Codec.OpStack;
 /// from <c>optimism_rollupConfig</c>.</summary>
 /// <remarks>Keys that say nothing about blocks are ignored and not written. One key is our own, for chains whose block time
 /// changed after genesis: <c>opsync_block_times</c>, a list of <c>{"from_number": 100, "milliseconds": 500}</c>. The old key
-/// <c>interop_time</c> stands for <c>lagoon_time</c> where that one is missing. Keys of relatives: see <see cref="RollupRelatives"/>.</remarks>
+/// <c>interop_time</c> stands for <c>lagoon_time</c> where that one is missing. Keys of relatives: see <see cref="RollupVariants"/>.</remarks>
 public static class RollupConfig
 {
     /// <summary>Largest file in bytes; real ones have about 2 kB.</summary>
@@ -78,7 +78,7 @@ public static class RollupConfig
             BlockTime = Math.Max(1, times[0].Milliseconds / 1_000),
             L2ChainId = new RollupChainId(chain.ChainId),
             SeqWindowSize = chain.SequencingWindow,
-            Base = !chain.IsOfBase ? null : new()
+            Base = !chain.IsBaseChain ? null : new()
             {
                 Azul = chain.BaseForks.Azul,
                 Beryl = chain.BaseForks.Beryl,
@@ -90,7 +90,7 @@ public static class RollupConfig
         // What follows from the keys above need not be listed.
         BlockTime first = new(chain.Genesis.Number, 1_000 * file.BlockTime.Value);
         List<BlockTime> known = [first];
-        if (RollupRelatives.AddBlockTimes(file, chain.GenesisTime, known) is not null || !times.SequenceEqual(known.ToArray()))
+        if (RollupVariants.AddBlockTimes(file, chain.GenesisTime, known) is not null || !times.SequenceEqual(known.ToArray()))
         {
             BlockTime[] listed = times[(times[0] == first && times.Length > 1 ? 1 : 0)..].ToArray();
             file.OpsyncBlockTimes = Array.ConvertAll(
@@ -132,7 +132,7 @@ public static class RollupConfig
 
         Span<ulong?> times = new ulong?[ForkSchedule.Count];
         for (Fork fork = Fork.Regolith; (int)fork < times.Length; fork++) times[(int)fork] = file.GetTime(fork);
-        RollupRelatives.AdjustForks(file, times);
+        RollupVariants.AdjustForks(file, times);
         if (!ForkSchedule.TryCreate(times, out ForkSchedule? forks, out error))
         {
             error = $"fork times: {error}";
@@ -152,7 +152,7 @@ public static class RollupConfig
         if (blockTimes.Count == 0 || blockTimes[0].FromNumber != l2.Number) blockTimes.Insert(0, new(l2.Number, 1_000 * blockTime));
 
         // Whoever lists the changes need not have them follow from fork times.
-        if (changes.Length == 0 && RollupRelatives.AddBlockTimes(file, genesisTime, blockTimes) is { } late) return Fail(late, out error);
+        if (changes.Length == 0 && RollupVariants.AddBlockTimes(file, genesisTime, blockTimes) is { } late) return Fail(late, out error);
         if (ChainSpec.FindBlockTimeError(l2.Number, blockTimes.ToArray()) is { } wrong)
             return Fail($"opsync_block_times: {wrong}", out error);
         return new ChainSpec(chainId, l2, genesisTime, l1, forks, blockTimes.ToArray())

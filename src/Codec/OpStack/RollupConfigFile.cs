@@ -13,11 +13,11 @@ internal sealed class RollupConfigFile
     [JsonPropertyName("l2_chain_id")]
     public RollupChainId? L2ChainId { get; set; }
 
-    [JsonConverter(typeof(RollupWindow))]
+    [JsonConverter(typeof(L1WindowJsonConverter))]
     public ulong? SeqWindowSize { get; set; }
 
     /// <summary>Blocks to challenge and to resolve data that lies outside of L1.</summary>
-    [JsonConverter(typeof(RollupWindow))]
+    [JsonConverter(typeof(L1WindowJsonConverter))]
     public ulong? AltDa { get; set; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
@@ -56,7 +56,7 @@ internal sealed class RollupConfigFile
     /// <summary>What <see cref="LagoonTime"/> was called before; read and never written.</summary>
     public ulong? InteropTime { get; set; }
 
-    /// <summary>Of opBNB; see <see cref="RollupRelatives"/>.</summary>
+    /// <summary>Of opBNB; see <see cref="RollupVariants"/>.</summary>
     public ulong? VoltaTime { get; set; }
 
     /// <summary>Of opBNB.</summary>

@@ -25,7 +25,7 @@ public static class SuperchainRegistry
         [.. Names.Select(static name => TryGet(name, out ChainSpec? chain, out _) ? chain : null).OfType<ChainSpec>()]);
 
     /// <summary>Chains that op-node has left out since v1.21.0. People have data of them, so their names stay.</summary>
-    private static readonly string[] Left =
+    private static readonly string[] RemovedFromRegistry =
     [
         "automata-mainnet", "lisk-mainnet", "lisk-sepolia", "mint-mainnet", "polynomial-mainnet", "redstone-mainnet",
         "sseed-mainnet", "xterio-eth-mainnet",
@@ -35,7 +35,7 @@ public static class SuperchainRegistry
     public static IReadOnlyCollection<string> Names => [.. Copied.Value.Keys.Union(Added.Value.Keys)];
 
     /// <summary>True if nobody keeps the fork times of a known chain up to date any more.</summary>
-    public static bool HasLeft(string name) => Left.Contains(name);
+    public static bool IsRemovedFromRegistry(string name) => RemovedFromRegistry.Contains(name);
 
     /// <summary>Finds a chain by its name.</summary>
     /// <param name="name">One of <see cref="Names"/>, in lower case.</param>

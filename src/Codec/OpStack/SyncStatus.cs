@@ -97,7 +97,7 @@ public sealed record SyncStatus
 
     /// <summary>This status, and for what the node does not know yet what it said before. The pending block is left as
     /// it is: there often is none.</summary>
-    public SyncStatus Over(SyncStatus earlier) => this with
+    public SyncStatus WithFallback(SyncStatus earlier) => this with
     {
         CurrentL1 = Known(CurrentL1, earlier.CurrentL1),
         CurrentL1Finalized = Known(CurrentL1Finalized, earlier.CurrentL1Finalized),

@@ -63,11 +63,11 @@ public static class TimeDeposit
 
     /// <summary>True if a block says its time as its chain demands: from Denim on by this deposit and no other like it, before
     /// Denim by none. A chain without Denim demands nothing.</summary>
-    public static bool IsRight(ChainSpec chain, in ExecutionPayloadView block)
+    public static bool IsValid(ChainSpec chain, in ExecutionPayloadView block)
     {
-        if (chain.FirstOfDenim is not { } first) return true;
+        if (chain.FirstDenimBlock is not { } first) return true;
         bool isDue = block.BlockNumber >= first;
-        if (isDue && !IsThere(chain, in block)) return false;
+        if (isDue && !HasExpectedDeposit(chain, in block)) return false;
         for (int i = 0; i < block.Transactions.Count; i++)
         {
             if ((i != 1 || !isDue) && SetsTime(block.Transactions[i])) return false;
@@ -76,7 +76,7 @@ public static class TimeDeposit
         return true;
     }
 
-    private static bool IsThere(ChainSpec chain, in ExecutionPayloadView block)
+    private static bool HasExpectedDeposit(ChainSpec chain, in ExecutionPayloadView block)
     {
         if (block.Timestamp != chain.TimestampOf(block.BlockNumber) || block.Transactions.Count < 2) return false;
         Span<byte> expected = stackalloc byte[Size];

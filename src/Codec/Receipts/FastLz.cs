@@ -18,41 +18,41 @@ internal static class FastLz
     /// <summary>Bytes that one instruction copies as they are.</summary>
     private const int LiteralsMax = 32;
 
-    public static uint PackedLength(ReadOnlySpan<byte> data)
+    public static uint CompressedLength(ReadOnlySpan<byte> data)
     {
         int limit = data.Length < TailSize ? 0 : data.Length - TailSize, at = 2, copied = 0;
         uint length = 0;
-        int[] places = ArrayPool<int>.Shared.Rent(1 << HashBits);
-        Array.Clear(places, 0, 1 << HashBits);
+        int[] positions = ArrayPool<int>.Shared.Rent(1 << HashBits);
+        Array.Clear(positions, 0, 1 << HashBits);
         while (at < limit)
         {
-            int match = FindMatch(data, places, ref at, limit);
+            int match = FindMatch(data, positions, ref at, limit);
             if (match < 0) break;
             length += LiteralsLength(at - copied);
             int run = RunLength(data[(match + 3)..], data[(at + 3)..(limit + 9)]);
             length += MatchLength(run);
             at += run;
-            places[Hash(Word(data, at))] = at;
+            positions[Hash(Word(data, at))] = at;
             at++;
-            places[Hash(Word(data, at))] = at;
+            positions[Hash(Word(data, at))] = at;
             at++;
             copied = at;
         }
 
-        ArrayPool<int>.Shared.Return(places);
+        ArrayPool<int>.Shared.Return(positions);
         return length + LiteralsLength(data.Length - copied);
     }
 
     /// <summary>Moves to the next place whose three bytes stood there before.</summary>
     /// <returns>The place before; -1 if there is none up to the limit.</returns>
-    private static int FindMatch(ReadOnlySpan<byte> data, int[] places, ref int at, int limit)
+    private static int FindMatch(ReadOnlySpan<byte> data, int[] positions, ref int at, int limit)
     {
         for (; at < limit; at++)
         {
             uint word = Word(data, at);
-            ref int place = ref places[Hash(word)];
-            int before = place;
-            place = at;
+            ref int position = ref positions[Hash(word)];
+            int before = position;
+            position = at;
             if (at - before <= DistanceMax && word == Word(data, before)) return at + 1 < limit ? before : -1;
         }
 

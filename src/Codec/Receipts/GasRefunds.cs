@@ -18,7 +18,7 @@ public static class GasRefunds
     private const ulong Version = 1;
 
     /// <summary>The gas by the place of the transaction; empty where the block says nothing that can be read.</summary>
-    public static IReadOnlyDictionary<ulong, ulong> Of(ExecutionPayloadView payload)
+    public static IReadOnlyDictionary<ulong, ulong> Read(ExecutionPayloadView payload)
     {
         if (payload.Transactions.Count == 0) return ReadOnlyDictionary<ulong, ulong>.Empty;
         ReadOnlySpan<byte> last = payload.Transactions[payload.Transactions.Count - 1];
@@ -34,7 +34,7 @@ public static class GasRefunds
 
         Dictionary<ulong, ulong> refunds = [];
         while (entries.TryReadList(out RlpReader entry)
-            && entry.TryReadUInt64(out ulong place) && entry.TryReadUInt64(out ulong gas)) refunds.TryAdd(place, gas);
+            && entry.TryReadUInt64(out ulong index) && entry.TryReadUInt64(out ulong gas)) refunds.TryAdd(index, gas);
         return refunds;
     }
 }

@@ -75,7 +75,7 @@ public sealed class L1Fees
 
     /// <summary>Reads what the fees of a block depend on; null where its first transaction does not tell.</summary>
     /// <remarks>The first block of a fork still has the attributes of the one before, and is charged by them.</remarks>
-    public static L1Fees? Of(ExecutionPayloadView payload, ChainSpec chain)
+    public static L1Fees? From(ExecutionPayloadView payload, ChainSpec chain)
     {
         return payload.Transactions.Count > 0 && L1Attributes.TryRead(payload.Transactions[0], out _)
             && L1Attributes.TryReadDeposit(payload.Transactions[0], out _, out ReadOnlySpan<byte> call)
@@ -83,7 +83,7 @@ public sealed class L1Fees
     }
 
     /// <summary>What a transaction pays in wei, the gas that this stands for, and the block's footprint that it takes.</summary>
-    public (UInt256 Fee, UInt256 Gas, ulong Footprint) Charge(ReadOnlySpan<byte> transaction)
+    public (UInt256 Fee, UInt256 Gas, ulong Footprint) ComputeFee(ReadOnlySpan<byte> transaction)
     {
         int zeros = transaction.Count((byte)0);
         long gas = (zeros * ZeroGas) + ((transaction.Length - zeros) * (long)ByteGas);
@@ -97,7 +97,7 @@ public sealed class L1Fees
         BigInteger price = (ByteGas * Number(BaseFee) * BaseFeeScalar!.Value)
             + (Number(BlobBaseFee!.Value) * BlobBaseFeeScalar!.Value);
         if (_fork < Fork.Fjord) return (Word(gas * price / (ByteGas * 1_000_000)), (ulong)gas, 0);
-        long size = Math.Max(SizeMin, SizeBase + (SizeFactor * FastLz.PackedLength(transaction)));
+        long size = Math.Max(SizeMin, SizeBase + (SizeFactor * FastLz.CompressedLength(transaction)));
         return (
             Word(size * price / 1_000_000_000_000), (ulong)(size * ByteGas / 1_000_000),
             (ulong)(size / 1_000_000) * (DaFootprintScalar ?? 0));

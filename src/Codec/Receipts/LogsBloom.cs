@@ -16,7 +16,7 @@ public static class LogsBloom
     public static void Add(Span<byte> bloom, ReadOnlySpan<byte> value)
     {
         ulong bits = BitsOf(value);
-        for (int i = 0; i < BitsOfValue; i++) bloom[PlaceOf(bits, i, out byte mask)] |= mask;
+        for (int i = 0; i < BitsOfValue; i++) bloom[ByteIndexOf(bits, i, out byte mask)] |= mask;
     }
 
     /// <summary>Adds all that a list of logs has.</summary>
@@ -38,13 +38,13 @@ public static class LogsBloom
     {
         for (int i = 0; i < BitsOfValue; i++)
         {
-            if ((bloom[PlaceOf(bits, i, out byte mask)] & mask) == 0) return false;
+            if ((bloom[ByteIndexOf(bits, i, out byte mask)] & mask) == 0) return false;
         }
 
         return true;
     }
 
-    private static int PlaceOf(ulong bits, int index, out byte mask)
+    private static int ByteIndexOf(ulong bits, int index, out byte mask)
     {
         int bit = (int)(bits >> (48 - (16 * index))) & ((8 * Size) - 1);
         mask = (byte)(1 << (bit & 7));

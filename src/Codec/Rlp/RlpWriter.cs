@@ -85,9 +85,9 @@ public ref struct RlpWriter(Span<byte> target)
     /// <summary>Leaves room that the caller fills: the bytes of a string whose header was written.</summary>
     public Span<byte> Take(int length)
     {
-        Span<byte> room = _target.Slice(Written, length);
+        Span<byte> reserved = _target.Slice(Written, length);
         Written += length;
-        return room;
+        return reserved;
     }
 
     private void WriteHeader(int length, byte shortBase)

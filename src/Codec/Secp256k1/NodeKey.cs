@@ -23,10 +23,10 @@ public sealed class NodeKey : IDisposable
     // Pinned, so that the garbage collector leaves no copy of it behind.
     private readonly byte[] _secret = GC.AllocateArray<byte>(SecretSize, pinned: true);
 
-    private NodeKey(ReadOnlySpan<byte> secret, byte[] ownForm)
+    private NodeKey(ReadOnlySpan<byte> secret, byte[] nativeForm)
     {
         secret.CopyTo(_secret);
-        PublicKey = new NodePublicKey(ownForm);
+        PublicKey = new NodePublicKey(nativeForm);
     }
 
     /// <summary>Its public half.</summary>
@@ -55,9 +55,9 @@ public sealed class NodeKey : IDisposable
     /// <summary>False for another length, for 0, and for the order of the group and above.</summary>
     public static bool TryCreate(ReadOnlySpan<byte> secret, [NotNullWhen(true)] out NodeKey? key)
     {
-        byte[] ownForm = new byte[Secp256k1Ecdsa.OwnPointSize];
-        bool isKey = secret.Length == SecretSize && Secp256k1Ecdsa.Library.EcPubkeyCreate(ownForm, secret);
-        key = isKey ? new NodeKey(secret, ownForm) : null;
+        byte[] nativeForm = new byte[Secp256k1Ecdsa.NativePointSize];
+        bool isKey = secret.Length == SecretSize && Secp256k1Ecdsa.Library.EcPubkeyCreate(nativeForm, secret);
+        key = isKey ? new NodeKey(secret, nativeForm) : null;
         return isKey;
     }
 
@@ -89,7 +89,7 @@ public sealed class NodeKey : IDisposable
     {
         byte sign = 0;
         bool agreed = Secp256k1Ecdsa.Library.Ecdh(
-            compressed.Slice(1, NodePublicKey.CompressedSize - 1), other.OwnForm, _secret, s_keepPoint, (nint)(&sign));
+            compressed.Slice(1, NodePublicKey.CompressedSize - 1), other.NativeForm, _secret, s_keepPoint, (nint)(&sign));
         if (!agreed) throw Disposed();
         compressed[0] = sign;
     }

@@ -21,14 +21,14 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
     public const int SignatureSize = 64;
 
     private readonly byte[] _uncompressed = new byte[UncompressedSize];
-    private readonly byte[] _ownForm;
+    private readonly byte[] _nativeForm;
 
     /// <summary>A key from a point in the library's form, which the key keeps.</summary>
-    internal NodePublicKey(byte[] ownForm)
+    internal NodePublicKey(byte[] nativeForm)
     {
-        _ownForm = ownForm;
+        _nativeForm = nativeForm;
         nuint size = UncompressedSize;
-        Secp256k1Ecdsa.Library.EcPubkeySerialize(_uncompressed, ref size, ownForm, Secp256k1EcFlags.Uncompressed);
+        Secp256k1Ecdsa.Library.EcPubkeySerialize(_uncompressed, ref size, nativeForm, Secp256k1EcFlags.Uncompressed);
         Id = Keccak256.Hash(Point);
     }
 
@@ -41,7 +41,7 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
     /// <summary>04, x and y.</summary>
     public ReadOnlySpan<byte> Uncompressed => _uncompressed;
 
-    internal ReadOnlySpan<byte> OwnForm => _ownForm;
+    internal ReadOnlySpan<byte> NativeForm => _nativeForm;
 
     /// <summary>Reads a key in any of its forms: 33, 64 or 65 bytes.</summary>
     public static bool TryRead(scoped ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out NodePublicKey? key)
@@ -62,9 +62,9 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
             UncompressedSize => bytes[0] == 4,
             _ => false,
         };
-        byte[] ownForm = new byte[Secp256k1Ecdsa.OwnPointSize];
-        if (!isKnownForm || !Secp256k1Ecdsa.Library.EcPubkeyParse(ownForm, bytes)) return false;
-        key = new NodePublicKey(ownForm);
+        byte[] nativeForm = new byte[Secp256k1Ecdsa.NativePointSize];
+        if (!isKnownForm || !Secp256k1Ecdsa.Library.EcPubkeyParse(nativeForm, bytes)) return false;
+        key = new NodePublicKey(nativeForm);
         return true;
     }
 
@@ -90,7 +90,7 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
         Span<byte> read = stackalloc byte[SignatureSize];
         return hash.Length == Hash32.Size && signature.Length == SignatureSize
             && Secp256k1Ecdsa.Library.EcdsaSignatureParseCompact(read, signature)
-            && Secp256k1Ecdsa.Library.EcdsaVerify(read, hash, _ownForm);
+            && Secp256k1Ecdsa.Library.EcdsaVerify(read, hash, _nativeForm);
     }
 
     /// <summary>The same for a signature in DER, as libp2p has it: with a low or a high s.</summary>
@@ -100,7 +100,7 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
         if (hash.Length != Hash32.Size || signature.IsEmpty) return false;
         if (!Secp256k1Ecdsa.Library.EcdsaSignatureParseDer(read, signature)) return false;
         Secp256k1Ecdsa.Library.EcdsaSignatureNormalize(low, read);
-        return Secp256k1Ecdsa.Library.EcdsaVerify(low, hash, _ownForm);
+        return Secp256k1Ecdsa.Library.EcdsaVerify(low, hash, _nativeForm);
     }
 
     /// <inheritdoc/>

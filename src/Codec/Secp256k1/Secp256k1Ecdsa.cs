@@ -23,7 +23,7 @@ public static class Secp256k1Ecdsa
     public const int PublicKeySize = 65;
 
     /// <summary>Bytes of a point and of a recoverable signature in the library's own form.</summary>
-    internal const int OwnPointSize = 64, OwnSignatureSize = 65;
+    internal const int NativePointSize = 64, NativeSignatureSize = 65;
 
     /// <summary>Recovers the public key that made a signature. SEC 1, section 4.1.6.</summary>
     /// <param name="hash">32 bytes: what was signed.</param>
@@ -36,7 +36,7 @@ public static class Secp256k1Ecdsa
     {
         ThrowIfTooSmall(publicKey);
         if (hash.Length != HashSize || signature.Length != SignatureSize || signature[64] > 1) return false;
-        Span<byte> read = stackalloc byte[OwnSignatureSize], point = stackalloc byte[OwnPointSize];
+        Span<byte> read = stackalloc byte[NativeSignatureSize], point = stackalloc byte[NativePointSize];
         return Library.EcdsaRecoverableSignatureParseCompact(read, signature[..64], signature[64])
             && Library.EcdsaRecover(point, read, hash) && TryWrite(point, publicKey);
     }

@@ -87,13 +87,13 @@ internal static unsafe class SnappyDecompressor
     /// <summary>Repeats <paramref name="count"/> bytes (1 to 64) that begin <paramref name="offset"/> bytes before
     /// <paramref name="output"/>; the two ranges may overlap, which repeats a pattern.</summary>
     /// <param name="offset">1 or more; that many bytes lie before the output.</param>
-    /// <param name="room">Bytes that may be written, at least <paramref name="count"/>.</param>
+    /// <param name="capacity">Bytes that may be written, at least <paramref name="count"/>.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void CopyBack(byte* output, long offset, int count, long room)
+    private static void CopyBack(byte* output, long offset, int count, long capacity)
     {
         const int Slack = 64 + 16;   // the largest copy and one full vector past it
         byte* from = output - offset;
-        if (room < Slack)
+        if (capacity < Slack)
         {
             for (int i = 0; i < count; i++) output[i] = from[i];
             return;

@@ -88,11 +88,11 @@ public static class SnappyFraming
     /// <param name="target">Its length is the limit, compared with what a chunk declares before the chunk is expanded. No byte
     /// after the declared content is written; after a fault the bytes before are undefined.</param>
     /// <param name="written">Bytes of content, 0 after a fault.</param>
-    /// <param name="facts">What else was in the stream, as far as it was read.</param>
-    public static SnappyFault Decode(ReadOnlySpan<byte> source, Span<byte> target, out int written, out FramingFacts facts)
+    /// <param name="info">What else was in the stream, as far as it was read.</param>
+    public static SnappyFault Decode(ReadOnlySpan<byte> source, Span<byte> target, out int written, out FramingInfo info)
     {
         written = 0;
-        facts = default;
+        info = default;
         int total = 0;
         SnappyFault fault = StartStream(ref source);
         while (fault == SnappyFault.None && !source.IsEmpty)
@@ -101,7 +101,7 @@ public static class SnappyFraming
             if (fault != SnappyFault.None) break;
             if (type > Raw)
             {
-                facts = new FramingFacts(HasOptionalChunks: true);
+                info = new FramingInfo(HasOptionalChunks: true);
                 continue;
             }
 
@@ -132,13 +132,13 @@ public static class SnappyFraming
 
     /// <summary>Takes one chunk off the front. Types, sizes and limits are judged before the body has to be there.</summary>
     /// <param name="source">At least one byte; afterwards what follows the chunk.</param>
-    /// <param name="room">Bytes of content that are still allowed.</param>
+    /// <param name="bytesLeft">Bytes of content that are still allowed.</param>
     /// <param name="type">The chunk's type byte.</param>
     /// <param name="body">All after the chunk's header.</param>
-    /// <param name="contentLength">Bytes of content the chunk declares, at most <paramref name="room"/> and
+    /// <param name="contentLength">Bytes of content the chunk declares, at most <paramref name="bytesLeft"/> and
     /// <see cref="ChunkContentMax"/>; 0 for a chunk that carries none.</param>
     private static SnappyFault NextChunk(
-        ref ReadOnlySpan<byte> source, int room, out byte type, out ReadOnlySpan<byte> body, out int contentLength)
+        ref ReadOnlySpan<byte> source, int bytesLeft, out byte type, out ReadOnlySpan<byte> body, out int contentLength)
     {
         body = default;
         contentLength = 0;
@@ -148,20 +148,20 @@ public static class SnappyFraming
 
         int size = (int)(BinaryPrimitives.ReadUInt32LittleEndian(source) >> 8);
         ReadOnlySpan<byte> rest = source[ChunkHeaderSize..];
-        bool isWhole = size <= rest.Length;
+        bool isComplete = size <= rest.Length;
         body = rest[..Math.Min(size, rest.Length)];
 
         SnappyFault fault = type switch
         {
-            Compressed => MeasureCompressed(size, body, isWhole, out contentLength),
+            Compressed => MeasureCompressed(size, body, isComplete, out contentLength),
             Raw => MeasureRaw(size, out contentLength),
             Identifier => StreamIdentifier[..ChunkHeaderSize].SequenceEqual(source[..ChunkHeaderSize])
                 && StreamIdentifier[ChunkHeaderSize..].StartsWith(body) ? SnappyFault.None : SnappyFault.BadChunk,
             _ => SnappyFault.None,
         };
 
-        if (fault == SnappyFault.None && contentLength > room) fault = SnappyFault.TooLarge;
-        if (fault == SnappyFault.None && !isWhole) fault = SnappyFault.Truncated;
+        if (fault == SnappyFault.None && contentLength > bytesLeft) fault = SnappyFault.TooLarge;
+        if (fault == SnappyFault.None && !isComplete) fault = SnappyFault.Truncated;
         if (fault != SnappyFault.None) contentLength = 0;
         else source = rest[size..];
         return fault;
@@ -173,11 +173,11 @@ public static class SnappyFraming
         return contentLength is >= 0 and <= ChunkContentMax ? SnappyFault.None : SnappyFault.BadChunk;
     }
 
-    private static SnappyFault MeasureCompressed(int size, ReadOnlySpan<byte> body, bool isWhole, out int contentLength)
+    private static SnappyFault MeasureCompressed(int size, ReadOnlySpan<byte> body, bool isComplete, out int contentLength)
     {
         contentLength = 0;
         if (size < ChecksumSize || size > ChecksumSize + SnappyBlock.CompressedSizeMax(ChunkContentMax)) return SnappyFault.BadChunk;
-        if (!isWhole) return SnappyFault.Truncated;
+        if (!isComplete) return SnappyFault.Truncated;
 
         SnappyFault fault = SnappyBlock.TryReadLength(body[ChecksumSize..], out contentLength, out _);
         if (fault is SnappyFault.TooLarge || contentLength > ChunkContentMax) return SnappyFault.BadChunk;

@@ -72,7 +72,7 @@ public sealed record HeadsReport
     [Id(15)] public int MeshPeers { get; init; }
 
     /// <summary>The latest reorganisations, oldest first, at most 16.</summary>
-    [Id(16)] public Reorganisation[] Reorganisations { get; init; } = [];
+    [Id(16)] public Reorg[] Reorganisations { get; init; } = [];
 
     /// <summary>Newest block that the trusted source derived from L1, if it says so. With interop <see cref="Safe"/> waits below
     /// it for other chains.</summary>

@@ -12,19 +12,19 @@ public interface IHeadGrain : IGrainWithIntegerKey
     /// <summary>A silo tells which signed blocks it heard. It calls every few seconds, also without any.</summary>
     /// <returns>Whose signatures count now.</returns>
     [Alias("heard")]
-    Task<SignerSet> Heard(HeardBlocks heard);
+    Task<SignerSet> ReportGossip(GossipedBlocks gossip);
 
     /// <summary>What the trusted source said, or why it did not.</summary>
     [Alias("source-told")]
-    Task SourceTold(SourceNews news);
+    Task ReportSourceHeads(SourceUpdate update);
 
     /// <summary>The signer as the L1 contract names it, or why it could not be read.</summary>
     [Alias("signer-read")]
-    Task SignerRead(SignerNews news);
+    Task ReportSigner(SignerUpdate update);
 
     /// <summary>A gateway names trusted sources. They count while no silo has one of its own.</summary>
     [Alias("offer-source")]
-    Task OfferSource(SourceOffer offer);
+    Task OfferSource(GatewaySourceConfig offer);
 
     /// <summary>The chain is complete up to a block that somebody vouches for. It is the unsafe head, unless that is
     /// higher.</summary>
@@ -34,12 +34,12 @@ public interface IHeadGrain : IGrainWithIntegerKey
     /// <summary>An execution client calls a block of the chain invalid. Silos of former versions say so once; others tell where
     /// the client stands.</summary>
     [Alias("called-invalid")]
-    Task CalledInvalid(InvalidBlock claim);
+    Task ReportInvalidBlock(InvalidBlock claim);
 
     /// <summary>Where an execution client stands: what it has executed, and what it calls invalid. Said again every half minute,
     /// or it counts no more.</summary>
     [Alias("client-stands"), AlwaysInterleave]
-    Task ClientStands(ClientStanding standing);
+    Task ReportClientHead(ClientHeadUpdate update);
 
     /// <summary>Wakes the grain.</summary>
     [Alias("poke")]
@@ -67,25 +67,25 @@ public static class HeadGrainKey
 /// <summary>Signed blocks that a silo heard by gossip.</summary>
 /// <param name="Blocks">In the order in which they came, at most 64.</param>
 /// <param name="MeshPeers">Peers that pass new blocks on to this silo.</param>
-/// <param name="Strangers">Address whose signatures came instead of the signer's, if several peers sent them; or null.</param>
+/// <param name="UnknownSigner">Address whose signatures came instead of the signer's, if several peers sent them; or null.</param>
 /// <param name="ClockAhead">If all new blocks were refused for their time: seconds by which they are ahead of the silo's
 /// clock.</param>
-/// <param name="IsSignerInDoubt">True if somebody else than the signer signed a block lately.</param>
+/// <param name="HasUnknownSigner">True if somebody else than the signer signed a block lately.</param>
 [GenerateSerializer, Immutable, Alias("opsync.heard-blocks")]
-public sealed record HeardBlocks(
-    [property: Id(0)] HeardBlock[] Blocks,
+public sealed record GossipedBlocks(
+    [property: Id(0)] GossipedBlock[] Blocks,
     [property: Id(1)] int MeshPeers,
     [property: Id(2)] string Silo,
-    [property: Id(3)] string? Strangers = null,
+    [property: Id(3)] string? UnknownSigner = null,
     [property: Id(4)] long? ClockAhead = null,
-    [property: Id(5)] bool IsSignerInDoubt = false);
+    [property: Id(5)] bool HasUnknownSigner = false);
 
 /// <summary>A signed block, and what the store did with it.</summary>
 /// <param name="IsStored">True if it is durable.</param>
 /// <param name="IsCanonical">True if it is the stored block of its height that readers get.</param>
 /// <param name="From">The peer that sent it, if it is known.</param>
 [GenerateSerializer, Immutable, Alias("opsync.heard-block")]
-public readonly record struct HeardBlock(
+public readonly record struct GossipedBlock(
     [property: Id(0)] L2BlockRef Block,
     [property: Id(1)] bool IsStored,
     [property: Id(2)] bool IsCanonical,
@@ -105,14 +105,14 @@ public sealed record InvalidBlock(
 /// <param name="Client">Which program it runs; empty if it does not say.</param>
 /// <param name="Machine">The IP address where it runs; null if nobody knows.</param>
 /// <param name="Executed">The newest block that it has executed; null if unknown.</param>
-/// <param name="Refused">The block that it called invalid last; null if there is none, or the chain has left it.</param>
+/// <param name="Rejected">The block that it called invalid last; null if there is none, or the chain has left it.</param>
 /// <param name="Run">Another one if the client has another version, came back, or was resumed: it takes back what it called
 /// invalid.</param>
 /// <param name="IsWitness">True if it is not offered the newest blocks, or cannot refuse them.</param>
 [GenerateSerializer, Immutable, Alias("opsync.client-standing")]
-public sealed record ClientStanding(
+public sealed record ClientHeadUpdate(
     [property: Id(0)] string Node, [property: Id(1)] string Client, [property: Id(2)] string? Machine,
-    [property: Id(3)] BlockId? Executed, [property: Id(4)] BlockId? Refused, [property: Id(5)] string Run,
+    [property: Id(3)] BlockId? Executed, [property: Id(4)] BlockId? Rejected, [property: Id(5)] string Run,
     [property: Id(6)] bool IsWitness = false);
 
 /// <summary>Whose signatures count.</summary>
@@ -136,7 +136,7 @@ public sealed record SignerSet(
 /// <param name="L1">Height of L1 as it sees it; 0 if it does not say.</param>
 /// <param name="Kind">What it was found to be.</param>
 [GenerateSerializer, Immutable, Alias("opsync.source-news")]
-public sealed record SourceNews(
+public sealed record SourceUpdate(
     [property: Id(0)] L2BlockRef? Unsafe,
     [property: Id(1)] L2BlockRef? Safe,
     [property: Id(2)] L2BlockRef? Finalized,
@@ -152,17 +152,17 @@ public sealed record SourceNews(
 /// <param name="Signer">Address in hex, or null if it could not be read.</param>
 /// <param name="Problem">Why not, for a person.</param>
 [GenerateSerializer, Immutable, Alias("opsync.signer-news")]
-public sealed record SignerNews([property: Id(0)] string? Signer, [property: Id(1)] string? Problem = null);
+public sealed record SignerUpdate([property: Id(0)] string? Signer, [property: Id(1)] string? Problem = null);
 
 /// <summary>Trusted sources that a gateway's configuration names.</summary>
 /// <param name="Url">HTTP endpoint of JSON-RPC.</param>
 /// <param name="Kind">What answers there: a <c>SourceKind</c>.</param>
 /// <param name="Headers">Names and values of headers in turn.</param>
-/// <param name="IsFoundOut">True if nobody said what answers there: <paramref name="Kind"/> is a guess.</param>
+/// <param name="IsKindInferred">True if nobody said what answers there: <paramref name="Kind"/> is a guess.</param>
 /// <param name="Others">More sources of the chain.</param>
-/// <param name="Voice">URL of an earlier one that speaks with the same voice; null if there is none.</param>
+/// <param name="DuplicateOf">URL of an earlier one that speaks with the same voice; null if there is none.</param>
 [GenerateSerializer, Immutable, Alias("opsync.source-offer")]
-public sealed record SourceOffer(
+public sealed record GatewaySourceConfig(
     [property: Id(0)] string Url, [property: Id(1)] SourceKind Kind, [property: Id(2)] string[] Headers,
-    [property: Id(3)] bool IsFoundOut = false, [property: Id(4)] SourceOffer[]? Others = null,
-    [property: Id(5)] string? Voice = null);
+    [property: Id(3)] bool IsKindInferred = false, [property: Id(4)] GatewaySourceConfig[]? Others = null,
+    [property: Id(5)] string? DuplicateOf = null);

@@ -20,31 +20,31 @@ public interface INodeGrain : IGrainWithStringKey
 
     /// <summary>Pauses it for a time. Somebody who has paused it without an end is right.</summary>
     /// <param name="until">When it goes on by itself.</param>
-    /// <param name="why">For people; may be empty.</param>
+    /// <param name="reason">For people; may be empty.</param>
     /// <returns>Null if there is no such node.</returns>
     [Alias("pause-until")]
-    Task<NodeReport?> PauseUntil(DateTimeOffset until, string why);
+    Task<NodeReport?> PauseUntil(DateTimeOffset until, string reason);
 
     /// <summary>Pauses it together with all others. That ends without a word to a pause of its own.</summary>
     /// <param name="until">When it ends by itself.</param>
-    /// <param name="why">For people; may be empty.</param>
+    /// <param name="reason">For people; may be empty.</param>
     [Alias("pause-with-all")]
-    Task PauseWithAll(DateTimeOffset until, string why);
+    Task PauseWithFleet(DateTimeOffset until, string reason);
 
     /// <summary>Ends the pause of all, and no pause of its own.</summary>
     [Alias("resume-with-all")]
-    Task ResumeWithAll();
+    Task ResumeWithFleet();
 
     /// <summary>What operators have decided of it; null if there is no such node.</summary>
     [Alias("orders")]
-    Task<NodeOrders?> GetOrders();
+    Task<NodeOverrides?> GetOverrides();
 
     /// <summary>Pauses or resumes it by itself, as the second service of the fleet was told.</summary>
     /// <param name="isResumed">True if somebody has resumed it: that also ends the pause of all for it.</param>
-    /// <param name="left">How long a pause lasts; null for no end.</param>
+    /// <param name="remaining">How long a pause lasts; null for no end.</param>
     /// <returns>What holds now; null if there is no such node.</returns>
     [Alias("take-pause")]
-    Task<NodeOrders?> TakePause(bool isPaused, bool isResumed, TimeSpan? left, string why);
+    Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason);
 
     /// <summary>Forgets it. The node keeps what it has.</summary>
     /// <returns>False if there was none.</returns>
@@ -62,7 +62,7 @@ public interface INodeGrain : IGrainWithStringKey
 
 /// <summary>The names of all nodes. There is one, reached by <see cref="NodeGrainKey"/>.</summary>
 [Alias("opsync.INodeBookGrain"), Version(1)]
-public interface INodeBookGrain : IGrainWithIntegerKey
+public interface INodeRegistryGrain : IGrainWithIntegerKey
 {
     /// <summary>Most nodes of a service.</summary>
     const int NodesMax = 1_024;
@@ -91,10 +91,10 @@ public static class NodeGrainKey
     public static INodeGrain GetNode(this IGrainFactory grains, string name) => grains.GetGrain<INodeGrain>(name);
 
     /// <summary>The grain with the names of all.</summary>
-    public static INodeBookGrain GetNodeBook(this IGrainFactory grains) => grains.GetGrain<INodeBookGrain>(0);
+    public static INodeRegistryGrain GetNodeRegistry(this IGrainFactory grains) => grains.GetGrain<INodeRegistryGrain>(0);
 
     /// <summary>True for a name: letters, digits, dots, dashes and underscores, and a letter or digit first.</summary>
-    public static bool IsName(string name)
+    public static bool IsValidName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
         return name.Length is > 0 and <= NameLengthMax && char.IsAsciiLetterOrDigit(name[0])

@@ -11,13 +11,13 @@ public interface IPairGrain : IGrainWithIntegerKey
     /// <summary>Takes what the other service says.</summary>
     /// <returns>What this one says; null if its configuration names no other.</returns>
     [Alias("hear")]
-    Task<PairNews?> Hear(PairNews news);
+    Task<PairSyncMessage?> Exchange(PairSyncMessage message);
 
     /// <summary>How the other service stands; null without one.</summary>
-    /// <param name="verdict">How this one stands, in words.</param>
-    /// <param name="told">Troubles of the fleet of which this one has told somebody.</param>
+    /// <param name="healthText">How this one stands, in words.</param>
+    /// <param name="alertedKeys">Troubles of the fleet of which this one has told somebody.</param>
     [Alias("look"), AlwaysInterleave]
-    Task<PairReport?> Look(string verdict, string[] told);
+    Task<PairReport?> ExchangeStatus(string healthText, string[] alertedKeys);
 }
 
 /// <summary>Builds the reference to the grain of the other service.</summary>

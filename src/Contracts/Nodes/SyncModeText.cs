@@ -7,7 +7,7 @@ namespace OpSync.Contracts.Nodes;
 public sealed class SyncModeText : JsonConverter<NodeSyncMode>
 {
     /// <summary>The name of a way.</summary>
-    public static string Of(NodeSyncMode mode) => mode == NodeSyncMode.ExecutionLayer ? "execution-layer" : "consensus-layer";
+    public static string Format(NodeSyncMode mode) => mode == NodeSyncMode.ExecutionLayer ? "execution-layer" : "consensus-layer";
 
     /// <summary>The way of a name, or null.</summary>
     public static NodeSyncMode? Find(string? name) => name switch
@@ -23,5 +23,5 @@ public sealed class SyncModeText : JsonConverter<NodeSyncMode>
 
     /// <summary>Writes the name.</summary>
     public override void Write(Utf8JsonWriter writer, NodeSyncMode value, JsonSerializerOptions options) =>
-        writer.WriteStringValue(Of(value));
+        writer.WriteStringValue(Format(value));
 }

@@ -8,13 +8,13 @@ namespace OpSync.Contracts.Peers;
 public interface IClusterGrain : IGrainWithIntegerKey
 {
     /// <summary>A silo asks for changes, about once a second. This also shows that the silo is there.</summary>
-    /// <param name="known">Version that it knows; 0 for none.</param>
+    /// <param name="knownVersion">Version that it knows; 0 for none.</param>
     [Alias("read")]
-    Task<AccessChanges> Read(long known, SiloPresence self);
+    Task<BlocklistDelta> Read(long knownVersion, SiloPresence self);
 
     /// <summary>All that is kept out, for people.</summary>
     [Alias("list")]
-    Task<KeptOutList> List();
+    Task<BlockedList> List();
 
     /// <summary>An operator keeps an address or a subnet out. An earlier block of the same network is replaced. Persisted before
     /// it returns. Silos learn of it with their next <see cref="Read"/>.</summary>
@@ -30,7 +30,7 @@ public interface IClusterGrain : IGrainWithIntegerKey
 
     /// <summary>A peer is banned or blocked, or no longer is. May be lost, repeated or late.</summary>
     [Alias("peer-standing"), OneWay]
-    Task PeerStanding(PeerStandingNotice notice);
+    Task ReportPeerBan(PeerBanUpdate update);
 
     /// <summary>The silos that asked within the last seconds, by name.</summary>
     [Alias("silos")]
@@ -69,14 +69,14 @@ public sealed record SiloPresenceList([property: Id(0)] SiloPresence[] Silos);
 
 /// <summary>Changes to the list of peers and networks that the silos keep out.</summary>
 /// <param name="Version">What the reader knows from now on.</param>
-/// <param name="IsWhole">True if the entries are the whole list: nobody else is kept out any more. False if they are only the new
+/// <param name="IsFullList">True if the entries are the whole list: nobody else is kept out any more. False if they are only the new
 /// and changed ones: the rest stays as it was.</param>
 /// <param name="Entries">In no order. Entries that have ended by themselves are left out: their end was told with them.</param>
 [GenerateSerializer, Immutable, Alias("opsync.access-changes")]
-public sealed record AccessChanges(
+public sealed record BlocklistDelta(
     [property: Id(0)] long Version,
-    [property: Id(1)] bool IsWhole,
-    [property: Id(2)] KeptOut[] Entries);
+    [property: Id(1)] bool IsFullList,
+    [property: Id(2)] BlockedEntry[] Entries);
 
 /// <summary>A peer or a network that all silos keep out.</summary>
 /// <param name="Subject">Base58 peer id, or a network as <see cref="NetworkText"/> writes it.</param>
@@ -85,7 +85,7 @@ public sealed record AccessChanges(
 /// <param name="From">IP addresses that are kept out together with a peer, at most 16; none for a network.</param>
 /// <param name="ByOperator">False for a peer that is banned for what it did.</param>
 [GenerateSerializer, Immutable, Alias("opsync.kept-out")]
-public sealed record KeptOut(
+public sealed record BlockedEntry(
     [property: Id(0)] string Subject,
     [property: Id(1)] bool IsPeer,
     [property: Id(2)] DateTimeOffset? Until,
@@ -94,7 +94,7 @@ public sealed record KeptOut(
 
 /// <summary>Whom the silos keep out.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.kept-out-list")]
-public sealed record KeptOutList([property: Id(0)] KeptOut[] Entries);
+public sealed record BlockedList([property: Id(0)] BlockedEntry[] Entries);
 
 /// <summary>The answer to an operator who blocks a network.</summary>
 public enum BlockVerdict : byte
@@ -111,16 +111,16 @@ public enum BlockVerdict : byte
 
 /// <summary>Whether a peer is banned or blocked, as its grain has decided.</summary>
 /// <param name="PeerId">Base58 peer id.</param>
-/// <param name="IsAway">True while it is kept out.</param>
+/// <param name="IsBanned">True while it is kept out.</param>
 /// <param name="Until">When that ends; null for until further notice.</param>
 /// <param name="From">IP addresses that are kept out with it.</param>
 /// <param name="ByOperator">True if an operator blocked it.</param>
 /// <param name="Sequence">Rises with each notice of a peer. It starts at the time when the peer's grain was activated, in
 /// milliseconds since 1970.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-standing")]
-public sealed record PeerStandingNotice(
+public sealed record PeerBanUpdate(
     [property: Id(0)] string PeerId,
-    [property: Id(1)] bool IsAway,
+    [property: Id(1)] bool IsBanned,
     [property: Id(2)] DateTimeOffset? Until,
     [property: Id(3)] string[] From,
     [property: Id(4)] bool ByOperator,

@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using Orleans.CodeGeneration;
 using Orleans.Concurrency;
 
@@ -18,13 +18,13 @@ public interface IPeerGrain : IGrainWithStringKey
     /// <summary>A range asks for blocks. Takes as many requests as the policy allows, in the order given, and starts them on the
     /// silo's link. Never waits for the network. What is refused, the range asks of other peers.</summary>
     [Alias("fetch")]
-    Task<FetchAnswer> Fetch(FetchOrder order);
+    Task<FetchBatchResult> Fetch(FetchBatch batch);
 
     /// <summary>Asks the source a question, and waits for the checked answer. Whoever asks need not know what the source
     /// speaks.</summary>
     /// <returns><see cref="FetchOutcome.NotAsked"/> if the source cannot be asked now, or not as much.</returns>
     [Alias("ask"), AlwaysInterleave]
-    Task<Answer> Ask(ulong chainId, Question question);
+    Task<PeerResponse> Send(ulong chainId, PeerRequest request);
 
     /// <summary>The silo's link reports how requests ended.</summary>
     [Alias("report")]
@@ -32,16 +32,16 @@ public interface IPeerGrain : IGrainWithStringKey
 
     /// <summary>Blocks that the peer gave a range are proven and stored. Only now were these good answers.</summary>
     [Alias("proven")]
-    Task Proven(int blocks);
+    Task ReportVerified(int blocks);
 
     /// <summary>A range accuses the peer. It is charged once a final block proves the lie, and never without.</summary>
     [Alias("charge")]
-    Task Charge(PeerCharge charge);
+    Task ReportHashMismatch(HashMismatchReport report);
 
     /// <summary>The peer broke the rules of gossip, which is proven.</summary>
     /// <param name="chainId">Chain of the message, or 0 if it was of none.</param>
     [Alias("misbehaved")]
-    Task Misbehaved(ulong chainId);
+    Task ReportMisbehavior(ulong chainId);
 
     /// <summary>Requests of a range are not wanted any more.</summary>
     [Alias("cancel")]
@@ -112,16 +112,16 @@ public sealed record PeerSetup(
 /// <param name="Rank">Rank of the range's anchor. If an item names the hash of its block, the block is stored with this
 /// rank.</param>
 [GenerateSerializer, Immutable, Alias("opsync.fetch-order")]
-public sealed record FetchOrder(
-    [property: Id(0)] RangeKey Range, [property: Id(1)] AskItem[] Items, [property: Id(2)] int Priority = 0, [property: Id(3)] TrustRank Rank = TrustRank.None);
+public sealed record FetchBatch(
+    [property: Id(0)] RangeKey Range, [property: Id(1)] BlockRequest[] Items, [property: Id(2)] int Priority = 0, [property: Id(3)] TrustRank Rank = TrustRank.None);
 
-/// <summary>How many items of a <see cref="FetchOrder"/> were taken, from its start.</summary>
-/// <param name="Taken">Number of items in flight now; the rest is refused.</param>
+/// <summary>How many items of a <see cref="FetchBatch"/> were taken, from its start.</summary>
+/// <param name="Accepted">Number of items in flight now; the rest is refused.</param>
 /// <param name="RetryAfter">The peer is not to be asked again before this time has passed; zero if all were taken.</param>
 /// <param name="Reason">Why the rest was refused.</param>
 [GenerateSerializer, Immutable, Alias("opsync.fetch-answer")]
-public sealed record FetchAnswer(
-    [property: Id(0)] int Taken,
+public sealed record FetchBatchResult(
+    [property: Id(0)] int Accepted,
     [property: Id(1)] TimeSpan RetryAfter,
     [property: Id(2)] RefusalReason Reason);
 
@@ -132,7 +132,7 @@ public sealed record FetchAnswer(
 /// once.</param>
 [GenerateSerializer, Immutable, Alias("opsync.outcomes")]
 public sealed record OutcomeBatch(
-    [property: Id(0)] FetchEnd[] Items,
+    [property: Id(0)] CompletedRequest[] Items,
     [property: Id(1)] Guid Sender = default,
     [property: Id(2)] long Sequence = 0);
 
@@ -141,12 +141,12 @@ public sealed record OutcomeBatch(
 /// <param name="FirstByteAfter">From opening the stream to the first byte of the answer; zero if none came.</param>
 /// <param name="Late">True if the request was reported as timed out before, and its answer came later.</param>
 /// <param name="ChainId">Chain of the block asked for; 0 from a silo that does not tell.</param>
-/// <param name="Gap">If the answer was malformed: what suggests that the configured rules of the chain are wrong, and that the
+/// <param name="RulesMismatch">If the answer was malformed: what suggests that the configured rules of the chain are wrong, and that the
 /// peer did not lie. Otherwise null.</param>
-/// <param name="AwaitsProof">True for a well-formed block that may still be of another chain: <see cref="IPeerGrain.Proven"/>
+/// <param name="AwaitsVerification">True for a well-formed block that may still be of another chain: <see cref="IPeerGrain.ReportVerified"/>
 /// follows if it is not.</param>
 [GenerateSerializer, Immutable, Alias("opsync.fetch-end")]
-public readonly record struct FetchEnd(
+public readonly record struct CompletedRequest(
     [property: Id(0)] FetchOutcome Outcome,
     [property: Id(1)] int Bytes,
     [property: Id(2)] TimeSpan Elapsed,
@@ -154,8 +154,8 @@ public readonly record struct FetchEnd(
     [property: Id(4)] bool Late = false,
     [property: Id(5)] ulong ChainId = 0,
     [property: Id(6)] ulong Number = 0,
-    [property: Id(7)] RulesGap? Gap = null,
-    [property: Id(8)] bool AwaitsProof = false);
+    [property: Id(7)] ChainRulesMismatch? RulesMismatch = null,
+    [property: Id(8)] bool AwaitsVerification = false);
 
 /// <summary>A peer gave another block than a range trusts.</summary>
 /// <param name="Sent">What the peer sent.</param>
@@ -163,7 +163,7 @@ public readonly record struct FetchEnd(
 /// <param name="Rank">Rank of the range's anchor. A final one proves the lie; below it, only a final block of that height
 /// does.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-charge")]
-public sealed record PeerCharge(
+public sealed record HashMismatchReport(
     [property: Id(0)] ulong ChainId,
     [property: Id(1)] BlockId Sent,
     [property: Id(2)] Hash32 Trusted,
@@ -191,5 +191,5 @@ public sealed record LinkState(
     [property: Id(5)] bool MayGrantMore = false,
     [property: Id(6)] ulong[]? HeaderChains = null,
     [property: Id(7)] string? Site = null,
-    [property: Id(8)] AskOrder Order = AskOrder.Usual,
+    [property: Id(8)] PeerPreference Order = PeerPreference.Usual,
     [property: Id(9)] double? Limit = null);

@@ -14,7 +14,7 @@ public interface IBlockGrain : IGrainWithIntegerCompoundKey
 
     /// <summary>Hands a proven payload to the store writer.</summary>
     [Alias("promote")]
-    Task<PromoteVerdict> Promote(PromoteOrder order);
+    Task<PromoteVerdict> Promote(PromoteRequest request);
 
     /// <summary>Drops a candidate.</summary>
     [Alias("reject")]
@@ -24,7 +24,7 @@ public interface IBlockGrain : IGrainWithIntegerCompoundKey
     /// <remarks>If somebody vouches for the block, or the stored block above names it as its parent, it is stored. Otherwise it
     /// goes into quarantine. Post it again to learn how it stands.</remarks>
     [Alias("post")]
-    Task<PostAnswer> Post(PostedBlock block);
+    Task<BlockPostResult> Post(PostedBlock block);
 }
 
 /// <summary>Builds and parses keys of block grains: the number, extended by the chain id in decimal.</summary>
@@ -60,7 +60,7 @@ public sealed record HeldPayload(
     /// <summary>What pays for <see cref="Wire"/> in the byte budget of the silo that sends it. It is not serialized: another silo
     /// pays by itself.</summary>
     [field: NonSerialized]
-    public IDisposable? Paid { get; init; }
+    public IDisposable? Lease { get; init; }
 }
 
 /// <summary>What the quarantine did with a payload, and who accounts for its bytes from then on.</summary>
@@ -84,7 +84,7 @@ public enum HoldVerdict : byte
 /// <param name="Rank">Rank of the anchor it links to; see docs/adr/0003.</param>
 /// <param name="Range">Whom to acknowledge once it is durable.</param>
 [GenerateSerializer, Immutable, Alias("opsync.promote-order")]
-public sealed record PromoteOrder(
+public sealed record PromoteRequest(
     [property: Id(0)] Hash32 Hash,
     [property: Id(1)] TrustRank Rank,
     [property: Id(2)] RangeKey Range);
@@ -110,7 +110,7 @@ public enum PromoteVerdict : byte
 /// <param name="Timestamp">Seconds since 1970.</param>
 /// <param name="Wire">The success response of payload_by_number. Exact size, never changed, never pooled.</param>
 /// <param name="Rank">Rank of whoever vouches for it (docs/adr/0003); 0 if nobody does.</param>
-/// <param name="IsPassing">True if it is only of use where somebody vouches for it: no quarantine keeps it.</param>
+/// <param name="SkipQuarantine">True if it is only of use where somebody vouches for it: no quarantine keeps it.</param>
 [GenerateSerializer, Immutable, Alias("opsync.posted-block")]
 public sealed record PostedBlock(
     [property: Id(0)] Hash32 Hash,
@@ -118,15 +118,15 @@ public sealed record PostedBlock(
     [property: Id(2)] ulong Timestamp,
     [property: Id(3)] byte[] Wire,
     [property: Id(4)] TrustRank Rank,
-    [property: Id(5)] bool IsPassing = false);
+    [property: Id(5)] bool SkipQuarantine = false);
 
 /// <summary>The answer to a block that was handed in.</summary>
 /// <param name="Other">If it was contradicted: the block that stands instead, at its own height or at the one below.</param>
 [GenerateSerializer, Immutable, Alias("opsync.post-answer")]
-public sealed record PostAnswer([property: Id(0)] PostVerdict Verdict, [property: Id(1)] BlockId? Other);
+public sealed record BlockPostResult([property: Id(0)] BlockPostOutcome Outcome, [property: Id(1)] BlockId? Other);
 
 /// <summary>What was done with a block that was handed in.</summary>
-public enum PostVerdict : byte
+public enum BlockPostOutcome : byte
 {
     /// <summary>On its way to the store.</summary>
     Queued = 1,

@@ -11,22 +11,22 @@ public interface IChainGrain : IGrainWithIntegerKey
 {
     /// <summary>Opens a range, or finds the same one already open.</summary>
     [Alias("post-range")]
-    Task<RangePosted> PostRange(RangePost post);
+    Task<RangePostResult> PostRange(RangePost post);
 
     /// <summary>Adds an anchor of the chain. For administrators and configured sources.</summary>
     [Alias("post-anchor")]
-    Task<AnchorPosted> PostAnchor(Anchor anchor);
+    Task<AnchorPostResult> PostAnchor(Anchor anchor);
 
     /// <summary>The trusted source has a new safe or finalized head. It takes the place of the former one among the
     /// anchors.</summary>
     [Alias("move-head")]
-    Task<AnchorPosted> MoveHead(Anchor head);
+    Task<AnchorPostResult> MoveHead(Anchor head);
 
     /// <summary>Takes rank away from stored blocks, since the trusted source has gone another way. Anchors that were its heads
     /// there are forgotten.</summary>
-    /// <param name="most">The highest rank that stays; with none the blocks are refused.</param>
+    /// <param name="maxRank">The highest rank that stays; with none the blocks are refused.</param>
     [Alias("lower-rank")]
-    Task LowerRank(BlockRange range, TrustRank most);
+    Task LowerRank(BlockRange range, TrustRank maxRank);
 
     /// <summary>Pauses or resumes a range. Ranges that wait for blocks of a paused one fetch them themselves.</summary>
     [Alias("pause-range")]
@@ -53,11 +53,11 @@ public interface IChainGrain : IGrainWithIntegerKey
 
     /// <summary>A range ended. May be lost, repeated or late.</summary>
     [Alias("range-moved"), OneWay]
-    Task RangeMoved(RangeMove move);
+    Task RangeStateChanged(RangeStateChange change);
 
     /// <summary>A peer became usable or stopped being so. May be lost, repeated or late.</summary>
     [Alias("peer-changed"), OneWay]
-    Task PeerChanged(PeerNotice notice);
+    Task PeerChanged(PeerAvailabilityUpdate update);
 
     /// <summary>Makes a peer known as one that serves this chain, and connects to it. Persisted before it returns.</summary>
     /// <param name="peerId">Base58 id.</param>
@@ -93,7 +93,7 @@ public static class ChainGrainKey
 /// <param name="Deadline">When the range ends by itself, done or not; null for never.</param>
 /// <param name="AnyPriority">True if the caller named no priority. If the same range is open already, it then keeps its
 /// own.</param>
-/// <param name="Wish">Names what the service wants for itself; null for a range that people order. A wish has one range: the
+/// <param name="Purpose">Names what the service wants for itself; null for a range that people order. A wish has one range: the
 /// latest post ends the former one.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-post")]
 public sealed record RangePost(
@@ -106,7 +106,7 @@ public sealed record RangePost(
     [property: Id(6)] string? PreferredPeer = null,
     [property: Id(7)] DateTimeOffset? Deadline = null,
     [property: Id(8)] bool AnyPriority = false,
-    [property: Id(9)] string? Wish = null)
+    [property: Id(9)] string? Purpose = null)
 {
     /// <summary>As <see cref="Last"/>: the newest block that the chain vouches for, or the anchor if one is given.</summary>
     public const ulong ToHead = ulong.MaxValue;
@@ -117,7 +117,7 @@ public sealed record RangePost(
 /// <param name="Existing">True if the same range was open already.</param>
 /// <param name="Refusal">Why it was refused, for a person; null if it was not.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-posted")]
-public sealed record RangePosted(
+public sealed record RangePostResult(
     [property: Id(0)] string? RangeId,
     [property: Id(1)] bool Existing,
     [property: Id(2)] string? Refusal);
@@ -126,7 +126,7 @@ public sealed record RangePosted(
 /// <param name="Accepted">True if it is an anchor of the chain now.</param>
 /// <param name="Conflict">If another anchor of equal or higher rank stands at its height: that hash.</param>
 [GenerateSerializer, Immutable, Alias("opsync.anchor-posted")]
-public sealed record AnchorPosted([property: Id(0)] bool Accepted, [property: Id(1)] Hash32? Conflict);
+public sealed record AnchorPostResult([property: Id(0)] bool Accepted, [property: Id(1)] Hash32? Conflict);
 
 /// <summary>The silos that serve a chain, or did.</summary>
 /// <param name="PeerIds">Their libp2p identities in base58, the newest last.</param>
@@ -141,10 +141,10 @@ public sealed record SiloList([property: Id(0)] string[] PeerIds);
 /// <param name="EndedRangeIds">Ranges that people ordered and that ended lately, oldest first, at most 256.</param>
 /// <param name="SiloPeerIds">Identities of the silos that serve the chain or did. They are never asked, even if somebody names
 /// them as peers.</param>
-/// <param name="Offers">The peers that may be asked, with what is known of each; null from a silo that does not tell.</param>
-/// <param name="Troubles">Peers that cannot be asked, and why, as far as heard: those of the operator first, at most 8;
+/// <param name="AvailablePeers">The peers that may be asked, with what is known of each; null from a silo that does not tell.</param>
+/// <param name="PeerProblems">Peers that cannot be asked, and why, as far as heard: those of the operator first, at most 8;
 /// null from a silo that does not tell.</param>
-/// <param name="OwnRangeIds">Open ranges that the service ordered for itself; null from a silo that has them among the
+/// <param name="InternalRangeIds">Open ranges that the service ordered for itself; null from a silo that has them among the
 /// others.</param>
 [GenerateSerializer, Immutable, Alias("opsync.chain-report")]
 public sealed record ChainReport(
@@ -156,25 +156,25 @@ public sealed record ChainReport(
     [property: Id(5)] string[] BannedPeerIds,
     [property: Id(6)] string[] EndedRangeIds,
     [property: Id(7)] string[]? SiloPeerIds = null,
-    [property: Id(8)] PeerOffer[]? Offers = null,
-    [property: Id(9)] PeerTrouble[]? Troubles = null,
-    [property: Id(10)] string[]? OwnRangeIds = null)
+    [property: Id(8)] AvailablePeer[]? AvailablePeers = null,
+    [property: Id(9)] PeerProblem[]? PeerProblems = null,
+    [property: Id(10)] string[]? InternalRangeIds = null)
 {
     /// <summary>All ranges that have not ended.</summary>
-    public IEnumerable<string> OpenRangeIds => RangeIds.Concat(OwnRangeIds ?? []);
+    public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds ?? []);
 }
 
 /// <summary>Why a peer cannot be asked.</summary>
 /// <param name="Problem">In words that continue a sentence about it.</param>
 /// <param name="IsOperators">True if the operator named or protects it.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-trouble")]
-public readonly record struct PeerTrouble(
+public readonly record struct PeerProblem(
     [property: Id(0)] string PeerId, [property: Id(1)] string Problem, [property: Id(2)] bool IsOperators);
 
 /// <summary>A range reached another state.</summary>
 /// <param name="Sequence">Raised with each message of a generation.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-move")]
-public sealed record RangeMove(
+public sealed record RangeStateChange(
     [property: Id(0)] string RangeId,
     [property: Id(1)] long Generation,
     [property: Id(2)] long Sequence,
@@ -193,7 +193,7 @@ public sealed record RangeMove(
 /// <param name="Pardons">How often its lies were forgiven.</param>
 /// <param name="Order">When it is asked, compared with the others.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-notice")]
-public sealed record PeerNotice(
+public sealed record PeerAvailabilityUpdate(
     [property: Id(0)] string PeerId,
     [property: Id(1)] bool Usable,
     [property: Id(2)] int InFlightMax,
@@ -204,7 +204,7 @@ public sealed record PeerNotice(
     [property: Id(7)] string? Site = null,
     [property: Id(8)] bool IsOperators = false,
     [property: Id(9)] long Pardons = 0,
-    [property: Id(10)] AskOrder Order = AskOrder.Usual)
+    [property: Id(10)] PeerPreference Order = PeerPreference.Usual)
 {
     /// <summary>The <see cref="Problem"/> of a peer that is connected but does not have this chain.</summary>
     public const string OtherChain = "does not serve this chain";

@@ -11,7 +11,7 @@ public interface ISyncManagerGrain : IGrainWithIntegerKey
     /// <summary>Writes a target down and begins. The same block posted again is the same target, and begins anew if it had
     /// failed.</summary>
     [Alias("post")]
-    Task<TargetPosted> Post(TargetPost post);
+    Task<TargetPostResult> Post(TargetPost post);
 
     /// <summary>Goes on with what a crash or a stop interrupted.</summary>
     [Alias("poke")]
@@ -49,7 +49,7 @@ public sealed record TargetPost(
 /// <param name="Report">The target; null if it was refused.</param>
 /// <param name="Refusal">Why, in words for a person.</param>
 [GenerateSerializer, Immutable, Alias("opsync.target-posted")]
-public sealed record TargetPosted([property: Id(0)] TargetReport? Report, [property: Id(1)] string? Refusal = null);
+public sealed record TargetPostResult([property: Id(0)] TargetReport? Report, [property: Id(1)] string? Refusal = null);
 
 /// <summary>How a target stands, for people and for the API.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.target-report")]

@@ -11,7 +11,7 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     /// <summary>Persists the target, then starts. Idempotent for the same target. With another anchor, the range goes on under
     /// that one.</summary>
     [Alias("start")]
-    Task<RangeReport> Start(RangeOrder order);
+    Task<RangeReport> Start(StartRangeRequest request);
 
     /// <summary>Makes sure that an unfinished range runs: after a restart, a crash, or a lost message.</summary>
     [Alias("poke")]
@@ -79,11 +79,11 @@ public static class RangeGrainKey
 /// <param name="Context">Peers and withheld heights.</param>
 /// <param name="PreferredPeer">Base58 id of the peer to ask first for everything, or null.</param>
 /// <param name="Deadline">When the range ends by itself, done or not; null for never.</param>
-/// <param name="IsOwn">True if the service ordered it for itself: nobody asks for it once it has ended.</param>
-/// <param name="AnchorLeft">Why the anchor is of no use any more, in words for a person: the range ends with that. Null if it
+/// <param name="IsInternal">True if the service ordered it for itself: nobody asks for it once it has ended.</param>
+/// <param name="AnchorReorgReason">Why the anchor is of no use any more, in words for a person: the range ends with that. Null if it
 /// is.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-order")]
-public sealed record RangeOrder(
+public sealed record StartRangeRequest(
     [property: Id(0)] ulong First,
     [property: Id(1)] ulong Last,
     [property: Id(2)] BlockId Anchor,
@@ -92,24 +92,24 @@ public sealed record RangeOrder(
     [property: Id(5)] RangeContext Context,
     [property: Id(6)] string? PreferredPeer = null,
     [property: Id(7)] DateTimeOffset? Deadline = null,
-    [property: Id(8)] bool IsOwn = false,
-    [property: Id(9)] string? AnchorLeft = null);
+    [property: Id(8)] bool IsInternal = false,
+    [property: Id(9)] string? AnchorReorgReason = null);
 
 /// <summary>What a range must know of the peers and of other ranges. Each field replaces its former value.</summary>
 /// <param name="Sequence">Raised by the sender with each context; an older one is ignored.</param>
 /// <param name="Peers">Peers that may be asked.</param>
 /// <param name="Withheld">Heights that other ranges fetch: this one does not ask for them.</param>
 /// <param name="Priority">Its own priority, or that of the most urgent range that waits for it; greater is more urgent.</param>
-/// <param name="Trouble">Peers that may not be asked and why, in words for a person; empty if there are none.</param>
+/// <param name="PeerProblems">Peers that may not be asked and why, in words for a person; empty if there are none.</param>
 /// <param name="Awaited">Peers of the chain that cannot be asked now and may be later: resting, or being dialled.</param>
 /// <param name="PreferredPeer">Base58 id of the peer to ask first for everything; null if that does not change.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-context")]
 public sealed record RangeContext(
     [property: Id(0)] long Sequence,
-    [property: Id(1)] PeerOffer[] Peers,
+    [property: Id(1)] AvailablePeer[] Peers,
     [property: Id(2)] BlockRange[] Withheld,
     [property: Id(3)] int Priority = 0,
-    [property: Id(4)] string Trouble = "",
+    [property: Id(4)] string PeerProblems = "",
     [property: Id(5)] string[]? Awaited = null,
     [property: Id(6)] string? PreferredPeer = null);
 

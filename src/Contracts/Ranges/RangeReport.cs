@@ -102,7 +102,7 @@ public sealed record RangeReport
     }
 
     /// <summary>Who gave what since the range was last woken: at most 16 peers, the most bytes first.</summary>
-    [Id(19), JsonRequired] public PeerShare[] Shares { get; init; } = [];
+    [Id(19), JsonRequired] public PeerContribution[] Shares { get; init; } = [];
 
     /// <summary>When it began; null for one of a version that did not note it.</summary>
     [Id(24)] public DateTimeOffset? Began { get; init; }
@@ -120,7 +120,7 @@ public sealed record RangeReport
     [Id(12), JsonRequired] public ulong[] Missing { get; init; } = [];
 
     /// <summary>Evidence of disagreement, newest last, at most 16.</summary>
-    [Id(13), JsonRequired] public Contradiction[] Contradictions { get; init; } = [];
+    [Id(13), JsonRequired] public HashConflict[] Contradictions { get; init; } = [];
 
     /// <summary>Requests this activation made, second copies included.</summary>
     [Id(20), JsonIgnore] public long Requests { get; init; }
@@ -138,7 +138,7 @@ public sealed record RangeReport
     [JsonIgnore] public bool IsProven => State == RangeState.Complete && StallText.Length == 0;
 
     /// <summary>Where it stands in one word, as every surface shows it to people.</summary>
-    [JsonIgnore] public string Standing => IsStalled ? "stalled" : EnumText<RangeState>.Of(State);
+    [JsonIgnore] public string StatusLabel => IsStalled ? "stalled" : EnumText<RangeState>.Of(State);
 
     /// <summary>What ended has no stall any more: its code is how it ended, or that a complete range met
     /// contradictions.</summary>

@@ -18,7 +18,7 @@ public interface IBlockReaderGrain : IGrainWithIntegerKey
 
     /// <summary>Durable runs of canonical blocks that touch the span.</summary>
     [Alias("islands")]
-    Task<IslandList> GetIslands(BlockRange span);
+    Task<BlockRunList> GetRuns(BlockRange span);
 
     /// <summary>The highest canonical block, or null where there is none. Below it may be gaps.</summary>
     [Alias("head")]
@@ -80,4 +80,4 @@ public sealed record StoredPayload(
 
 /// <summary>Durable runs of blocks.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.islands")]
-public sealed record IslandList([property: Id(0)] Island[] Islands);
+public sealed record BlockRunList([property: Id(0)] BlockRun[] Runs);

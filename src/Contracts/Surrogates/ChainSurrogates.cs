@@ -1,6 +1,6 @@
-using OpSync.Codec.Accounts;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 
 // Codec defines the shared values of a chain, but does not know Orleans. These surrogates carry them between grains. Silos of
 // other versions read the same bytes, so never change the number or type of a member. Each surrogate must also stay a record:
@@ -30,30 +30,30 @@ internal sealed class BlockRangeConverter : IConverter<BlockRange, BlockRangeSur
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.island")]
-internal readonly record struct IslandSurrogate(
+internal readonly record struct BlockRunSurrogate(
     [property: Id(0)] ulong First, [property: Id(1)] ulong Last, [property: Id(2)] Hash32 LastHash, [property: Id(3)] Hash32 FirstParentHash);
 
 [RegisterConverter]
-internal sealed class IslandConverter : IConverter<Island, IslandSurrogate>
+internal sealed class BlockRunConverter : IConverter<BlockRun, BlockRunSurrogate>
 {
-    public Island ConvertFromSurrogate(in IslandSurrogate surrogate) =>
+    public BlockRun ConvertFromSurrogate(in BlockRunSurrogate surrogate) =>
         new(new BlockRange(surrogate.First, surrogate.Last), surrogate.LastHash, surrogate.FirstParentHash);
 
-    public IslandSurrogate ConvertToSurrogate(in Island value) =>
+    public BlockRunSurrogate ConvertToSurrogate(in BlockRun value) =>
         new(value.Range.First, value.Range.Last, value.LastHash, value.FirstParentHash);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.contradiction")]
-internal readonly record struct ContradictionSurrogate(
+internal readonly record struct HashConflictSurrogate(
     [property: Id(0)] ulong Number, [property: Id(1)] Hash32 Expected, [property: Id(2)] Hash32 Found, [property: Id(3)] string Source);
 
 [RegisterConverter]
-internal sealed class ContradictionConverter : IConverter<Contradiction, ContradictionSurrogate>
+internal sealed class HashConflictConverter : IConverter<HashConflict, HashConflictSurrogate>
 {
-    public Contradiction ConvertFromSurrogate(in ContradictionSurrogate surrogate) =>
+    public HashConflict ConvertFromSurrogate(in HashConflictSurrogate surrogate) =>
         new(surrogate.Number, surrogate.Expected, surrogate.Found, surrogate.Source);
 
-    public ContradictionSurrogate ConvertToSurrogate(in Contradiction value) => new(value.Number, value.Expected, value.Found, value.Source);
+    public HashConflictSurrogate ConvertToSurrogate(in HashConflict value) => new(value.Number, value.Expected, value.Found, value.Source);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.ack")]
@@ -80,19 +80,19 @@ internal sealed class RangeKeyConverter : IConverter<RangeKey, RangeKeySurrogate
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.peer-share")]
-internal readonly record struct PeerShareSurrogate(
+internal readonly record struct PeerContributionSurrogate(
     [property: Id(0)] string PeerId, [property: Id(1)] long Blocks, [property: Id(2)] long Bytes);
 
 [RegisterConverter]
-internal sealed class PeerShareConverter : IConverter<PeerShare, PeerShareSurrogate>
+internal sealed class PeerContributionConverter : IConverter<PeerContribution, PeerContributionSurrogate>
 {
-    public PeerShare ConvertFromSurrogate(in PeerShareSurrogate surrogate) => new(new PeerKey(surrogate.PeerId), surrogate.Blocks, surrogate.Bytes);
+    public PeerContribution ConvertFromSurrogate(in PeerContributionSurrogate surrogate) => new(new PeerKey(surrogate.PeerId), surrogate.Blocks, surrogate.Bytes);
 
-    public PeerShareSurrogate ConvertToSurrogate(in PeerShare value) => new(value.Peer.Value, value.Blocks, value.Bytes);
+    public PeerContributionSurrogate ConvertToSurrogate(in PeerContribution value) => new(value.Peer.Value, value.Blocks, value.Bytes);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.peer-offer")]
-internal readonly record struct PeerOfferSurrogate(
+internal readonly record struct AvailablePeerSurrogate(
     [property: Id(0)] string PeerId,
     [property: Id(1)] int InFlightMax,
     [property: Id(2)] bool Headers,
@@ -100,12 +100,12 @@ internal readonly record struct PeerOfferSurrogate(
     [property: Id(4)] bool IsOperators,
     [property: Id(5)] long Pardons,
     [property: Id(6)] ulong Unused,   // former versions expect it, and always sent 0
-    [property: Id(7)] AskOrder Order = AskOrder.Usual);
+    [property: Id(7)] PeerPreference Order = PeerPreference.Usual);
 
 [RegisterConverter]
-internal sealed class PeerOfferConverter : IConverter<PeerOffer, PeerOfferSurrogate>
+internal sealed class AvailablePeerConverter : IConverter<AvailablePeer, AvailablePeerSurrogate>
 {
-    public PeerOffer ConvertFromSurrogate(in PeerOfferSurrogate surrogate) => new(
+    public AvailablePeer ConvertFromSurrogate(in AvailablePeerSurrogate surrogate) => new(
         new PeerKey(surrogate.PeerId),
         surrogate.InFlightMax,
         new PeerOrigin(surrogate.Site, surrogate.IsOperators),
@@ -113,24 +113,24 @@ internal sealed class PeerOfferConverter : IConverter<PeerOffer, PeerOfferSurrog
         surrogate.Headers,
         surrogate.Order);
 
-    public PeerOfferSurrogate ConvertToSurrogate(in PeerOffer value) => new(
-        value.Peer.Value, value.InFlightMax, value.Headers, value.Origin.Site, value.Origin.IsOperators, value.Pardons,
+    public AvailablePeerSurrogate ConvertToSurrogate(in AvailablePeer value) => new(
+        value.Peer.Value, value.InFlightMax, value.Headers, value.Origin.Site, value.Origin.IsOperatorConfigured, value.Pardons,
         Unused: 0, value.Order);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.fetch-item")]
-internal readonly record struct AskItemSurrogate(
+internal readonly record struct BlockRequestSurrogate(
     [property: Id(0)] ulong RequestId, [property: Id(1)] ulong Number, [property: Id(2)] bool Urgent, [property: Id(3)] int SizeExpected,
     [property: Id(4)] Hash32 Trusted);
 
 /// <summary>Leaves out priority and rank: the order around the items has them.</summary>
 [RegisterConverter]
-internal sealed class AskItemConverter : IConverter<AskItem, AskItemSurrogate>
+internal sealed class BlockRequestConverter : IConverter<BlockRequest, BlockRequestSurrogate>
 {
-    public AskItem ConvertFromSurrogate(in AskItemSurrogate surrogate) =>
+    public BlockRequest ConvertFromSurrogate(in BlockRequestSurrogate surrogate) =>
         new(surrogate.RequestId, surrogate.Number, surrogate.Urgent, surrogate.SizeExpected, Trusted: surrogate.Trusted);
 
-    public AskItemSurrogate ConvertToSurrogate(in AskItem value) =>
+    public BlockRequestSurrogate ConvertToSurrogate(in BlockRequest value) =>
         new(value.RequestId, value.Number, value.Urgent, value.SizeExpected, value.Trusted);
 }
 
@@ -145,7 +145,7 @@ internal readonly record struct FetchReplySurrogate(
     [property: Id(5)] Hash32 ParentHash,
     [property: Id(6)] ulong Timestamp,
     [property: Id(7)] int Size,
-    [property: Id(8)] RulesGap? Gap,
+    [property: Id(8)] ChainRulesMismatch? Gap,
     [property: Id(9)] bool IsQueued);
 
 [RegisterConverter]
@@ -166,17 +166,17 @@ internal sealed class FetchReplyConverter : IConverter<FetchReply, FetchReplySur
     {
         BlockRecord block = value.Block.GetValueOrDefault();
         return new(
-            value.RequestId, value.Peer.Value, value.Number, value.Outcome, block.Hash, block.ParentHash, block.Timestamp, block.Size, value.Gap, value.IsQueued);
+            value.RequestId, value.Peer.Value, value.Number, value.Outcome, block.Hash, block.ParentHash, block.Timestamp, block.Size, value.RulesMismatch, value.IsQueued);
     }
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.piece-key")]
-internal readonly record struct PieceKeySurrogate([property: Id(0)] Hash32 Hash, [property: Id(1)] bool IsCode);
+internal readonly record struct StateItemKeySurrogate([property: Id(0)] Hash32 Hash, [property: Id(1)] bool IsCode);
 
 [RegisterConverter]
-internal sealed class PieceKeyConverter : IConverter<PieceKey, PieceKeySurrogate>
+internal sealed class StateItemKeyConverter : IConverter<StateItemKey, StateItemKeySurrogate>
 {
-    public PieceKey ConvertFromSurrogate(in PieceKeySurrogate surrogate) => new(surrogate.Hash, surrogate.IsCode);
+    public StateItemKey ConvertFromSurrogate(in StateItemKeySurrogate surrogate) => new(surrogate.Hash, surrogate.IsCode);
 
-    public PieceKeySurrogate ConvertToSurrogate(in PieceKey value) => new(value.Hash, value.IsCode);
+    public StateItemKeySurrogate ConvertToSurrogate(in StateItemKey value) => new(value.Hash, value.IsCode);
 }

@@ -33,17 +33,17 @@ internal sealed class HeadConverter : IConverter<Head, HeadSurrogate>
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.reorganisation")]
-internal readonly record struct ReorganisationSurrogate(
+internal readonly record struct ReorgSurrogate(
     [property: Id(0)] long Sequence, [property: Id(1)] ulong First, [property: Id(2)] BlockId Left,
     [property: Id(3)] BlockId Taken,
     [property: Id(4)] DateTimeOffset At);
 
 [RegisterConverter]
-internal sealed class ReorganisationConverter : IConverter<Reorganisation, ReorganisationSurrogate>
+internal sealed class ReorgConverter : IConverter<Reorg, ReorgSurrogate>
 {
-    public Reorganisation ConvertFromSurrogate(in ReorganisationSurrogate surrogate) =>
+    public Reorg ConvertFromSurrogate(in ReorgSurrogate surrogate) =>
         new(surrogate.Sequence, surrogate.First, surrogate.Left, surrogate.Taken, surrogate.At);
 
-    public ReorganisationSurrogate ConvertToSurrogate(in Reorganisation value) =>
+    public ReorgSurrogate ConvertToSurrogate(in Reorg value) =>
         new(value.Sequence, value.First, value.Left, value.Taken, value.At);
 }

@@ -57,7 +57,7 @@ internal sealed class SampleBlockWriter
         Hash32 hash = view.ComputeBlockHash();
         hash.CopyTo(ssz.AsSpan(PayloadLayout.PrefixSize(_version) + PayloadLayout.BlockHash));
 
-        BlockFacts facts = new(_number, hash, _parent, view.Timestamp, _version, ssz.Length, view.Transactions.Count);
+        BlockInfo facts = new(_number, hash, _parent, view.Timestamp, _version, ssz.Length, view.Transactions.Count);
         _parent = hash;
         _number++;
         return new SampleBlock(facts, ssz);

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 
 namespace OpSync.Demo.Samples;
 
@@ -47,9 +47,9 @@ public sealed class SampleState
     }
 
     /// <summary>All nodes and code, each after everything below it. The last is the root.</summary>
-    public IEnumerable<(PieceKey Key, byte[] Bytes)> Items()
+    public IEnumerable<(StateItemKey Key, byte[] Bytes)> Items()
     {
-        Queue<(PieceKey, byte[])> built = new();
+        Queue<(StateItemKey, byte[])> built = new();
         Hash32[] codes = new Hash32[_codes];
         for (int i = 0; i < _codes; i++)
         {
@@ -57,7 +57,7 @@ public sealed class SampleState
             byte[] code = new byte[1 + random.Next(1 + random.Next(CodeSizeMax))];
             random.Fill(code);
             codes[i] = Keccak256.Hash(code);
-            yield return (new PieceKey(codes[i], IsCode: true), code);
+            yield return (new StateItemKey(codes[i], IsCode: true), code);
         }
 
         StateTrieBuilder storage = new(OnNode), state = new(OnNode);
@@ -68,21 +68,21 @@ public sealed class SampleState
             foreach (Hash32 slot in SlotKeys(SlotsOf(number)))
             {
                 storage.Add(slot, value.AsSpan(0, WriteSlot(ref random, value)));
-                while (built.TryDequeue(out (PieceKey, byte[]) node)) yield return node;
+                while (built.TryDequeue(out (StateItemKey, byte[]) node)) yield return node;
             }
 
             Hash32 root = storage.Finish();
             Hash32 code = number >= _contracts ? StateAccount.EmptyCodeHash
                 : codes[number < _codes ? number : random.Next(1 + random.Next(_codes))];
             state.Add(key, value.AsSpan(0, new StateAccount(1, Unit * ((ulong)number + 1), root, code).Write(value)));
-            while (built.TryDequeue(out (PieceKey, byte[]) node)) yield return node;
+            while (built.TryDequeue(out (StateItemKey, byte[]) node)) yield return node;
         }
 
         state.Finish();
-        while (built.TryDequeue(out (PieceKey, byte[]) node)) yield return node;
+        while (built.TryDequeue(out (StateItemKey, byte[]) node)) yield return node;
 
         void OnNode(in Hash32 hash, ReadOnlySpan<byte> node) =>
-            built.Enqueue((new PieceKey(hash, IsCode: false), node.ToArray()));
+            built.Enqueue((new StateItemKey(hash, IsCode: false), node.ToArray()));
     }
 
     /// <summary>Storage is laid out as compilers do it: numbers from 0 on, hashed.</summary>

@@ -22,11 +22,11 @@ internal sealed class AesBlocks : IDisposable
     private readonly ICryptoTransform? _cipher;
     private byte[] _chunk = [];   // as long as the longest piece so far, up to a chunk
 
-    /// <param name="isPlain">Whether to do without the processor's instructions.</param>
-    public AesBlocks(ReadOnlySpan<byte> key, bool isPlain = false)
+    /// <param name="disableIntrinsics">Whether to do without the processor's instructions.</param>
+    public AesBlocks(ReadOnlySpan<byte> key, bool disableIntrinsics = false)
     {
         if (key.Length is not (16 or 24 or 32)) throw new ArgumentException("A key has 16, 24 or 32 bytes.", nameof(key));
-        if (Instructions.IsSupported && !isPlain)
+        if (Instructions.IsSupported && !disableIntrinsics)
         {
             _keys = Expand(key);
             return;
@@ -63,10 +63,10 @@ internal sealed class AesBlocks : IDisposable
         // An instruction takes several cycles, but the next one can start at once if it is for another block.
         for (; data.Length >= 8; data = data[8..], counter += 8)
         {
-            Block a = Of(counter) ^ first, b = Of(counter + 1) ^ first;
-            Block c = Of(counter + 2) ^ first, d = Of(counter + 3) ^ first;
-            Block e = Of(counter + 4) ^ first, f = Of(counter + 5) ^ first;
-            Block g = Of(counter + 6) ^ first, h = Of(counter + 7) ^ first;
+            Block a = CounterBlock(counter) ^ first, b = CounterBlock(counter + 1) ^ first;
+            Block c = CounterBlock(counter + 2) ^ first, d = CounterBlock(counter + 3) ^ first;
+            Block e = CounterBlock(counter + 4) ^ first, f = CounterBlock(counter + 5) ^ first;
+            Block g = CounterBlock(counter + 6) ^ first, h = CounterBlock(counter + 7) ^ first;
             foreach (Block key in keys)
             {
                 (a, b, c, d) = (Next(a, key), Next(b, key), Next(c, key), Next(d, key));
@@ -85,7 +85,7 @@ internal sealed class AesBlocks : IDisposable
 
         foreach (ref Block block in data)
         {
-            Block a = Of(counter++) ^ first;
+            Block a = CounterBlock(counter++) ^ first;
             foreach (Block key in keys) a = Next(a, key);
             block ^= Instructions.EncryptLast(a, last);
         }
@@ -106,7 +106,7 @@ internal sealed class AesBlocks : IDisposable
         }
     }
 
-    private static Block Of(UInt128 counter) => Vector128.Create(
+    private static Block CounterBlock(UInt128 counter) => Vector128.Create(
         BinaryPrimitives.ReverseEndianness((ulong)(counter >> 64)), BinaryPrimitives.ReverseEndianness((ulong)counter)).AsByte();
 
     private static Block Next(Block block, Block key) => Instructions.Encrypt(block, key);

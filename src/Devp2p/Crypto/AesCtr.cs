@@ -15,9 +15,9 @@ internal sealed class AesCtr : IDisposable
     private UInt128 _counter;
 
     /// <param name="counter">The first counter block, often called IV; none stands for zeros.</param>
-    public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default, bool isPlain = false)
+    public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default, bool disableIntrinsics = false)
     {
-        _blocks = new AesBlocks(key, isPlain);
+        _blocks = new AesBlocks(key, disableIntrinsics);
         if (!counter.IsEmpty) Restart(counter);
     }
 
@@ -33,15 +33,15 @@ internal sealed class AesCtr : IDisposable
     public void Apply(Span<byte> data)
     {
         data = data[UseRest(data)..];
-        int whole = data.Length & -BlockSize;
-        _blocks.Apply(data[..whole], _counter);
-        _counter += (uint)(whole / BlockSize);
-        if (whole == data.Length) return;
+        int fullBlocksSize = data.Length & -BlockSize;
+        _blocks.Apply(data[..fullBlocksSize], _counter);
+        _counter += (uint)(fullBlocksSize / BlockSize);
+        if (fullBlocksSize == data.Length) return;
 
         Array.Clear(_rest);
         _blocks.Apply(_rest, _counter++);
         _used = 0;
-        UseRest(data[whole..]);
+        UseRest(data[fullBlocksSize..]);
     }
 
     public void Dispose()

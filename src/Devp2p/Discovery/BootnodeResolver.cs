@@ -24,7 +24,7 @@ internal sealed class BootnodeResolver(DiscoveryOptions options, TimeProvider ti
 
         while (named.Count > 0 && !cancellationToken.IsCancellationRequested)
         {
-            TimeSpan pause = Interval;
+            TimeSpan delay = Interval;
             foreach (Bootnode node in named)
             {
                 try
@@ -38,11 +38,11 @@ internal sealed class BootnodeResolver(DiscoveryOptions options, TimeProvider ti
                 catch (Exception e)
                 {
                     Log.Unresolved(logger, node.Host, e.Message);
-                    pause = Retry;
+                    delay = Retry;
                 }
             }
 
-            await Task.Delay(pause, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(delay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         void Add(Bootnode node, IPAddress[] addresses)

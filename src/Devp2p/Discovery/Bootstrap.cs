@@ -7,7 +7,7 @@ namespace OpSync.Devp2p.Discovery;
 /// <remarks>They are asked for ever: a node whose network was away finds back by them.</remarks>
 internal sealed class Bootstrap
 {
-    private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1), PauseMax = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1), BackoffMax = TimeSpan.FromMinutes(5);
 
     private readonly List<Entry> _nodes = [];
 
@@ -22,22 +22,22 @@ internal sealed class Bootstrap
         _nodes.Add(new Entry(node));
     }
 
-    public IEnumerable<NodeContact> TakeDue(Func<Hash32, bool> mayAsk, TimeSpan now)
+    public IEnumerable<NodeContact> TakeDue(Func<Hash32, bool> canRequest, TimeSpan now)
     {
         foreach (Entry entry in _nodes)
         {
-            if (entry.AskAt > now || !mayAsk(entry.Node.Key.Id)) continue;
-            entry.AskAt = now + entry.Pause;
-            entry.Pause = Min(2 * entry.Pause, PauseMax);
+            if (entry.NextRequestAt > now || !canRequest(entry.Node.Key.Id)) continue;
+            entry.NextRequestAt = now + entry.Backoff;
+            entry.Backoff = Min(2 * entry.Backoff, BackoffMax);
             yield return entry.Node;
         }
     }
 
     /// <summary>A node has answered: if it is a bootnode, it need not be asked again soon.</summary>
-    public void Answered(Hash32 node, TimeSpan now)
+    public void OnResponse(Hash32 node, TimeSpan now)
     {
         if (_nodes.Find(n => n.Node.Key.Id == node) is not { } entry) return;
-        (entry.IsLive, entry.Pause, entry.AskAt) = (true, PauseMin, now + PauseMax);
+        (entry.IsLive, entry.Backoff, entry.NextRequestAt) = (true, BackoffMin, now + BackoffMax);
     }
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
@@ -48,8 +48,8 @@ internal sealed class Bootstrap
 
         public bool IsLive { get; set; }
 
-        public TimeSpan AskAt { get; set; }
+        public TimeSpan NextRequestAt { get; set; }
 
-        public TimeSpan Pause { get; set; } = PauseMin;
+        public TimeSpan Backoff { get; set; } = BackoffMin;
     }
 }

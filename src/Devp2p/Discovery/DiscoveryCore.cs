@@ -17,7 +17,7 @@ namespace OpSync.Devp2p.Discovery;
 internal sealed class DiscoveryCore : IDisposable
 {
     /// <summary>Share by which the pause between two lookups grows each time.</summary>
-    private const double PauseGrowth = 0.1;
+    private const double LookupIntervalGrowth = 0.1;
 
     /// <summary>Ports up to here belong to services that somebody might want us to disturb.</summary>
     private const int SystemPortMax = 1024;
@@ -26,20 +26,20 @@ internal sealed class DiscoveryCore : IDisposable
     private readonly RandomNumberGenerator _random;
     private readonly SessionLayer _sessions;
     private readonly NodeTable _table;
-    private readonly PacketRates _rates;
+    private readonly PacketRateLimiter _rateLimiter;
     private readonly RecordCache _records = new();
     private readonly Bootstrap _bootstrap = new();
     private readonly EndpointVote _vote4 = new(), _vote6 = new();
     private List<NodeRecord> _found = [];
     private Lookup? _lookup;
-    private TimeSpan _lookupAt, _pause, _checkAt;
+    private TimeSpan _lookupAt, _lookupInterval, _checkAt;
 
     /// <param name="key">Its key; stays the caller's.</param>
     public DiscoveryCore(NodeKey key, LocalRecord local, DiscoveryOptions options, RandomNumberGenerator random)
     {
-        (Local, _options, _random, _pause) = (local, options, random, options.SearchPauseMin);
+        (Local, _options, _random, _lookupInterval) = (local, options, random, options.SearchPauseMin);
         _table = new NodeTable(key.PublicKey.Id, options.RecheckTime);
-        _rates = new PacketRates(options.PacketRatePerHost, options.PacketBurstPerHost);
+        _rateLimiter = new PacketRateLimiter(options.PacketRatePerHost, options.PacketBurstPerHost);
         _sessions = new SessionLayer(key, local, _table, options, random);
     }
 
@@ -47,7 +47,7 @@ internal sealed class DiscoveryCore : IDisposable
 
     public LocalRecord Local { get; }
 
-    public DiscoveryStatus Status => new(_table.Count, _table.Proven.Count(), _sessions.Count);
+    public DiscoveryStatus Status => new(_table.Count, _table.Verified.Count(), _sessions.Count);
 
     /// <summary>Takes the records that came since the last time, all with a good signature.</summary>
     public IReadOnlyList<NodeRecord> TakeFound()
@@ -67,26 +67,26 @@ internal sealed class DiscoveryCore : IDisposable
     /// <summary>Takes a datagram, whose bytes change.</summary>
     public void Receive(Span<byte> datagram, UdpAddress from, TimeSpan now)
     {
-        if (!_rates.TryTake(from, now))
+        if (!_rateLimiter.TryTake(from, now))
         {
             Metrics.Refused(nameof(_options.PacketRatePerHost));
             return;
         }
 
-        if (_sessions.Receive(datagram, from, now) is not { } arrival) return;
-        Handle(arrival, from, now);
-        if (arrival.Record is { } record) Learn(record, from, now);
+        if (_sessions.Receive(datagram, from, now) is not { } received) return;
+        Handle(received, from, now);
+        if (received.Record is { } record) AddRecord(record, from, now);
     }
 
     /// <summary>Does what is due. To be called a few times a second.</summary>
     public void Tick(TimeSpan now)
     {
-        while (_sessions.Calls.FindLate(now) is { } late) End(late, late.Packets > 0, now);
-        foreach (NodeContact node in _bootstrap.TakeDue(_sessions.Calls.MayAsk, now)) Ask(node, CallPurpose.Record, [0], now);
-        if (_checkAt <= now && _table.FindDue(now) is { } due && _sessions.Calls.MayAsk(due.Record.Id))
+        while (_sessions.Calls.FindExpired(now) is { } expired) End(expired, expired.Packets > 0, now);
+        foreach (NodeContact node in _bootstrap.TakeDue(_sessions.Calls.CanRequest, now)) SendRequest(node, CallPurpose.Record, [0], now);
+        if (_checkAt <= now && _table.FindDue(now) is { } due && _sessions.Calls.CanRequest(due.Record.Id))
         {
             _checkAt = now + _options.CheckPause;
-            Ask(due.Contact, CallPurpose.Check, [], now);
+            SendRequest(due.Contact, CallPurpose.Check, [], now);
         }
 
         Search(now);
@@ -94,53 +94,53 @@ internal sealed class DiscoveryCore : IDisposable
 
     public void Dispose() => _sessions.Dispose();
 
-    private void Handle(Arrival arrival, UdpAddress from, TimeSpan now)
+    private void Handle(ReceivedMessage received, UdpAddress from, TimeSpan now)
     {
-        if (!MessageReader.TryRead(arrival.Message, out MessageReader message)) return;
+        if (!MessageReader.TryRead(received.Message, out MessageReader message)) return;
         switch (message.Type)
         {
             case MessageType.Ping:
-                _sessions.Answer(arrival.Session, MessageWriter.Pong(message.Id, Local.Record.Seq, from));
+                _sessions.SendResponse(received.Session, MessageWriter.Pong(message.Id, Local.Record.Seq, from));
                 break;
             case MessageType.TalkRequest:
-                _sessions.Answer(arrival.Session, MessageWriter.TalkResponse(message.Id));
+                _sessions.SendResponse(received.Session, MessageWriter.TalkResponse(message.Id));
                 break;
             case MessageType.FindNode:
-                TellNodes(arrival.Session, ref message);
+                HandleFindNode(received.Session, ref message);
                 break;
             case MessageType.Pong or MessageType.Nodes:
-                if (_sessions.Calls.Find(arrival.Session.Key, message.Id) is { } call) TakeAnswer(call, ref message, now);
+                if (_sessions.Calls.Find(received.Session.Key, message.Id) is { } call) HandleResponse(call, ref message, now);
                 break;
         }
     }
 
-    private void TellNodes(Session session, ref MessageReader message)
+    private void HandleFindNode(Session session, ref MessageReader message)
     {
         Span<int> distances = stackalloc int[NodeDistance.BitsMax + 1];
         if (!message.TryReadDistances(distances, out int count)) return;
         IEnumerable<NodeRecord> records = distances[..count].ToArray()
             .SelectMany(distance => distance == 0 ? [Local.Record] : _table.At(distance, session.Key.Address.Reach));
-        NodesAnswer.Send(_sessions, session, message.Id, records.Take(NodesAnswer.RecordsMax));
+        NodesResponse.Send(_sessions, session, message.Id, records.Take(NodesResponse.RecordsMax));
     }
 
-    private void TakeAnswer(Call call, ref MessageReader message, TimeSpan now)
+    private void HandleResponse(Call call, ref MessageReader message, TimeSpan now)
     {
         bool isPong = message.Type == MessageType.Pong;
         if (isPong != (call.Purpose == CallPurpose.Check)) return;
-        if (!isPong && !NodesAnswer.Receive(call, ref message, _records)) return;
-        End(call, isAnswered: true, now);
+        if (!isPong && !NodesResponse.Receive(call, ref message, _records)) return;
+        End(call, hasResponse: true, now);
         if (isPong && message.TryReadSeq(out ulong seq) && message.TryReadAddress(out UdpAddress seen))
         {
             bool isChanged = seq > _table.Find(call.Node.Key.Id)?.Record.Seq;
-            if (isChanged && _sessions.Calls.MayAsk(call.Node.Key.Id)) Ask(call.Node, CallPurpose.Record, [0], now);
-            CountVoice(call.Node.Address, seen, now);
+            if (isChanged && _sessions.Calls.CanRequest(call.Node.Key.Id)) SendRequest(call.Node, CallPurpose.Record, [0], now);
+            CountVote(call.Node.Address, seen, now);
         }
 
         Search(now);
     }
 
     /// <summary>A node says where it sees us. If most agree, our record says so too.</summary>
-    private void CountVoice(UdpAddress voter, UdpAddress seen, TimeSpan now)
+    private void CountVote(UdpAddress voter, UdpAddress seen, TimeSpan now)
     {
         if (_options.Advertise is not null) return;
         EndpointVote vote = seen.IsIp4 ? _vote4 : _vote6;
@@ -149,7 +149,7 @@ internal sealed class DiscoveryCore : IDisposable
         Local.Change(entries => entries.SetEndpoint(agreed.Address, agreed.Port, _options.TcpPort));
     }
 
-    private void Ask(NodeContact node, CallPurpose purpose, int[] distances, TimeSpan now)
+    private void SendRequest(NodeContact node, CallPurpose purpose, int[] distances, TimeSpan now)
     {
         Span<byte> random = stackalloc byte[RequestId.LengthMax];
         _random.GetBytes(random);
@@ -160,28 +160,28 @@ internal sealed class DiscoveryCore : IDisposable
     }
 
     /// <summary>A request has its answer, or will have none.</summary>
-    private void End(Call call, bool isAnswered, TimeSpan now)
+    private void End(Call call, bool hasResponse, TimeSpan now)
     {
         NodeContact node = call.Node;
         _sessions.Calls.Remove(call);
         foreach (NodeRecord record in call.Records)
-            if (Learn(record, node.Address, now) is { } named && call.Purpose == CallPurpose.Lookup) _lookup?.Add(named);
-        if (isAnswered)
+            if (AddRecord(record, node.Address, now) is { } named && call.Purpose == CallPurpose.Lookup) _lookup?.Add(named);
+        if (hasResponse)
         {
-            _table.Prove(node.SessionKey, isChecked: call.Purpose == CallPurpose.Check, now);
-            _bootstrap.Answered(node.Key.Id, now);
+            _table.MarkVerified(node.SessionKey, isChecked: call.Purpose == CallPurpose.Check, now);
+            _bootstrap.OnResponse(node.Key.Id, now);
         }
         else
         {
             _table.Fail(node.SessionKey, now);
         }
 
-        if (call.Purpose == CallPurpose.Lookup) _lookup?.End(node.Key.Id, isAnswered);
+        if (call.Purpose == CallPurpose.Lookup) _lookup?.End(node.Key.Id, hasResponse);
     }
 
     /// <summary>Somebody has shown a record: the node itself, or one that knows it.</summary>
     /// <returns>The node, if we can write to it.</returns>
-    private NodeContact? Learn(NodeRecord record, UdpAddress source, TimeSpan now)
+    private NodeContact? AddRecord(NodeRecord record, UdpAddress source, TimeSpan now)
     {
         IPEndPoint? endpoint = record.GetUdp();
         if (_options.Listen.AddressFamily != AddressFamily.InterNetwork) endpoint ??= record.GetUdp(AddressFamily.InterNetworkV6);
@@ -210,11 +210,11 @@ internal sealed class DiscoveryCore : IDisposable
             _lookup = new Lookup(target, start.Concat(_bootstrap.Live));
         }
 
-        while (_lookup.TakeNext(_sessions.Calls.MayAsk) is { } node)
-            Ask(node, CallPurpose.Lookup, _lookup.DistancesFrom(node.Key.Id), now);
+        while (_lookup.TakeNext(_sessions.Calls.CanRequest) is { } node)
+            SendRequest(node, CallPurpose.Lookup, _lookup.DistancesFrom(node.Key.Id), now);
         if (!_lookup.IsDone) return;
         _lookup = null;
-        _lookupAt = now + _pause;
-        _pause = TimeSpan.FromTicks(Math.Min((long)(_pause.Ticks * (1 + PauseGrowth)), _options.SearchPauseMax.Ticks));
+        _lookupAt = now + _lookupInterval;
+        _lookupInterval = TimeSpan.FromTicks(Math.Min((long)(_lookupInterval.Ticks * (1 + LookupIntervalGrowth)), _options.SearchPauseMax.Ticks));
     }
 }

@@ -28,10 +28,10 @@ namespace OpSync.Devp2p.Discovery;
 /// </remarks>
 public sealed class DiscoveryService : IAsyncDisposable
 {
-    private static readonly TimeSpan BeatInterval = TimeSpan.FromMilliseconds(100), ErrorPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100), ErrorBackoff = TimeSpan.FromSeconds(1);
 
     /// <summary>Time without an answer after which the operator hears of it.</summary>
-    private static readonly TimeSpan AloneTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan IsolationWarningDelay = TimeSpan.FromSeconds(30);
 
     private readonly DiscoveryOptions _options;
     private readonly TimeProvider _time;
@@ -45,9 +45,9 @@ public sealed class DiscoveryService : IAsyncDisposable
     private readonly DiscoveryCore _core;
     private readonly ITimer _timer;
     private readonly Task _work;
-    private NodeRecord _toldRecord;   // these three belong to the timer
-    private TimeSpan? _aloneSince = TimeSpan.Zero;
-    private bool _isAloneTold;
+    private NodeRecord _loggedRecord;   // these three belong to the timer
+    private TimeSpan? _isolatedSince = TimeSpan.Zero;
+    private bool _isIsolationLogged;
     private bool _isDisposed;
 
     private DiscoveryService(
@@ -56,11 +56,11 @@ public sealed class DiscoveryService : IAsyncDisposable
     {
         (_socket, _options, _feed, _time, _logger) = (socket, options, feed, time, logger);
         _startedAt = time.GetTimestamp();
-        _toldRecord = local.Record;
+        _loggedRecord = local.Record;
         _core = new DiscoveryCore(key, local, options, _random);
         Log.Started(logger, socket.Local, options.Bootnodes.Count);
         _work = Task.WhenAll(ReceiveAsync(), new BootnodeResolver(options, time, logger).RunAsync(AddBootnode, _stop.Token));
-        _timer = time.CreateTimer(static self => ((DiscoveryService)self!).Beat(), this, TimeSpan.Zero, BeatInterval);
+        _timer = time.CreateTimer(static self => ((DiscoveryService)self!).OnTick(), this, TimeSpan.Zero, TickInterval);
     }
 
     /// <summary>Records that were found, for one reader. All have a good signature and passed the filter. Whether a node listens
@@ -153,7 +153,7 @@ public sealed class DiscoveryService : IAsyncDisposable
             catch (SocketException e)
             {
                 Log.ReceiveFailed(_logger, e.Message);
-                await Task.Delay(ErrorPause, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(ErrorBackoff, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e)
             {
@@ -163,14 +163,14 @@ public sealed class DiscoveryService : IAsyncDisposable
         }
     }
 
-    private void Beat()
+    private void OnTick()
     {
         try
         {
             Step((core, now) =>
             {
                 core.Tick(now);
-                Tell(core, now);
+                ReportChanges(core, now);
             });
         }
         catch (Exception e)
@@ -181,25 +181,25 @@ public sealed class DiscoveryService : IAsyncDisposable
     }
 
     /// <summary>Tells the operator what has changed.</summary>
-    private void Tell(DiscoveryCore core, TimeSpan now)
+    private void ReportChanges(DiscoveryCore core, TimeSpan now)
     {
-        if (core.Local.Record != _toldRecord)
+        if (core.Local.Record != _loggedRecord)
         {
-            _toldRecord = core.Local.Record;
-            Log.RecordChanged(_logger, _toldRecord.ToString());
+            _loggedRecord = core.Local.Record;
+            Log.RecordChanged(_logger, _loggedRecord.ToString());
         }
 
         int proven = core.Status.Proven;
         Metrics.Nodes(proven);
         if (proven > 0)
         {
-            if (_aloneSince is not null) Log.Reached(_logger);
-            (_aloneSince, _isAloneTold) = (null, false);
+            if (_isolatedSince is not null) Log.Reached(_logger);
+            (_isolatedSince, _isIsolationLogged) = (null, false);
         }
-        else if (now - (_aloneSince ??= now) >= AloneTime && !_isAloneTold && _options.Bootnodes.Count > 0)
+        else if (now - (_isolatedSince ??= now) >= IsolationWarningDelay && !_isIsolationLogged && _options.Bootnodes.Count > 0)
         {
             Log.Alone(_logger, _options.Bootnodes.Count);
-            _isAloneTold = true;
+            _isIsolationLogged = true;
         }
     }
 

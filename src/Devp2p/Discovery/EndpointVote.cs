@@ -6,11 +6,11 @@ namespace OpSync.Devp2p.Discovery;
 /// <remarks>Each site has one voice, so that a liar needs many.</remarks>
 internal sealed class EndpointVote
 {
-    private const int VoicesMax = 32;
+    private const int VotesMax = 32;
 
     private const int AgreedMin = 3;
 
-    private readonly RecentMap<(UInt128 Voter, ushort Port), (UdpAddress Seen, TimeSpan Until)> _voices = new(VoicesMax);
+    private readonly LruMap<(UInt128 Voter, ushort Port), (UdpAddress Seen, TimeSpan Until)> _votes = new(VotesMax);
 
     /// <summary>The address that more than half agree on, if there is one.</summary>
     public UdpAddress? Count(UdpAddress voter, UdpAddress seen, TimeSpan now, TimeSpan lifetime)
@@ -18,10 +18,10 @@ internal sealed class EndpointVote
         if (seen.Port == 0 || seen.Reach == AddressReach.None || seen.Reach < voter.Reach) return null;
 
         // On a private network, or on one machine, there are no sites.
-        var key = voter.Reach == AddressReach.Public ? (voter.Site, (ushort)0) : (voter.Ip, voter.Port);
-        _voices.Set(key, (seen, now + lifetime));
+        var key = voter.Reach == AddressReach.Public ? (voter.Subnet, (ushort)0) : (voter.Ip, voter.Port);
+        _votes.Set(key, (seen, now + lifetime));
         int all = 0, agreed = 0;
-        foreach ((UdpAddress other, TimeSpan until) in _voices.Values)
+        foreach ((UdpAddress other, TimeSpan until) in _votes.Values)
         {
             if (until <= now) continue;
             all++;

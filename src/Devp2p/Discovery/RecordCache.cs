@@ -15,7 +15,7 @@ internal sealed class RecordCache
     /// records. </summary>
     private const int KeyOffset = 4;
 
-    private readonly RecentMap<Hash32, NodeRecord> _byStart = new(CountMax);
+    private readonly LruMap<Hash32, NodeRecord> _byStart = new(CountMax);
 
     public bool TryRead(ReadOnlySpan<byte> rlp, [NotNullWhen(true)] out NodeRecord? record)
     {

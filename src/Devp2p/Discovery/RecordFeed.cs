@@ -11,7 +11,7 @@ internal sealed class RecordFeed(DiscoveryOptions options, Func<NodeRecord, bool
     private const int SeenMax = 8_192;
 
     private readonly Lock _gate = new();
-    private readonly RecentMap<Hash32, (ulong Seq, TimeSpan Until)> _seen = new(SeenMax);
+    private readonly LruMap<Hash32, (ulong Seq, TimeSpan Until)> _seen = new(SeenMax);
     private readonly Channel<NodeRecord> _channel = Channel.CreateBounded<NodeRecord>(options.FoundMax);
 
     public ChannelReader<NodeRecord> Reader => _channel.Reader;

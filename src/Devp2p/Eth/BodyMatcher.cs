@@ -56,13 +56,13 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
 
     /// <summary>True for a body whose transactions are those of none of the headers: nobody asked for it. No fork that is unknown
     /// here can be the reason, since the root covers the transactions as they are written.</summary>
-    public bool IsForeign(ReadOnlySpan<byte> body)
+    public bool IsUnrequested(ReadOnlySpan<byte> body)
     {
         if (!BodyRlp.TryRead(body, _transactions)) return false;
         Hash32 root = BodyRlp.ComputeRoot(body, _transactions);
         foreach (ReadOnlyMemory<byte> header in headers)
         {
-            if (!HeaderRlp.TryRead(header.Span, out BlockHeaderView asked) || asked.TransactionsRoot == root) return false;
+            if (!HeaderRlp.TryRead(header.Span, out BlockHeaderView requested) || requested.TransactionsRoot == root) return false;
         }
 
         return true;

@@ -13,7 +13,7 @@ public sealed class ChainFile : IEthBlocks
     private static readonly byte[] s_emptyBody = [0xc2, 0xc0, 0xc0], s_emptyBodyWithWithdrawals = [0xc3, 0xc0, 0xc0, 0xc0];
 
     private readonly List<(ReadOnlyMemory<byte> Header, ReadOnlyMemory<byte> Body)> _blocks = [];
-    private readonly Dictionary<Hash32, int> _places = [];
+    private readonly Dictionary<Hash32, int> _indexByHash = [];
 
     private ChainFile(GenesisFile genesis)
     {
@@ -25,12 +25,12 @@ public sealed class ChainFile : IEthBlocks
         }
 
         const int FieldsBeforeWithdrawals = 16;
-        _places[genesis.Chain.Forks.Genesis] = 0;
+        _indexByHash[genesis.Chain.Forks.Genesis] = 0;
         _blocks.Add((genesis.Header, count > FieldsBeforeWithdrawals ? s_emptyBodyWithWithdrawals : s_emptyBody));
-        Held = new HeldBlocks(0, 0, genesis.Chain.Forks.Genesis, genesis.Timestamp);
+        Served = new ServedBlockRange(0, 0, genesis.Chain.Forks.Genesis, genesis.Timestamp);
     }
 
-    public HeldBlocks Held { get; private set; }
+    public ServedBlockRange Served { get; private set; }
 
     /// <exception cref="InvalidDataException">The file is no chain from there. The message says where it breaks off.</exception>
     public static ChainFile Read(string path, GenesisFile genesis) => Read(File.ReadAllBytes(path), genesis);
@@ -47,48 +47,48 @@ public sealed class ChainFile : IEthBlocks
             content = content[^reader.Rest.Length..];
             if (!block.TryReadList(out _)) throw Broken("has no header");
             ReadOnlyMemory<byte> header = items[..^block.Rest.Length];
-            if (!HeaderFacts.TryRead(header.Span, out HeaderFacts facts)) throw Broken("has a header that cannot be read");
-            if (facts.Number != file.Held.Last + 1 || facts.ParentHash != file.Held.LastHash)
+            if (!HeaderInfo.TryRead(header.Span, out HeaderInfo info)) throw Broken("has a header that cannot be read");
+            if (info.Number != file.Served.Last + 1 || info.ParentHash != file.Served.LastHash)
                 throw Broken("does not build on the one before");
-            file.Add(header, items[header.Length..], facts);
+            file.Add(header, items[header.Length..], info);
         }
 
         return file;
 
-        InvalidDataException Broken(string problem) => new($"Block {file.Held.Last + 1} {problem}.");
+        InvalidDataException Broken(string problem) => new($"Block {file.Served.Last + 1} {problem}.");
     }
 
-    public ValueTask ReadHeadersAsync(HeadersQuery query, EthAnswer answer, CancellationToken cancellationToken)
+    public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         ulong first = query.Start;
         if (query.StartHash is { } hash)
         {
-            if (!_places.TryGetValue(hash, out int place)) return default;
-            first = (ulong)place;
+            if (!_indexByHash.TryGetValue(hash, out int index)) return default;
+            first = (ulong)index;
         }
 
-        while (!answer.IsFull && query.HeightAt(first, answer.Count) is { } number && number < (ulong)_blocks.Count)
-            answer.TryAdd(_blocks[(int)number].Header.Span);
+        while (!response.IsFull && query.HeightAt(first, response.Count) is { } number && number < (ulong)_blocks.Count)
+            response.TryAdd(_blocks[(int)number].Header.Span);
         return default;
     }
 
-    public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthAnswer answer, CancellationToken cancellationToken)
+    public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         foreach (Hash32 hash in hashes.Span)
         {
-            if (!_places.TryGetValue(hash, out int place) || !answer.TryAdd(_blocks[place].Body.Span)) break;
+            if (!_indexByHash.TryGetValue(hash, out int index) || !response.TryAdd(_blocks[index].Body.Span)) break;
         }
 
         return default;
     }
 
     public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>
-        new(_places.TryGetValue(hash, out int place) ? (ulong)place : null);
+        new(_indexByHash.TryGetValue(hash, out int index) ? (ulong)index : null);
 
-    private void Add(ReadOnlyMemory<byte> header, ReadOnlyMemory<byte> bodyItems, in HeaderFacts facts)
+    private void Add(ReadOnlyMemory<byte> header, ReadOnlyMemory<byte> bodyItems, in HeaderInfo info)
     {
-        _places[facts.Hash] = _blocks.Count;
+        _indexByHash[info.Hash] = _blocks.Count;
         _blocks.Add((header, BlockRlp.BodyOf(bodyItems.Span)));
-        Held = new HeldBlocks(0, facts.Number, facts.Hash, facts.Timestamp);
+        Served = new ServedBlockRange(0, info.Number, info.Hash, info.Timestamp);
     }
 }

@@ -16,18 +16,18 @@ public sealed record EthChain(ulong NetworkId, Func<ForkList> ForksNow)
 
     public ForkList Forks => ForksNow();
 
-    internal EthStatus StatusOf(HeldBlocks held) => new(
-        EthProtocol.Version, NetworkId, Forks.Genesis, Forks.At(held.Last, held.LastTimestamp), held.Range);
+    internal EthStatus StatusOf(ServedBlockRange served) => new(
+        EthProtocol.Version, NetworkId, Forks.Genesis, Forks.At(served.Last, served.LastTimestamp), served.Range);
 
     /// <summary>Whether a peer says that it follows this chain, by whatever rules.</summary>
-    internal bool IsOf(EthStatus status) => status.NetworkId == NetworkId && status.Genesis == Forks.Genesis;
+    internal bool IsSameChain(EthStatus status) => status.NetworkId == NetworkId && status.Genesis == Forks.Genesis;
 
     /// <summary>Null if it fits. The peer's range does not have to: it may hold more than it says, or less.</summary>
-    /// <param name="held">What we hold: forks count from our newest block.</param>
-    internal EndCause? Judge(EthStatus status, HeldBlocks held)
+    /// <param name="served">What we hold: forks count from our newest block.</param>
+    internal EndCause? Validate(EthStatus status, ServedBlockRange served)
     {
         if (status.Version != EthProtocol.Version || !status.Range.IsValid) return EndCause.BadMessage;
-        if (!IsOf(status)) return EndCause.OtherChain;
-        return Forks.Judge(status.ForkId, held.Last, held.LastTimestamp) == ForkIdVerdict.Fits ? null : EndCause.OtherForks;
+        if (!IsSameChain(status)) return EndCause.OtherChain;
+        return Forks.Validate(status.ForkId, served.Last, served.LastTimestamp) == ForkIdVerdict.Fits ? null : EndCause.OtherForks;
     }
 }

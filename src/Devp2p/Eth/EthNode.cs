@@ -21,27 +21,27 @@ public sealed record ConnectResult(EthPeer? Peer, ConnectionEnd? End = null);
 ///              key         │no       │        │           │no
 ///                          └─ 04 ────┴ reason ┴─────────── 04
 /// </code>
-/// Whom to dial and when is decided elsewhere; <see cref="FindNote"/> says what to know for it.
+/// Whom to dial and when is decided elsewhere; <see cref="FindDialRecord"/> says what to know for it.
 /// </remarks>
 /// <param name="key">Its key, which the caller keeps and disposes of later.</param>
 public sealed class EthNode(
     EthNodeOptions options, NodeKey key, EthChain chain, IEthBlocks blocks, IEthObserver? observer, ILogger logger,
     TimeProvider time) : IAsyncDisposable
 {
-    private static readonly TimeSpan s_lookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromSeconds(1);
     private static readonly Capability s_eth = new(EthProtocol.Name, EthProtocol.Version);
     private static readonly Dictionary<Capability, int> s_capabilities = new() { [s_eth] = EthProtocol.Length };
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Newcomers _newcomers = new(options.HandshakesMax);
-    private readonly PlaceTable _places = new(options, key.PublicKey.Id, blocks);
-    private readonly DialNotes _notes = new();   // under its own lock
-    private readonly UnreadAnswers _unread = new();
+    private readonly PendingInboundLimiter _pendingInbound = new(options.HandshakesMax);
+    private readonly PeerSlotTable _slots = new(options, key.PublicKey.Id, blocks);
+    private readonly DialBackoff _dialBackoff = new();   // under its own lock
+    private readonly ResponseMemoryBudget _responseBudget = new();
 
     // Reading Held makes the store look for new blocks. Without peers nobody else reads it, and the next one is told of it at
     // once.
-    private readonly ITimer _looking =
-        time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Held, blocks, s_lookEvery, s_lookEvery);
+    private readonly ITimer _pollTimer =
+        time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Served, blocks, s_pollInterval, s_pollInterval);
 
     /// <summary>Nodes of further chains that have the same key. Clients of these chains become their peers, whoever dialled. Set
     /// before there are connections.</summary>
@@ -50,16 +50,16 @@ public sealed class EthNode(
     /// <summary>TCP port at which others reach the node, for the lists of its peers; 0 for none.</summary>
     public int Port { get; set; }
 
-    public IReadOnlyList<EthPeer> Peers => _places.Peers;
+    public IReadOnlyList<EthPeer> Peers => _slots.Peers;
 
     private EthChain Chain => chain;
 
-    private HeldBlocks Held => blocks.Held;
+    private ServedBlockRange Served => blocks.Served;
 
     /// <summary>What is remembered of a node that was dialled, such as when to dial it again; null for nothing.</summary>
-    public DialNote? FindNote(Hash32 node)
+    public DialRecord? FindDialRecord(Hash32 node)
     {
-        lock (_notes) return _notes.Find(node);
+        lock (_dialBackoff) return _dialBackoff.Find(node);
     }
 
     /// <summary>Whether a connection that begins with this byte speaks RLPx: the size of its first message comes first. libp2p,
@@ -71,8 +71,8 @@ public sealed class EthNode(
     /// <returns>When it is known whether there is a new peer.</returns>
     public async ValueTask<ConnectResult> AcceptAsync(Stream transport, IPAddress? from = null)
     {
-        Newcomer newcomer = new(transport, UdpAddress.From(new IPEndPoint(from ?? IPAddress.None, 0)));
-        if (!_newcomers.TryAdd(newcomer, out Newcomer? displaced))
+        PendingInbound pending = new(transport, UdpAddress.From(new IPEndPoint(from ?? IPAddress.None, 0)));
+        if (!_pendingInbound.TryAdd(pending, out PendingInbound? displaced))
         {
             await transport.DisposeAsync();
             return Refused(new ConnectionEnd(EndCause.NoPlace));
@@ -83,13 +83,13 @@ public sealed class EthNode(
         {
             (RlpxConnection? connection, EndCause fault) = await HandshakeAsync(transport, null, _stopping.Token);
             if (connection is null) return Refused(new ConnectionEnd(fault));
-            Place place = new(connection.Remote.Id, isInbound: true, newcomer.From.Host);
-            if (_places.Take(place) is { } refusal) Refuse(connection, refusal);
-            return await JoinAsync(connection, place, _stopping.Token);
+            PeerSlot slot = new(connection.Remote.Id, isInbound: true, pending.From.Host);
+            if (_slots.Reserve(slot) is { } refusal) Refuse(connection, refusal);
+            return await JoinAsync(connection, slot, _stopping.Token);
         }
         finally
         {
-            _newcomers.Remove(newcomer);
+            _pendingInbound.Remove(pending);
         }
     }
 
@@ -100,16 +100,16 @@ public sealed class EthNode(
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _looking.DisposeAsync();
-        await _places.CloseAsync();
+        await _pollTimer.DisposeAsync();
+        await _slots.CloseAsync();
     }
 
     /// <summary>Dials a node over any stream.</summary>
     public async ValueTask<ConnectResult> DialAsync(
         NodePublicKey node, Func<CancellationToken, ValueTask<Stream?>> open, CancellationToken cancellationToken)
     {
-        Place place = new(node.Id, isInbound: false);
-        if (_places.Take(place) is { } refusal) return Refused(new ConnectionEnd(refusal));
+        PeerSlot slot = new(node.Id, isInbound: false);
+        if (_slots.Reserve(slot) is { } refusal) return Refused(new ConnectionEnd(refusal));
         using var either = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, cancellationToken);
         Stream? transport = null;
         try
@@ -125,10 +125,10 @@ public sealed class EthNode(
         (RlpxConnection? connection, EndCause fault) =
             transport is null ? (null, EndCause.Unreachable) : await HandshakeAsync(transport, node, either.Token);
         ConnectResult result = connection is null
-            ? Refused(new ConnectionEnd(fault)) : await JoinAsync(connection, place, either.Token);
+            ? Refused(new ConnectionEnd(fault)) : await JoinAsync(connection, slot, either.Token);
         if (result.End is null) return result;
-        if (!either.IsCancellationRequested) Note(node.Id, result.End, wasPeer: false);
-        _places.Leave(place);
+        if (!either.IsCancellationRequested) RecordDial(node.Id, result.End, wasPeer: false);
+        _slots.Release(slot);
         return result;
     }
 
@@ -170,11 +170,11 @@ public sealed class EthNode(
     }
 
     /// <summary>Makes a peer out of a connection. If it has none coming, the other side is left the time to read why.</summary>
-    private async ValueTask<ConnectResult> JoinAsync(RlpxConnection connection, Place place, CancellationToken cancellationToken)
+    private async ValueTask<ConnectResult> JoinAsync(RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
     {
         try
         {
-            if (connection.End is null && await IntroduceAsync(connection, place, cancellationToken) is { } peer)
+            if (connection.End is null && await NegotiateAsync(connection, slot, cancellationToken) is { } peer)
                 return new ConnectResult(peer);
         }
         catch (OperationCanceledException)
@@ -182,7 +182,7 @@ public sealed class EthNode(
             connection.Abort(new ConnectionEnd(CauseOfCancel(cancellationToken)));
         }
 
-        _places.Leave(place);
+        _slots.Release(slot);
         await connection.ReadAsync(CancellationToken.None);
         await connection.DisposeAsync();
         return Refused(connection.End!);
@@ -202,9 +202,9 @@ public sealed class EthNode(
 
     /// <summary>Finds out whether the other side is of our chain, or of that of another node.</summary>
     /// <returns>The new peer; null if the connection has ended.</returns>
-    private async ValueTask<EthPeer?> IntroduceAsync(RlpxConnection connection, Place place, CancellationToken cancellationToken)
+    private async ValueTask<EthPeer?> NegotiateAsync(RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
     {
-        connection.ReceivedSizeMax = EthProtocol.UnaskedSizeMax;
+        connection.ReceivedSizeMax = EthProtocol.UnsolicitedSizeMax;
         HelloMessage ours = new(options.ClientName, [s_eth], (ulong)Port, key.PublicKey.Point.ToArray());
         HelloMessage? hello;
         using (Deadline deadline = new(options.Rlpx.HandshakeTimeout, time, cancellationToken))
@@ -217,55 +217,55 @@ public sealed class EthNode(
         }
 
         EthNode node = this;
-        HeldBlocks held = default;
+        ServedBlockRange served = default;
         EthStatus? status;
         using (Deadline deadline = new(options.StatusTimeout, time, cancellationToken))
         {
-            TimeSpan patience = Others.Count > 0 ? options.StatusPatienceOfMany : options.StatusPatience;
-            status = await StatusExchange.RunAsync(connection, firstId, patience, Choose, time, deadline.Token);
+            TimeSpan gracePeriod = Others.Count > 0 ? options.StatusPatienceOfMany : options.StatusPatience;
+            status = await StatusExchange.RunAsync(connection, firstId, gracePeriod, Choose, time, deadline.Token);
         }
 
         if (status is null) return null;
-        if (node != this) _places.Leave(place);
-        return node.Admit(connection, firstId, hello, status.Value, held, place);
+        if (node != this) _slots.Release(slot);
+        return node.Admit(connection, firstId, hello, status.Value, served, slot);
 
-        (EthChain, HeldBlocks) Choose(EthStatus? theirs)
+        (EthChain, ServedBlockRange) Choose(EthStatus? theirs)
         {
-            if (theirs is { } named && !chain.IsOf(named)) node = Others.FirstOrDefault(other => other.Chain.IsOf(named)) ?? this;
-            held = node.Held;
-            return (node.Chain, held);
+            if (theirs is { } named && !chain.IsSameChain(named)) node = Others.FirstOrDefault(other => other.Chain.IsSameChain(named)) ?? this;
+            served = node.Served;
+            return (node.Chain, served);
         }
     }
 
     /// <summary>Gives a client of our chain its place, and starts to serve it.</summary>
-    /// <param name="told">What it was told that we hold.</param>
+    /// <param name="announced">What it was told that we hold.</param>
     /// <returns>Null if it got no place.</returns>
     private EthPeer? Admit(
-        RlpxConnection connection, int firstId, HelloMessage hello, EthStatus status, HeldBlocks told, Place place)
+        RlpxConnection connection, int firstId, HelloMessage hello, EthStatus status, ServedBlockRange announced, PeerSlot slot)
     {
-        EthPeer peer = new(connection, firstId, hello, status, place.IsInbound, blocks, _unread, told, logger, time);
-        if (_places.Keep(place, peer, RunAsync) is not { } refusal) return peer;
+        EthPeer peer = new(connection, firstId, hello, status, slot.IsInbound, blocks, _responseBudget, announced, logger, time);
+        if (_slots.Confirm(slot, peer, RunAsync) is not { } refusal) return peer;
         Refuse(connection, refusal);
         return null;
     }
 
-    private async Task RunAsync(Place place, EthPeer peer)
+    private async Task RunAsync(PeerSlot slot, EthPeer peer)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        Log.Connected(logger, peer.ClientName, place.Node, place.IsInbound);
+        Log.Connected(logger, peer.ClientName, slot.Node, slot.IsInbound);
         Observe(o => o.Connected(peer));
         await peer.RunAsync();
         ConnectionEnd end = peer.End!;
         Metrics.Ended(end);
-        if (!place.IsInbound) Note(place.Node, end, wasPeer: true);
-        _places.Leave(place);
-        Log.Ended(logger, place.Node, end);
+        if (!slot.IsInbound) RecordDial(slot.Node, end, wasPeer: true);
+        _slots.Release(slot);
+        Log.Ended(logger, slot.Node, end);
         Observe(o => o.Ended(peer, end));
     }
 
-    private void Note(Hash32 node, ConnectionEnd end, bool wasPeer)
+    private void RecordDial(Hash32 node, ConnectionEnd end, bool wasPeer)
     {
-        lock (_notes) _notes.Add(node, end, wasPeer, time.GetUtcNow());
+        lock (_dialBackoff) _dialBackoff.Add(node, end, wasPeer, time.GetUtcNow());
     }
 
     private void Observe(Action<IEthObserver> call)

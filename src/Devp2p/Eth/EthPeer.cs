@@ -17,27 +17,27 @@ namespace OpSync.Devp2p.Eth;
 /// </remarks>
 public sealed class EthPeer
 {
-    private static readonly TimeSpan s_tellEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_rangeCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly RlpxConnection _connection;
     private readonly int _firstId;
     private readonly IEthBlocks _blocks;
     private readonly TimeProvider _time;
-    private readonly AnswerQueue _answers;
+    private readonly ResponseQueue _responses;
     private readonly OpenRequests _requests = new();
     private readonly CancellationTokenSource _ended = new();
     private readonly Lock _rangeGate = new();
-    private readonly RangeNews _news;
+    private readonly RangeUpdateSchedule _rangeUpdates;
     private EthRange _range;
     private long _usedAt;
 
     internal EthPeer(
         RlpxConnection connection, int firstId, HelloMessage hello, EthStatus status, bool isInbound, IEthBlocks blocks,
-        UnreadAnswers unread, HeldBlocks told, ILogger logger, TimeProvider time)
+        ResponseMemoryBudget budget, ServedBlockRange announced, ILogger logger, TimeProvider time)
     {
         (_connection, _firstId, _blocks, _time) = (connection, firstId, blocks, time);
-        _answers = new AnswerQueue(connection, firstId, new EthServer(blocks, time), unread, logger);
-        _news = new RangeNews(told.Range, time.GetTimestamp());
+        _responses = new ResponseQueue(connection, firstId, new EthServer(blocks, time), budget, logger);
+        _rangeUpdates = new RangeUpdateSchedule(announced.Range, time.GetTimestamp());
         _range = status.Range;
         _usedAt = time.GetTimestamp();
         (ClientName, ForkId, IsInbound) = (hello.ClientName, status.ForkId, isInbound);
@@ -72,20 +72,20 @@ public sealed class EthPeer
     /// <summary>Asks for headers, up to <see cref="EthProtocol.ItemsMax"/>. Whether they are those of the query is for
     /// <see cref="HeadersQuery.TryMatch"/> to say.</summary>
     public ValueTask<EthReply> GetHeadersAsync(HeadersQuery query, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AskAsync(EthMessageId.GetBlockHeaders, query.Count, query.Write, timeout, cancellationToken);
+        RequestAsync(EthMessageId.GetBlockHeaders, query.Count, query.Write, timeout, cancellationToken);
 
     /// <summary>Asks for bodies, up to <see cref="EthProtocol.ItemsMax"/>. An answer has at most 2 MiB, so it may end early;
     /// <see cref="BodyMatcher"/> tells whose they are.</summary>
     public ValueTask<EthReply> GetBodiesAsync(
         ReadOnlyMemory<Hash32> hashes, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AskAsync(
+        RequestAsync(
             EthMessageId.GetBlockBodies, hashes.Length, id => HashesQuery.Write(id, hashes.Span), timeout, cancellationToken);
 
     /// <summary>Asks for the receipts of blocks, up to <see cref="EthProtocol.ItemsMax"/>. An answer may end early, or leave
     /// blocks out; <see cref="Codec.Receipts.ReceiptList"/> tells whose they are.</summary>
     public ValueTask<EthReply> GetReceiptsAsync(
         ReadOnlyMemory<Hash32> hashes, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AskAsync(
+        RequestAsync(
             EthMessageId.GetReceipts, hashes.Length, id => HashesQuery.Write(id, hashes.Span), timeout, cancellationToken);
 
     /// <summary>Ends the connection. Without effect once it has ended.</summary>
@@ -96,7 +96,7 @@ public sealed class EthPeer
     /// <summary>Reads and serves until the connection has ended, and gives it back.</summary>
     internal async Task RunAsync()
     {
-        Task serving = _answers.RunAsync(_ended.Token), telling = TellAsync();
+        Task serving = _responses.RunAsync(_ended.Token), announcing = SendRangeUpdatesAsync();
         while (true)
         {
             RlpxMessage message = await _connection.ReadAsync(CancellationToken.None);
@@ -107,23 +107,23 @@ public sealed class EthPeer
         _requests.EndAll();
         await _ended.CancelAsync();
         await serving;
-        await telling;
+        await announcing;
         await _connection.DisposeAsync();
         _ended.Dispose();
     }
 
-    private async ValueTask<EthReply> AskAsync(
-        EthMessageId question, int itemsMax, Func<ulong, byte[]> write, TimeSpan timeout, CancellationToken cancellationToken)
+    private async ValueTask<EthReply> RequestAsync(
+        EthMessageId messageId, int itemsMax, Func<ulong, byte[]> write, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(itemsMax, EthProtocol.ItemsMax);
-        if (_requests.Begin(question + 1, itemsMax) is not { } request)
+        if (_requests.Begin(messageId + 1, itemsMax) is not { } request)
             return new EthReply(End is null ? EthOutcome.Busy : EthOutcome.Ended);
         Volatile.Write(ref _usedAt, _time.GetTimestamp());
         _connection.ReceivedSizeMax = EthProtocol.MessageSizeMax;   // for good: the answer may come too late
         using Deadline deadline = new(timeout, _time, cancellationToken);
         try
         {
-            if (!await SendAsync(question, write(request.Id), deadline.Token))
+            if (!await SendAsync(messageId, write(request.Id), deadline.Token))
                 request.TryComplete(new EthReply(EthOutcome.Ended));
             return await request.Reply.WaitAsync(deadline.Token);
         }
@@ -135,22 +135,22 @@ public sealed class EthPeer
         }
         finally
         {
-            _requests.Forget(request);
+            _requests.Remove(request);
         }
     }
 
     /// <summary>Tells the peer what is held, whenever it is time to.</summary>
-    private async Task TellAsync()
+    private async Task SendRangeUpdatesAsync()
     {
-        using PeriodicTimer timer = new(s_tellEvery, _time);
+        using PeriodicTimer timer = new(s_rangeCheckInterval, _time);
         try
         {
             while (await timer.WaitForNextTickAsync(_ended.Token))
             {
-                EthRange held = _blocks.Held.Range;
-                if (!_news.ShouldTell(held, _time.GetElapsedTime(_news.ToldAt))) continue;
-                _news.Told(held, _time.GetTimestamp());
-                await SendAsync(EthMessageId.BlockRangeUpdate, held.ToRlp(), _ended.Token);
+                EthRange served = _blocks.Served.Range;
+                if (!_rangeUpdates.ShouldSend(served, _time.GetElapsedTime(_rangeUpdates.SentAt))) continue;
+                _rangeUpdates.MarkSent(served, _time.GetTimestamp());
+                await SendAsync(EthMessageId.BlockRangeUpdate, served.ToRlp(), _ended.Token);
             }
         }
         catch (OperationCanceledException)
@@ -188,7 +188,7 @@ public sealed class EthPeer
         }
 
         Volatile.Write(ref _usedAt, _time.GetTimestamp());
-        await _answers.AddAsync(request);
+        await _responses.AddAsync(request);
         return true;
     }
 

@@ -18,12 +18,12 @@ public static class EthProtocol
 
     /// <summary>An answer with bodies ends behind the one that passes this size, in bytes. Clients end theirs at 2 MiB. This one
     /// is still packed within a buffer of that size, and the next larger one has 4 MiB.</summary>
-    public const int AnswerSizeSoft = 1_700_000;
+    public const int ResponseSizeSoft = 1_700_000;
 
     /// <summary>Largest message in bytes, not compressed. Clients drop whoever sends more.</summary>
     public const int MessageSizeMax = RlpxConnection.MessageSizeMax;
 
     /// <summary>Largest message of a peer that was never asked for anything. Clients send about 256 KiB of transactions at
     /// most, and no request is larger.</summary>
-    public const int UnaskedSizeMax = 524_288;
+    public const int UnsolicitedSizeMax = 524_288;
 }

@@ -20,73 +20,73 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
     /// <summary>Time that a client waits at most for a block that is not there yet. reth gives up after 2 s.</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1.5);
 
-    private static readonly TimeSpan s_lookAgainAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Blocks above the newest one that are worth waiting for.</summary>
     private const ulong AheadMax = 64;
 
     /// <summary>Fills the answer to a request.</summary>
-    /// <param name="answer">Its answer, still empty. Receipts and pooled transactions stay so: none are held.</param>
+    /// <param name="response">Its answer, still empty. Receipts and pooled transactions stay so: none are held.</param>
     /// <returns>False where only hanging up is left: the client needs blocks that are no longer held.</returns>
-    public ValueTask<bool> TryServeAsync(EthRequest request, EthAnswer answer, CancellationToken cancellationToken) =>
-        request.Answer switch
+    public ValueTask<bool> TryServeAsync(EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken) =>
+        request.ResponseType switch
         {
-            EthMessageId.BlockHeaders => TryAddHeadersAsync(request, answer, cancellationToken),
-            EthMessageId.BlockBodies => TryAddBodiesAsync(request, answer, cancellationToken),
+            EthMessageId.BlockHeaders => TryAddHeadersAsync(request, response, cancellationToken),
+            EthMessageId.BlockBodies => TryAddBodiesAsync(request, response, cancellationToken),
             _ => new ValueTask<bool>(true),
         };
 
-    private async ValueTask<bool> TryAddHeadersAsync(EthRequest request, EthAnswer answer, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryAddHeadersAsync(EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         HeadersQuery query = request.Headers;
         if (query.Count == 0) return true;
-        HeldBlocks held;
+        ServedBlockRange served;
         do
         {
-            held = blocks.Held;
-            await blocks.ReadHeadersAsync(query, answer, cancellationToken);
+            served = blocks.Served;
+            await blocks.ReadHeadersAsync(query, response, cancellationToken);
         }
-        while (answer.Count == 0 && MayCome(query, held) && await HasNewsAsync(held, request.ArrivedAt, cancellationToken));
-        if (answer.IsFull || (answer.Count > 0 && !query.IsDownwards)) return true;
+        while (response.Count == 0 && MayArriveSoon(query, served) && await WaitForChangeAsync(served, request.ArrivedAt, cancellationToken));
+        if (response.IsFull || (response.Count > 0 && !query.IsDownwards)) return true;
 
         // Below genesis and above the newest block there is nothing, and genesis itself every client has. Any other block that
         // lacks is too old.
         ulong first = query.Start;
         if (query.StartHash is not null)
         {
-            if (answer.Count == 0 || !HeaderFacts.TryRead(answer.First, out HeaderFacts facts)) return true;
-            first = facts.Number;
+            if (response.Count == 0 || !HeaderInfo.TryRead(response.First, out HeaderInfo info)) return true;
+            first = info.Number;
         }
 
         bool isComparison = query is { Count: 1, StartHash: null };
-        return isComparison || query.HeightAt(first, answer.Count) is not { } missing || missing > held.Last
-            || (missing == 0 && answer.Count > 0);
+        return isComparison || query.HeightAt(first, response.Count) is not { } missing || missing > served.Last
+            || (missing == 0 && response.Count > 0);
     }
 
-    private static bool MayCome(HeadersQuery query, HeldBlocks held) =>
-        query.StartHash is not null || (query.Start > held.Last && query.Start - held.Last <= AheadMax);
+    private static bool MayArriveSoon(HeadersQuery query, ServedBlockRange served) =>
+        query.StartHash is not null || (query.Start > served.Last && query.Start - served.Last <= AheadMax);
 
-    private async ValueTask<bool> TryAddBodiesAsync(EthRequest request, EthAnswer answer, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryAddBodiesAsync(EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         if (request.Hashes.IsEmpty) return true;
         Hash32 first = request.Hashes.Span[0];
         while (true)
         {
-            HeldBlocks held = blocks.Held;
-            await blocks.ReadBodiesAsync(request.Hashes, answer, cancellationToken);
-            if (answer.Count > 0) return true;
-            if (await blocks.FindNumberAsync(first, cancellationToken) < held.First) return false;
-            if (!await HasNewsAsync(held, request.ArrivedAt, cancellationToken)) return true;
+            ServedBlockRange served = blocks.Served;
+            await blocks.ReadBodiesAsync(request.Hashes, response, cancellationToken);
+            if (response.Count > 0) return true;
+            if (await blocks.FindNumberAsync(first, cancellationToken) < served.First) return false;
+            if (!await WaitForChangeAsync(served, request.ArrivedAt, cancellationToken)) return true;
         }
     }
 
     /// <summary>Waits until other blocks are held than before; false when the client has waited long enough.</summary>
-    private async ValueTask<bool> HasNewsAsync(HeldBlocks known, long arrivedAt, CancellationToken cancellationToken)
+    private async ValueTask<bool> WaitForChangeAsync(ServedBlockRange known, long arrivedAt, CancellationToken cancellationToken)
     {
         while (time.GetElapsedTime(arrivedAt) < WaitMax)
         {
-            await Task.Delay(s_lookAgainAfter, time, cancellationToken);
-            if (blocks.Held != known) return true;
+            await Task.Delay(s_pollInterval, time, cancellationToken);
+            if (blocks.Served != known) return true;
         }
 
         return false;

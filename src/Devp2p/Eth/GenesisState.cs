@@ -1,6 +1,6 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using OpSync.Codec.Accounts;
+using OpSync.Codec.StateTrie;
 
 namespace OpSync.Devp2p.Eth;
 

@@ -15,9 +15,9 @@ public readonly record struct HeadersQuery(ulong Start, Hash32? StartHash, int C
     /// <summary>Height of the header at a place in the answer.</summary>
     /// <param name="first">Height of the first one.</param>
     /// <returns>Null where no such height exists.</returns>
-    public ulong? HeightAt(ulong first, int place)
+    public ulong? HeightAt(ulong first, int index)
     {
-        UInt128 distance = (UInt128)(uint)place * ((UInt128)Skip + 1);
+        UInt128 distance = (UInt128)(uint)index * ((UInt128)Skip + 1);
         if (IsDownwards) return distance <= first ? first - (ulong)distance : null;
         return distance <= ulong.MaxValue - first ? first + (ulong)distance : null;
     }
@@ -25,13 +25,13 @@ public readonly record struct HeadersQuery(ulong Start, Hash32? StartHash, int C
     /// <summary>Reads the headers of an answer, and says whether they can be those of this query: they have its heights, and
     /// neighbours name each other's hash. Whether they are of the right chain, only a hash that is trusted already can
     /// tell.</summary>
-    public bool TryMatch(EthItems answer, [NotNullWhen(true)] out HeaderFacts[]? headers)
+    public bool TryMatch(EthItems response, [NotNullWhen(true)] out HeaderInfo[]? headers)
     {
         headers = null;
-        HeaderFacts[] read = new HeaderFacts[answer.Count];
+        HeaderInfo[] read = new HeaderInfo[response.Count];
         for (int i = 0; i < read.Length; i++)
         {
-            if (!HeaderFacts.TryRead(answer[i].Span, out read[i])) return false;
+            if (!HeaderInfo.TryRead(response[i].Span, out read[i])) return false;
             if (read[i].Number != HeightAt(StartHash is null ? Start : read[0].Number, i)) return false;
             if (i == 0)
             {
@@ -39,7 +39,7 @@ public readonly record struct HeadersQuery(ulong Start, Hash32? StartHash, int C
             }
             else if (Skip == 0)
             {
-                (HeaderFacts upper, HeaderFacts lower) = IsDownwards ? (read[i - 1], read[i]) : (read[i], read[i - 1]);
+                (HeaderInfo upper, HeaderInfo lower) = IsDownwards ? (read[i - 1], read[i]) : (read[i], read[i - 1]);
                 if (upper.ParentHash != lower.Hash) return false;
             }
         }

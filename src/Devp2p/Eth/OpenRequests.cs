@@ -14,19 +14,19 @@ internal sealed class OpenRequests
     private bool _isEnded;
 
     /// <summary>The request; null if too many are open, or the connection has ended.</summary>
-    public OpenRequest? Begin(EthMessageId answer, int itemsMax)
+    public OpenRequest? Begin(EthMessageId responseType, int itemsMax)
     {
         lock (_gate)
         {
             if (_isEnded || _open.Count == CountMax) return null;
-            OpenRequest request = new(++_lastId, answer, itemsMax);
+            OpenRequest request = new(++_lastId, responseType, itemsMax);
             _open.Add(request.Id, request);
             return request;
         }
     }
 
     /// <summary>Forgets a request; an answer that still comes is nobody's.</summary>
-    public void Forget(OpenRequest request)
+    public void Remove(OpenRequest request)
     {
         lock (_gate) _open.Remove(request.Id);
     }
@@ -39,7 +39,7 @@ internal sealed class OpenRequests
         bool isRead = NumberedList.TryReadId(message.Payload.Span, out ulong requestId);
         lock (_gate)
         {
-            if (isRead && _open.TryGetValue(requestId, out request) && request.Answer == id) _open.Remove(requestId);
+            if (isRead && _open.TryGetValue(requestId, out request) && request.ResponseType == id) _open.Remove(requestId);
             else request = null;
         }
 
@@ -62,13 +62,13 @@ internal sealed class OpenRequests
 }
 
 /// <summary>One of our requests.</summary>
-internal sealed class OpenRequest(ulong id, EthMessageId answer, int itemsMax)
+internal sealed class OpenRequest(ulong id, EthMessageId responseType, int itemsMax)
 {
     private readonly TaskCompletionSource<EthReply> _reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ulong Id { get; } = id;
 
-    public EthMessageId Answer { get; } = answer;
+    public EthMessageId ResponseType { get; } = responseType;
 
     public int ItemsMax { get; } = itemsMax;
 

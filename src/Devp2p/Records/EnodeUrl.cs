@@ -20,7 +20,7 @@ public sealed record EnodeUrl(NodePublicKey PublicKey, string Host, int TcpPort,
     private const int LengthMax = 512;
 
     /// <summary>The URL of a node with a record, for clients that take nothing else; null where it has no address.</summary>
-    public static EnodeUrl? Of(NodeRecord record)
+    public static EnodeUrl? From(NodeRecord record)
     {
         IPEndPoint? tcp = record.GetTcp() ?? record.GetTcp(AddressFamily.InterNetworkV6);
         IPEndPoint? udp = record.GetUdp() ?? record.GetUdp(AddressFamily.InterNetworkV6);
@@ -39,20 +39,20 @@ public sealed record EnodeUrl(NodePublicKey PublicKey, string Host, int TcpPort,
         if (at != 2 * point.Length) return false;
         if (Convert.FromHexString(rest[..at], point, out _, out _) != OperationStatus.Done) return false;
 
-        ReadOnlySpan<char> place = rest[(at + 1)..], udpText = default;
-        int question = place.IndexOf('?');
-        if (question >= 0)
+        ReadOnlySpan<char> authority = rest[(at + 1)..], udpText = default;
+        int queryStart = authority.IndexOf('?');
+        if (queryStart >= 0)
         {
-            if (!place[question..].StartsWith(PortKey, StringComparison.Ordinal)) return false;
-            udpText = place[(question + PortKey.Length)..];
-            place = place[..question];
+            if (!authority[queryStart..].StartsWith(PortKey, StringComparison.Ordinal)) return false;
+            udpText = authority[(queryStart + PortKey.Length)..];
+            authority = authority[..queryStart];
         }
 
-        int colon = place.LastIndexOf(':');
-        if (colon < 1 || !TryReadPort(place[(colon + 1)..], out int tcp)) return false;
+        int colon = authority.LastIndexOf(':');
+        if (colon < 1 || !TryReadPort(authority[(colon + 1)..], out int tcp)) return false;
         int udp = tcp;
-        if ((question >= 0 && !TryReadPort(udpText, out udp)) || tcp + udp == 0) return false;
-        ReadOnlySpan<char> host = place[..colon];
+        if ((queryStart >= 0 && !TryReadPort(udpText, out udp)) || tcp + udp == 0) return false;
+        ReadOnlySpan<char> host = authority[..colon];
         if (host is ['[', .. var inner, ']']) host = inner;
         string name = host.ToString();
         if (Uri.CheckHostName(name) == UriHostNameType.Unknown) return false;

@@ -83,7 +83,7 @@ public sealed class ForkList
     }
 
     /// <summary>Judges what another node announces, as EIP-2124 says. Its head does not matter, only ours.</summary>
-    public ForkIdVerdict Judge(ForkId remote, ulong number, ulong timestamp)
+    public ForkIdVerdict Validate(ForkId remote, ulong number, ulong timestamp)
     {
         int passed = CountPassed(number, timestamp), theirs = Array.IndexOf(_sums, remote.Hash);
         if (theirs < 0) return ForkIdVerdict.Unknown;

@@ -24,11 +24,11 @@ internal static class Ecies
     /// <param name="authenticated">Data that is not in the message, and that the tag covers as well.</param>
     public static void Encrypt(Span<byte> message, NodePublicKey receiver, ReadOnlySpan<byte> authenticated)
     {
-        using NodeKey once = NodeKey.Create();
-        once.PublicKey.Uncompressed.CopyTo(message);
+        using NodeKey ephemeral = NodeKey.Create();
+        ephemeral.PublicKey.Uncompressed.CopyTo(message);
         RandomNumberGenerator.Fill(message[IvAt..ContentAt]);
         Span<byte> keys = stackalloc byte[SecretSize];
-        DeriveKeys(once, receiver, keys);
+        DeriveKeys(ephemeral, receiver, keys);
         Cipher(message, keys);
         Tag(message, keys, authenticated, message[^TagSize..]);
         CryptographicOperations.ZeroMemory(keys);
@@ -40,10 +40,10 @@ internal static class Ecies
         Span<byte> message, NodeKey key, ReadOnlySpan<byte> authenticated, out ReadOnlySpan<byte> content)
     {
         content = default;
-        if (message.Length < Overhead || !NodePublicKey.TryRead(message[..IvAt], out NodePublicKey? once)) return false;
+        if (message.Length < Overhead || !NodePublicKey.TryRead(message[..IvAt], out NodePublicKey? ephemeral)) return false;
         Span<byte> keys = stackalloc byte[SecretSize];
         Span<byte> tag = stackalloc byte[TagSize];
-        DeriveKeys(key, once, keys);
+        DeriveKeys(key, ephemeral, keys);
         Tag(message, keys, authenticated, tag);
         bool isGood = CryptographicOperations.FixedTimeEquals(tag, message[^TagSize..]);
         if (isGood)

@@ -26,12 +26,12 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
         (header[0], header[1], header[2]) = ((byte)(dataSize >> 16), (byte)(dataSize >> 8), (byte)dataSize);
         (header[3], header[4], header[5]) = (0xc2, 0x80, 0x80);   // a list of two zeros, which once had a meaning
         send.Apply(header);
-        sendMac.OfHeader(header, frame[Block..HeadSize]);
+        sendMac.ComputeHeaderMac(header, frame[Block..HeadSize]);
 
         Span<byte> data = frame[HeadSize..^FrameMac.Size];
         data[dataSize..].Clear();
         send.Apply(data);
-        sendMac.OfData(data, frame[^FrameMac.Size..]);
+        sendMac.ComputeDataMac(data, frame[^FrameMac.Size..]);
     }
 
     /// <summary>False for a wrong code: the connection is of no more use.</summary>
@@ -39,9 +39,9 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
     public bool TryOpenHead(Span<byte> head, out int dataSize)
     {
         dataSize = 0;
-        Span<byte> code = stackalloc byte[FrameMac.Size];
-        receiveMac.OfHeader(head[..Block], code);
-        if (!CryptographicOperations.FixedTimeEquals(code, head[Block..])) return false;
+        Span<byte> mac = stackalloc byte[FrameMac.Size];
+        receiveMac.ComputeHeaderMac(head[..Block], mac);
+        if (!CryptographicOperations.FixedTimeEquals(mac, head[Block..])) return false;
         receive.Apply(head[..Block]);
         dataSize = head[0] << 16 | head[1] << 8 | head[2];
         return true;
@@ -51,9 +51,9 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
     /// <param name="data">Data, padding and code.</param>
     public bool TryOpenData(Span<byte> data)
     {
-        Span<byte> code = stackalloc byte[FrameMac.Size];
-        receiveMac.OfData(data[..^FrameMac.Size], code);
-        if (!CryptographicOperations.FixedTimeEquals(code, data[^FrameMac.Size..])) return false;
+        Span<byte> mac = stackalloc byte[FrameMac.Size];
+        receiveMac.ComputeDataMac(data[..^FrameMac.Size], mac);
+        if (!CryptographicOperations.FixedTimeEquals(mac, data[^FrameMac.Size..])) return false;
         receive.Apply(data[..^FrameMac.Size]);
         return true;
     }

@@ -19,18 +19,18 @@ internal sealed class FrameMac(Hash32 secret) : IDisposable
     /// <summary>Adds bytes that have no code of their own.</summary>
     public void Append(ReadOnlySpan<byte> bytes) => _state.Append(bytes);
 
-    public void OfHeader(ReadOnlySpan<byte> ciphertext, Span<byte> code)
+    public void ComputeHeaderMac(ReadOnlySpan<byte> ciphertext, Span<byte> mac)
     {
         ReadDigest();
-        Change(ciphertext, code);
+        Change(ciphertext, mac);
     }
 
     /// <param name="ciphertext">All of it, with its padding.</param>
-    public void OfData(ReadOnlySpan<byte> ciphertext, Span<byte> code)
+    public void ComputeDataMac(ReadOnlySpan<byte> ciphertext, Span<byte> mac)
     {
         _state.Append(ciphertext);
         ReadDigest();
-        Change(_digest, code);
+        Change(_digest, mac);
     }
 
     public void Dispose() => _cipher.Dispose();
@@ -38,11 +38,11 @@ internal sealed class FrameMac(Hash32 secret) : IDisposable
     /// <summary>The first half of the present digest.</summary>
     internal void ReadDigest() => _state.Digest().Bytes[..Size].CopyTo(_digest);
 
-    private void Change(ReadOnlySpan<byte> with, Span<byte> code)
+    private void Change(ReadOnlySpan<byte> with, Span<byte> mac)
     {
         with.CopyTo(_seed);
         _cipher.Apply(_seed, BinaryPrimitives.ReadUInt128BigEndian(_digest));
         _state.Append(_seed);
-        _state.Digest().Bytes[..Size].CopyTo(code);
+        _state.Digest().Bytes[..Size].CopyTo(mac);
     }
 }

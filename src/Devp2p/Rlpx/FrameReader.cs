@@ -75,7 +75,7 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
 
     private async ValueTask<bool> TryFillAsync(CancellationToken cancellationToken)
     {
-        MakeRoom();
+        EnsureCapacity();
         int read = 0;
         try
         {
@@ -91,26 +91,26 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
         return read > 0;
     }
 
-    private void MakeRoom()
+    private void EnsureCapacity()
     {
-        int held = _end - _start;
+        int buffered = _end - _start;
         int wanted = _dataSize == NoFrame ? FrameCodec.HeadSize : FrameCodec.SealedSize(_dataSize);
         int size = _buffer.Length;
-        if (held == size) size = Math.Min(2 * held, wanted);
-        else if (held == 0 && size > BufferSizeKept) size = 0;
+        if (buffered == size) size = Math.Min(2 * buffered, wanted);
+        else if (buffered == 0 && size > BufferSizeKept) size = 0;
         if (size != _buffer.Length || size == 0)
         {
             byte[] other = ArrayPool<byte>.Shared.Rent(Math.Max(size, BufferSizeMin));
-            _buffer.AsSpan(_start, held).CopyTo(other);
+            _buffer.AsSpan(_start, buffered).CopyTo(other);
             Release();
             _buffer = other;
         }
         else if (_start > 0)
         {
-            _buffer.AsSpan(_start, held).CopyTo(_buffer);
+            _buffer.AsSpan(_start, buffered).CopyTo(_buffer);
         }
 
-        (_start, _end) = (0, held);
+        (_start, _end) = (0, buffered);
     }
 
     private bool Fail(EndCause fault)

@@ -18,10 +18,10 @@ namespace OpSync.Devp2p.Rlpx;
 /// Both one-time keys give the secret of the frames. Both static keys give what the dialler signs, so that it shows that it has
 /// its key; the listener shows it by reading auth.
 /// </remarks>
-internal sealed class HandshakeCore(NodeKey key, NodeKey oneTimeKey, Hash32 nonce)
+internal sealed class HandshakeCore(NodeKey key, NodeKey ephemeralKey, Hash32 nonce)
 {
-    public static HandshakeCore Create(NodeKey key, NodeKey oneTimeKey) =>
-        new(key, oneTimeKey, new Hash32(RandomNumberGenerator.GetBytes(Hash32.Size)));
+    public static HandshakeCore Create(NodeKey key, NodeKey ephemeralKey) =>
+        new(key, ephemeralKey, new Hash32(RandomNumberGenerator.GetBytes(Hash32.Size)));
 
     /// <summary>The dialler's first step.</summary>
     public byte[] WriteAuth(NodePublicKey remote)
@@ -29,13 +29,13 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey oneTimeKey, Hash32 nonc
         Span<byte> signed = stackalloc byte[Hash32.Size];
         Span<byte> signature = stackalloc byte[NodeKey.RecoverableSize];
         SignedHash(remote, nonce, signed);
-        oneTimeKey.Sign(signed, signature);
+        ephemeralKey.Sign(signed, signature);
         return HandshakeMessage.Write(signature, key.PublicKey, nonce, remote);
     }
 
     /// <summary>The listener's only step.</summary>
     /// <param name="remote">The dialler's key, which it has proved to own.</param>
-    public bool TryAnswer(
+    public bool TryRespond(
         ReadOnlySpan<byte> auth, [NotNullWhen(true)] out NodePublicKey? remote, [NotNullWhen(true)] out byte[]? ack,
         [NotNullWhen(true)] out FrameCodec? codec)
     {
@@ -44,15 +44,15 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey oneTimeKey, Hash32 nonc
         codec = null;
         if (!HandshakeMessage.TryOpen(auth, key, out RlpReader fields)) return false;
         if (!fields.TryReadString(out ReadOnlySpan<byte> signature) || signature.Length != NodeKey.RecoverableSize) return false;
-        if (!TryReadKey(ref fields, out NodePublicKey? dialler)) return false;
+        if (!TryReadKey(ref fields, out NodePublicKey? initiator)) return false;
         if (!TryReadNonce(ref fields, out Hash32 remoteNonce)) return false;
 
         Span<byte> signed = stackalloc byte[Hash32.Size];
-        SignedHash(dialler, remoteNonce, signed);
-        if (!NodePublicKey.TryRecover(signed, signature, out NodePublicKey? remoteOneTimeKey)) return false;
-        remote = dialler;
-        ack = HandshakeMessage.Write([], oneTimeKey.PublicKey, nonce, dialler);
-        codec = Derive(remoteOneTimeKey, remoteNonce, auth, ack, isDialler: false);
+        SignedHash(initiator, remoteNonce, signed);
+        if (!NodePublicKey.TryRecover(signed, signature, out NodePublicKey? remoteEphemeralKey)) return false;
+        remote = initiator;
+        ack = HandshakeMessage.Write([], ephemeralKey.PublicKey, nonce, initiator);
+        codec = Derive(remoteEphemeralKey, remoteNonce, auth, ack, isInitiator: false);
         return true;
     }
 
@@ -61,25 +61,25 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey oneTimeKey, Hash32 nonc
     {
         codec = null;
         if (!HandshakeMessage.TryOpen(ack, key, out RlpReader fields)) return false;
-        if (!TryReadKey(ref fields, out NodePublicKey? remoteOneTimeKey)) return false;
+        if (!TryReadKey(ref fields, out NodePublicKey? remoteEphemeralKey)) return false;
         if (!TryReadNonce(ref fields, out Hash32 remoteNonce)) return false;
-        codec = Derive(remoteOneTimeKey, remoteNonce, auth, ack, isDialler: true);
+        codec = Derive(remoteEphemeralKey, remoteNonce, auth, ack, isInitiator: true);
         return true;
     }
 
     /// <summary>Makes the secrets of the frames, and the states that begin with the messages of the handshake.</summary>
     internal FrameCodec Derive(
-        NodePublicKey remoteOneTimeKey, Hash32 remoteNonce, ReadOnlySpan<byte> auth, ReadOnlySpan<byte> ack, bool isDialler)
+        NodePublicKey remoteEphemeralKey, Hash32 remoteNonce, ReadOnlySpan<byte> auth, ReadOnlySpan<byte> ack, bool isInitiator)
     {
-        (Hash32 diallerNonce, Hash32 listenerNonce) = isDialler ? (nonce, remoteNonce) : (remoteNonce, nonce);
+        (Hash32 initiatorNonce, Hash32 listenerNonce) = isInitiator ? (nonce, remoteNonce) : (remoteNonce, nonce);
 
         // Each secret is the hash of the agreed one and of the one made before it.
         Span<byte> pair = stackalloc byte[2 * Hash32.Size];
         Span<byte> last = pair[Hash32.Size..];
         listenerNonce.CopyTo(pair);
-        diallerNonce.CopyTo(last);
+        initiatorNonce.CopyTo(last);
         Hash32 nonces = Keccak256.Hash(pair);
-        oneTimeKey.AgreeOnX(remoteOneTimeKey, pair);
+        ephemeralKey.AgreeOnX(remoteEphemeralKey, pair);
         nonces.CopyTo(last);
         Keccak256.Hash(pair).CopyTo(last);
         Hash32 cipherSecret = Keccak256.Hash(pair);
@@ -87,12 +87,12 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey oneTimeKey, Hash32 nonc
         Hash32 macSecret = Keccak256.Hash(pair);
         CryptographicOperations.ZeroMemory(pair);
 
-        FrameMac fromDialler = Begin(macSecret, listenerNonce, auth);
-        FrameMac fromListener = Begin(macSecret, diallerNonce, ack);
+        FrameMac fromInitiator = Begin(macSecret, listenerNonce, auth);
+        FrameMac fromListener = Begin(macSecret, initiatorNonce, ack);
         AesCtr send = new(cipherSecret.Bytes), receive = new(cipherSecret.Bytes);
-        return isDialler
-            ? new FrameCodec(send, fromDialler, receive, fromListener)
-            : new FrameCodec(send, fromListener, receive, fromDialler);
+        return isInitiator
+            ? new FrameCodec(send, fromInitiator, receive, fromListener)
+            : new FrameCodec(send, fromListener, receive, fromInitiator);
     }
 
     private static FrameMac Begin(Hash32 macSecret, Hash32 receiverNonce, ReadOnlySpan<byte> message)
@@ -121,11 +121,11 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey oneTimeKey, Hash32 nonc
     }
 
     /// <summary>What the dialler's one-time key signs: the secret of both static keys, changed by the dialler's nonce.</summary>
-    private void SignedHash(NodePublicKey remote, Hash32 diallerNonce, Span<byte> hash)
+    private void SignedHash(NodePublicKey remote, Hash32 initiatorNonce, Span<byte> hash)
     {
         Span<byte> shared = stackalloc byte[Hash32.Size];
         key.AgreeOnX(remote, shared);
-        Xor(new Hash32(shared), diallerNonce, hash);
+        Xor(new Hash32(shared), initiatorNonce, hash);
         CryptographicOperations.ZeroMemory(shared);
     }
 

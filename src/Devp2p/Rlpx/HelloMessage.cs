@@ -50,7 +50,7 @@ internal sealed record HelloMessage(
                 capabilities.Add(new Capability(Encoding.ASCII.GetString(id), (uint)idVersion));
         }
 
-        hello = new HelloMessage(PlainText.Of(name, ClientNameMax), capabilities, port, key.ToArray(), version);
+        hello = new HelloMessage(PlainText.ToPrintableAscii(name, ClientNameMax), capabilities, port, key.ToArray(), version);
         return true;
     }
 }

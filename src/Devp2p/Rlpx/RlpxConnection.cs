@@ -23,7 +23,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
     /// <summary>Times that the clock looks at the connection before a quiet peer is pinged.</summary>
     private const int TicksPerPing = 3;
 
-    private const long NotNow = long.MinValue;   // in place of a timestamp
+    private const long NoTimestamp = long.MinValue;   // in place of a timestamp
 
     /// <summary>Largest message in bytes, not compressed: what geth and reth take of the protocol eth.</summary>
     public const int MessageSizeMax = 10 * 1_048_576;
@@ -39,10 +39,10 @@ internal sealed class RlpxConnection : IAsyncDisposable
     private readonly SemaphoreSlim _writeGate = new(1, 1);
     private readonly SemaphoreSlim _wake = new(0);
     private readonly ITimer _timer;
-    private readonly Task _chores;
+    private readonly Task _controlLoop;
     private ConnectionEnd? _end;
-    private long _writingSince = NotNow;
-    private long _waitingSince = NotNow;
+    private long _writingSince = NoTimestamp;
+    private long _waitingSince = NoTimestamp;
     private int _pongsDue;
     private volatile bool _isPinged;
     private volatile int _receivedSizeMax = MessageSizeMax;
@@ -57,7 +57,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         _writer = new FrameWriter(transport, codec);
         TimeSpan period = options.PingAfter / TicksPerPing;
         _timer = time.CreateTimer(static state => ((RlpxConnection)state!).Tick(), this, period, period);
-        _chores = DoChoresAsync();
+        _controlLoop = RunControlLoopAsync();
     }
 
     /// <summary>The peer's key, which it has proved to own.</summary>
@@ -122,7 +122,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
             Volatile.Write(ref _waitingSince, _time.GetTimestamp());
             _isPinged = false;
             Memory<byte> data = await _reader.ReadAsync(cancellationToken);
-            Volatile.Write(ref _waitingSince, NotNow);
+            Volatile.Write(ref _waitingSince, NoTimestamp);
             if (data.IsEmpty) break;
 
             // Once this side has ended the connection, it only waits for the other one to hang up, or to say the same.
@@ -157,7 +157,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         }
         finally
         {
-            Volatile.Write(ref _writingSince, NotNow);
+            Volatile.Write(ref _writingSince, NoTimestamp);
             _writeGate.Release();
         }
     }
@@ -187,7 +187,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         Abort(new ConnectionEnd(EndCause.Closed));
         await _timer.DisposeAsync();
         _wake.Release();
-        await _chores;
+        await _controlLoop;
         await _writeGate.WaitAsync(CancellationToken.None);   // until the last writer has left; the next ones see the end
         _reader.Release();
         _codec.Dispose();
@@ -219,13 +219,13 @@ internal sealed class RlpxConnection : IAsyncDisposable
         ReadOnlySpan<byte> payload = data[idSize..];
         if (id == DisconnectId) Abort(new ConnectionEnd(EndCause.Disconnected, ReadReason(payload)));
         if (isOver || id is DisconnectId or PongId) return null;
-        if (id >= Capabilities.FirstId) return Unpack(id, payload, out message);
+        if (id >= Capabilities.FirstId) return Decompress(id, payload, out message);
         if (id != PingId || Interlocked.Increment(ref _pongsDue) > PongsDueMax) return EndCause.BadMessage;
         _wake.Release();
         return null;
     }
 
-    private EndCause? Unpack(int id, ReadOnlySpan<byte> payload, out RlpxMessage message)
+    private EndCause? Decompress(int id, ReadOnlySpan<byte> payload, out RlpxMessage message)
     {
         message = default;
         int length = payload.Length;
@@ -259,7 +259,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
 
     /// <summary>Answers pings, sends them, and says the last word. It runs beside the reader: one that waits for its own writes
     /// could wait for ever for a peer that does the same.</summary>
-    private async Task DoChoresAsync()
+    private async Task RunControlLoopAsync()
     {
         while (!_isAborted && !_isClosing)
         {
@@ -269,7 +269,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
 
             // A peer is not quiet while nobody listens to it.
             long waitingSince = Volatile.Read(ref _waitingSince);
-            TimeSpan quiet = waitingSince == NotNow ? default : _time.GetElapsedTime(waitingSince);
+            TimeSpan quiet = waitingSince == NoTimestamp ? default : _time.GetElapsedTime(waitingSince);
             if (quiet >= _options.QuietMax)
             {
                 Close(EndCause.Silent, DisconnectReason.PingTimeout);
@@ -289,7 +289,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
     private void Tick()
     {
         long writingSince = Volatile.Read(ref _writingSince);
-        bool isStalled = writingSince != NotNow && _time.GetElapsedTime(writingSince) >= _options.WriteTimeout;
+        bool isStalled = writingSince != NoTimestamp && _time.GetElapsedTime(writingSince) >= _options.WriteTimeout;
         if (_isClosing || isStalled) Abort(new ConnectionEnd(EndCause.Stalled));
         _wake.Release();
     }

@@ -13,8 +13,8 @@ internal static class RlpxHandshake
         CancellationToken cancellationToken) =>
         GuardAsync(transport, async () =>
         {
-            using NodeKey oneTimeKey = NodeKey.Create();
-            HandshakeCore core = HandshakeCore.Create(key, oneTimeKey);
+            using NodeKey ephemeralKey = NodeKey.Create();
+            HandshakeCore core = HandshakeCore.Create(key, ephemeralKey);
             byte[] auth = core.WriteAuth(remote);
             await transport.WriteAsync(auth, cancellationToken);
             await transport.FlushAsync(cancellationToken);
@@ -28,9 +28,9 @@ internal static class RlpxHandshake
         GuardAsync(transport, async () =>
         {
             if (await ReadAsync(transport, cancellationToken) is not { } auth) return null;
-            using NodeKey oneTimeKey = NodeKey.Create();
-            HandshakeCore core = HandshakeCore.Create(key, oneTimeKey);
-            if (!core.TryAnswer(auth, out NodePublicKey? remote, out byte[]? ack, out FrameCodec? codec)) return null;
+            using NodeKey ephemeralKey = NodeKey.Create();
+            HandshakeCore core = HandshakeCore.Create(key, ephemeralKey);
+            if (!core.TryRespond(auth, out NodePublicKey? remote, out byte[]? ack, out FrameCodec? codec)) return null;
             await transport.WriteAsync(ack, cancellationToken);
             await transport.FlushAsync(cancellationToken);
             return new RlpxConnection(transport, codec, remote, options, time);

@@ -7,35 +7,35 @@ using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Problems;
-using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
 /// <summary>Stored blocks, one at a time or as a stream.</summary>
 internal static class BlockEndpoints
 {
-    private static readonly string[] BlockTypes = [BlockForms.Wire, BlockForms.Json, BlockForms.Header];
-    private static readonly string[] StreamTypes = [BlockForms.Archive, BlockForms.Lines];
+    private static readonly string[] BlockTypes = [BlockFormats.Wire, BlockFormats.Json, BlockFormats.Header];
+    private static readonly string[] StreamTypes = [BlockFormats.Archive, BlockFormats.Lines];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/blocks").WithTags("blocks");
         group.MapGet("/{block}", ShowAsync).RequireAuthorization(Policies.Read)
-            .Produces(200, contentType: BlockForms.Ssz, additionalContentTypes: BlockTypes).Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406)
+            .Produces(200, contentType: BlockFormats.Ssz, additionalContentTypes: BlockTypes).Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406)
             .WithName("showBlock").WithSummary("A block by height or hash, in the form that Accept or format names.");
         group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
-            .Produces(200, contentType: BlockForms.SszStream, additionalContentTypes: StreamTypes).WithProblems(400, 404, 406, 409)
+            .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes).WithProblems(400, 404, 406, 409)
             .WithName("streamBlocks").WithSummary("Blocks in ascending order from 'from' to 'to'; with follow=true it waits for those not there yet.");
     }
 
     private static async Task<IResult> ShowAsync(
         string chain, string block, [AllowedValues("ssz", "wire", "json", "header")] string? format, string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
-        BlockLoads loads, GenesisBlocks genesis)
+        BlockLoader loader, GenesisBlocks genesis)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
-        if (BlockForms.Of(context.Request, format, stream: false) is not { } form) return NoForm(format);
+        if (BlockFormats.Of(context.Request, format, stream: false) is not { } blockFormat) return UnsupportedFormat(format);
         IBlockReaderGrain reader = grains.GetReader(found.ChainId);
         Func<Task<StoredPayload?>> read;
         bool byHash = block.StartsWith("0x", StringComparison.Ordinal);
@@ -66,10 +66,10 @@ internal static class BlockEndpoints
             read = async () => (await reader.Read(query)).Blocks is [{ } one] ? one : null;
         }
 
-        using BlockLoads.Loaded? loaded = await loads.LoadAsync(Caller.Of(context), form, read, context.RequestAborted);
+        using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
         if (loaded is null) return Problem.Of(StatusCodes.Status503ServiceUnavailable, "busy", "More blocks are asked for than are read at a time; try again.");
         if (loaded.Block is not { } stored) return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
-        string tag = TagOf(stored.Block.Hash, form);
+        string tag = TagOf(stored.Block.Hash, blockFormat);
         HttpResponse response = context.Response;
         response.Headers.ETag = tag;
         response.Headers.CacheControl = byHash ? "private, max-age=31536000, immutable" : "private, no-cache";
@@ -78,10 +78,10 @@ internal static class BlockEndpoints
         response.Headers["OpSync-Block-Hash"] = stored.Block.Hash.ToString();
         if (IsKnown(context, tag)) return TypedResults.StatusCode(StatusCodes.Status304NotModified);
 
-        response.ContentType = BlockForms.TypeOf(form);
-        if (form is BlockForm.Ssz or BlockForm.Wire) response.ContentLength = FormWriter.SentBytesMax(stored, form);
+        response.ContentType = BlockFormats.TypeOf(blockFormat);
+        if (blockFormat is BlockFormat.Ssz or BlockFormat.Wire) response.ContentLength = BlockFormatWriter.SentBytesMax(stored, blockFormat);
         if (HttpMethods.IsHead(context.Request.Method)) return TypedResults.Empty;
-        FormWriter.Write(response.BodyWriter, found.Spec, stored, form);
+        BlockFormatWriter.Write(response.BodyWriter, found.Spec, stored, blockFormat);
         await response.BodyWriter.FlushAsync(context.RequestAborted);
         return TypedResults.Empty;
     }
@@ -91,7 +91,7 @@ internal static class BlockEndpoints
         BlockStream stream, GenesisBlocks genesis)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
-        if (BlockForms.Of(context.Request, format, stream: true) is not { } form) return NoForm(format);
+        if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
         if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");   // else it would be 0
         if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} is beyond every chain.");
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
@@ -107,7 +107,7 @@ internal static class BlockEndpoints
             includeCallers = true;
         }
 
-        else if (follow != true && (await grains.GetReader(found.ChainId).GetIslands(new BlockRange(from, from))).Islands is [])
+        else if (follow != true && (await grains.GetReader(found.ChainId).GetRuns(new BlockRange(from, from))).Runs is [])
         {
             // An empty answer would look as if there were nothing to ask for.
             return Problem.NotFound("no-such-block", $"Block {from} is not stored; post a range that has it, or wait for it with follow=true.");
@@ -115,21 +115,21 @@ internal static class BlockEndpoints
 
         if (HttpMethods.IsHead(context.Request.Method))
         {
-            context.Response.ContentType = BlockForms.StreamTypeOf(form);
+            context.Response.ContentType = BlockFormats.StreamTypeOf(blockFormat);
             return TypedResults.Empty;
         }
 
-        return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, form, includeCallers));
+        return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, includeCallers));
     }
 
     /// <summary>Hash and form: another form is another representation.</summary>
-    private static string TagOf(Hash32 hash, BlockForm form) => $"\"{hash}-{(int)form}\"";
+    private static string TagOf(Hash32 hash, BlockFormat form) => $"\"{hash}-{(int)form}\"";
 
     private static bool IsKnown(HttpContext context, string tag) => context.Request.Headers.IfNoneMatch.Any(v => v is not null && (v.Contains(tag, StringComparison.Ordinal) || v.Trim() == "*"));
 
-    private static IResult NoForm(string? format) => format is null
-        ? Problem.Of(StatusCodes.Status406NotAcceptable, "not-acceptable", $"Blocks come as {BlockForms.Ssz}, {string.Join(", ", BlockTypes)}; streams as {BlockForms.SszStream}, {string.Join(", ", StreamTypes)}.")
-        : Problem.Bad("bad-format", $"format is {BlockForms.Names}.");
+    private static IResult UnsupportedFormat(string? format) => format is null
+        ? Problem.Of(StatusCodes.Status406NotAcceptable, "not-acceptable", $"Blocks come as {BlockFormats.Ssz}, {string.Join(", ", BlockTypes)}; streams as {BlockFormats.SszStream}, {string.Join(", ", StreamTypes)}.")
+        : Problem.Bad("bad-format", $"format is {BlockFormats.Names}.");
 
     private static IResult NotProven() => Problem.Conflict(
         "range-not-complete",

@@ -28,15 +28,15 @@ internal static class BlockedEndpoints
         await Paging.PageAsync(
             (await grains.GetCluster().List()).Entries, e => e.Subject,
             static k => PeerAddress.IsName(k) || NetworkText.TryParse(k, out _), cursor, limit,
-            e => Task.FromResult<BlockedJson?>(Json.Map.Blocked(e)));
+            e => Task.FromResult<BlockedJson?>(Json.JsonMapper.Blocked(e)));
 
     private static async Task<IResult> BlockAsync(BlockPostJson body, IGrainFactory grains, TimeProvider time)
     {
         if (!NetworkText.TryParse(body.Network, out IPNetwork network)) return NoNetwork();
         if (body.Seconds is < 1) return Problem.Bad("bad-seconds", "seconds is 1 or more, or left out for a block without end.");
-        KeptOut block = new(NetworkText.Write(network), IsPeer: false, body.Seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null, [], ByOperator: true);
+        BlockedEntry block = new(NetworkText.Write(network), IsPeer: false, body.Seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null, [], ByOperator: true);
         return await grains.GetCluster().BlockNetwork(block.Subject, block.Until) == BlockVerdict.Done
-            ? TypedResults.Ok(Json.Map.Blocked(block))
+            ? TypedResults.Ok(Json.JsonMapper.Blocked(block))
             : Problem.Conflict(
                 "blocked-full",
                 "As many addresses and subnets are blocked as there is room for; "

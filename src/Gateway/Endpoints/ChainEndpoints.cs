@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Contracts.Ranges;
-using OpSync.Gateway.Heads;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -17,7 +17,7 @@ namespace OpSync.Gateway.Endpoints;
 internal static class ChainEndpoints
 {
     private const int AnchorsShown = 100;
-    private const int IslandsShown = 1_000;
+    private const int RunsShown = 1_000;
 
     /// <summary>Heights of one length sort as numbers.</summary>
     private const string AnchorKey = "D20";
@@ -38,17 +38,17 @@ internal static class ChainEndpoints
     }
 
     /// <summary>In the order of the configuration; all of them unless a limit is given.</summary>
-    private static async Task<IResult> ListAsync(string? cursor, int? limit, GatewayChains chains, ChainViews views)
+    private static async Task<IResult> ListAsync(string? cursor, int? limit, GatewayChains chains, ChainViewCache views)
     {
         GatewayChain[] all = [.. chains.All];
         int first = cursor is null ? 0 : Array.FindIndex(all, c => c.Name == cursor) + 1, count = limit ?? int.MaxValue;
         if (count < 1) return Problem.Bad("bad-limit", "limit is a whole number from 1 on.");
-        if (cursor is not null && first == 0) return Problem.Bad("bad-cursor", $"cursor is what a page of this list has as next, not '{Texts.Short(cursor)}'.");
+        if (cursor is not null && first == 0) return Problem.Bad("bad-cursor", $"cursor is what a page of this list has as next, not '{CallerText.Short(cursor)}'.");
         GatewayChain[] shown = [.. all.Skip(first).Take(count)];
         return TypedResults.Ok(new PageJson<ChainJson>(await views.ListAsync(shown), first + shown.Length < all.Length ? shown[^1].Name : null));
     }
 
-    private static async Task<IResult> ShowAsync(string chain, GatewayChains chains, ChainViews views, HeadViews heads)
+    private static async Task<IResult> ShowAsync(string chain, GatewayChains chains, ChainViewCache views, HeadsReportCache heads)
     {
         if (chains.Find(chain) is not { } found) return NoChain(chain);
         ChainView view = await views.GetAsync(found);
@@ -56,11 +56,11 @@ internal static class ChainEndpoints
         {
             Chain = view.Chain,
             Genesis = found.Spec.Genesis,
-            Anchors = [.. view.Report.Anchors.Take(AnchorsShown).Select(Json.Map.Anchor)],
-            Islands = [.. view.Islands.TakeLast(IslandsShown).Select(Json.Map.Island)],
+            Anchors = [.. view.Report.Anchors.Take(AnchorsShown).Select(Json.JsonMapper.Anchor)],
+            Islands = [.. view.Islands.TakeLast(RunsShown).Select(Json.JsonMapper.Run)],
             IslandCount = view.Islands.Length,
             Sources = view.Chain.Sources ?? await NameSourcesAsync(found, heads),
-            Reorganisations = [.. (view.Heads?.Reorganisations ?? []).Select(r => Json.Map.Reorganisation(found.Name, r))],
+            Reorganisations = [.. (view.Heads?.Reorganisations ?? []).Select(r => Json.JsonMapper.Reorg(found.Name, r))],
             OpenRanges = [.. view.Report.RangeIds.Select(r => RangeName.Format(found.ChainId, r))],
             Peers = view.Report.PeerIds,
             UsablePeers = view.Report.UsablePeerIds,
@@ -68,7 +68,7 @@ internal static class ChainEndpoints
     }
 
     /// <summary>The sources that the gateway has offered to a chain that does not ask any yet.</summary>
-    private static async Task<SourceJson[]> NameSourcesAsync(GatewayChain chain, HeadViews heads)
+    private static async Task<SourceJson[]> NameSourcesAsync(GatewayChain chain, HeadsReportCache heads)
     {
         if (chain.Sources is []) return [];
         string? problem = (await heads.FindSourceAsync(chain.ChainId)).Problem;
@@ -85,7 +85,7 @@ internal static class ChainEndpoints
         return await Paging.PageAsync(
             report.Anchors, a => a.Block.Number.ToString(AnchorKey, CultureInfo.InvariantCulture),
             static k => k.Length == AnchorKeyLength && ulong.TryParse(k, NumberStyles.None, CultureInfo.InvariantCulture, out _), cursor, limit,
-            a => Task.FromResult<AnchorJson?>(Json.Map.Anchor(a)));
+            a => Task.FromResult<AnchorJson?>(Json.JsonMapper.Anchor(a)));
     }
 
     private static async Task<IResult> PostAnchorAsync(string chain, AnchorJson body, GatewayChains chains, IGrainFactory grains)
@@ -93,14 +93,14 @@ internal static class ChainEndpoints
         if (chains.Find(chain) is not { } found) return NoChain(chain);
         if (!Hash32.TryParse(body.Hash, out Hash32 hash)) return Problem.Bad("bad-hash", "hash is not 0x and 64 hex digits.");
         if (body.Number >= long.MaxValue) return Problem.Bad("bad-number", $"number {body.Number} is beyond every chain.");
-        if (Json.Map.Rank(body.Rank) is not { } rank || rank == TrustRank.Caller)
+        if (Json.JsonMapper.Rank(body.Rank) is not { } rank || rank == TrustRank.Caller)
         {
             return Problem.Bad("bad-rank", "rank is one of signed, configured, safe and finalized.");
         }
 
         BlockId block = new(body.Number, hash);
         if (FindGenesisFault(found, block) is { } fault) return fault;
-        AnchorPosted posted = await grains.GetChain(found.ChainId).PostAnchor(new Anchor(block, rank));
+        AnchorPostResult posted = await grains.GetChain(found.ChainId).PostAnchor(new Anchor(block, rank));
         if (posted.Accepted) return TypedResults.Created($"/v1/chains/{found.ChainId}/anchors", body with { Hash = hash.ToString() });
         return posted.Conflict is { } other
             ? Problem.Conflict(
@@ -118,5 +118,5 @@ internal static class ChainEndpoints
             : null;
     }
 
-    public static IResult NoChain(string chain) => Problem.NotFound("no-such-chain", $"Chain '{Texts.Short(chain)}' is not configured here; GET /v1/chains lists those that are.");
+    public static IResult NoChain(string chain) => Problem.NotFound("no-such-chain", $"Chain '{CallerText.Short(chain)}' is not configured here; GET /v1/chains lists those that are.");
 }

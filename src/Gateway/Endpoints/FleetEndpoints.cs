@@ -6,8 +6,8 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
-using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -22,11 +22,11 @@ internal static class FleetEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("/fleet").WithTags("nodes");
-        group.MapGet("/turn", ShowAsync).RequireAuthorization(Policies.Read).Produces<TurnReport>()
+        group.MapGet("/turn", ShowAsync).RequireAuthorization(Policies.Read).Produces<RollingRestartReport>()
             .WithName("showTurn").WithSummary("Nodes that are restarted in turn, and how far that is.");
-        group.MapPost("/turn", BeginAsync).RequireAuthorization(Policies.Admin).Produces<TurnReport>().WithProblems(400, 409)
+        group.MapPost("/turn", BeginAsync).RequireAuthorization(Policies.Admin).Produces<RollingRestartReport>().WithProblems(400, 409)
             .WithName("beginTurn").WithSummary("Begins to restart nodes in turn, or goes on where that stopped.");
-        group.MapPost("/turn/step", StepAsync).RequireAuthorization(Policies.Admin).Produces<TurnReport>().WithProblems(400, 409)
+        group.MapPost("/turn/step", StepAsync).RequireAuthorization(Policies.Admin).Produces<RollingRestartReport>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())   // so often is no news for the log
             .WithName("stepTurn")
             .WithSummary("Says which scripts run and have ended, and hears which ones to run: every few seconds.");
@@ -34,7 +34,7 @@ internal static class FleetEndpoints
             .WithProblems(400).WithName("pauseAll").WithSummary("Hands no node any blocks for that many seconds.");
         group.MapPost("/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
             .WithName("resumeAll").WithSummary("Ends the pause of all. A node that was paused by its name stays so.");
-        group.MapPost("/pair", HearPairAsync).RequireAuthorization(Policies.Admin).Produces<PairNews>().WithProblems(400, 409)
+        group.MapPost("/pair", SyncPairAsync).RequireAuthorization(Policies.Admin).Produces<PairSyncMessage>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())
             .WithName("tellPair").WithSummary("What a second service for the same fleet says, every other second.");
     }
@@ -47,51 +47,51 @@ internal static class FleetEndpoints
             : null;
 
     private static async Task<IResult> ShowAsync(IGrainFactory grains) =>
-        TypedResults.Ok(await grains.GetTurn().GetReport());
+        TypedResults.Ok(await grains.GetFleet().GetReport());
 
-    private static async Task<IResult> BeginAsync(TurnPost body, IGrainFactory grains)
+    private static async Task<IResult> BeginAsync(RollingRestartPost body, IGrainFactory grains)
     {
-        if (body.Nodes?.Any(static n => n is null || !NodeGrainKey.IsName(n)) == true)
+        if (body.Nodes?.Any(static n => n is null || !NodeGrainKey.IsValidName(n)) == true)
             return Problem.Bad("bad-name", "nodes has names of nodes.");
-        List<ValidationResult> mistakes = [];
-        return Validator.TryValidateObject(body, new ValidationContext(body), mistakes, validateAllProperties: true)
-            ? Answer(await grains.GetTurn().Begin(body)) : Problem.Bad("bad-turn", mistakes[0].ErrorMessage!);
+        List<ValidationResult> errors = [];
+        return Validator.TryValidateObject(body, new ValidationContext(body), errors, validateAllProperties: true)
+            ? ToResult(await grains.GetFleet().BeginRollingRestart(body)) : Problem.Bad("bad-turn", errors[0].ErrorMessage!);
     }
 
-    private static async Task<IResult> HearPairAsync(PairNews body, IGrainFactory grains)
+    private static async Task<IResult> SyncPairAsync(PairSyncMessage body, IGrainFactory grains)
     {
-        List<ValidationResult> mistakes = [];
+        List<ValidationResult> errors = [];
         foreach (object part in body.Decisions.Prepend<object>(body))
         {
-            if (!Validator.TryValidateObject(part, new ValidationContext(part), mistakes, validateAllProperties: true))
-                return Problem.Bad("bad-pair", mistakes[0].ErrorMessage!);
+            if (!Validator.TryValidateObject(part, new ValidationContext(part), errors, validateAllProperties: true))
+                return Problem.Bad("bad-pair", errors[0].ErrorMessage!);
         }
 
-        return await grains.GetPair().Hear(body) is { } answer ? TypedResults.Ok(answer)
+        return await grains.GetPair().Exchange(body) is { } response ? TypedResults.Ok(response)
             : Problem.Conflict("no-pair", "The configuration of this service names no pair.");
     }
 
-    private static async Task<IResult> StepAsync(TurnStepPost body, IGrainFactory grains) =>
-        Answer(await grains.GetTurn().Step(body));
+    private static async Task<IResult> StepAsync(RollingRestartStepPost body, IGrainFactory grains) =>
+        ToResult(await grains.GetFleet().StepRollingRestart(body));
 
     private static async Task<IResult> PauseAsync(
-        [Range(1, PauseMax)] int? seconds, string? why, IGrainFactory grains, Reports reports, TimeProvider time)
+        [Range(1, PauseMax)] int? seconds, string? why, IGrainFactory grains, GrainReportReader reports, TimeProvider time)
     {
-        if (Check(seconds, why) is { } mistake) return mistake;
+        if (Check(seconds, why) is { } error) return error;
         if (seconds is not { } length) return Problem.Bad("bad-seconds", "seconds is missing: a pause of all ends by itself.");
-        await grains.GetTurn().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
+        await grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
         return await ListAsync(reports);
     }
 
-    private static async Task<IResult> ResumeAsync(IGrainFactory grains, Reports reports)
+    private static async Task<IResult> ResumeAsync(IGrainFactory grains, GrainReportReader reports)
     {
-        await grains.GetTurn().ResumeAll();
+        await grains.GetFleet().ResumeAll();
         return await ListAsync(reports);
     }
 
-    private static async Task<IResult> ListAsync(Reports reports) =>
+    private static async Task<IResult> ListAsync(GrainReportReader reports) =>
         TypedResults.Ok(new PageJson<NodeReport>([.. await reports.OfNodesAsync(null)], null));
 
-    private static IResult Answer(TurnReport report) => report.Refusal is { } refusal
+    private static IResult ToResult(RollingRestartReport report) => report.Refusal is { } refusal
         ? Problem.Conflict("turn-refused", refusal) : TypedResults.Ok(report);
 }

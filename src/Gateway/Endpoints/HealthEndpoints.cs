@@ -33,12 +33,12 @@ internal static class HealthEndpoints
     }
 
     private static async Task<IResult> AliveAsync(
-        HealthLooks looks, GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time,
+        HealthProbes probes, GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time,
         IHostApplicationLifetime lifetime) =>
-        Answer(Stopping(lifetime) is { Length: > 0 } stopping ? stopping   // a part of it may have failed
-            : await looks.Alive.TakeAsync(() => LookAliveAsync(settings, chains, grains, time)));
+        ToResult(Stopping(lifetime) is { Length: > 0 } stopping ? stopping   // a part of it may have failed
+            : await probes.Alive.RunAsync(() => ProbeAliveAsync(settings, chains, grains, time)));
 
-    private static async Task<string[]> LookAliveAsync(GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
+    private static async Task<string[]> ProbeAliveAsync(GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
         settings.Cluster is null && chains.All is not []
             && await ProbeAsync(
                 () => Task.WhenAll(AnyAsync(chains, c => grains.GetChain(c).GetReport()), grains.GetNewReader(time).Ping()),
@@ -47,41 +47,41 @@ internal static class HealthEndpoints
             ? [$"the grains: {problem}"]
             : [];
 
-    private static async Task<IResult> ReadyAsync(HealthLooks looks, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime, Outages outages) =>
-        Answer(outages.Current is { } outage ? [outage.Text] : await looks.Ready.TakeAsync(() => LookReadyAsync(chains, grains, time, lifetime)));
+    private static async Task<IResult> ReadyAsync(HealthProbes probes, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime, Outages outages) =>
+        ToResult(outages.Current is { } outage ? [outage.Text] : await probes.Ready.RunAsync(() => ProbeReadyAsync(chains, grains, time, lifetime)));
 
-    private static async Task<string[]> LookReadyAsync(GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
+    private static async Task<string[]> ProbeReadyAsync(GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
     {
         string?[] found = await Task.WhenAll(
-            chains.All.SelectMany(c => new[] { LookAtGrainAsync(c, grains, time), LookAtStoreAsync(c, grains, time) }));
+            chains.All.SelectMany(c => new[] { ProbeGrainAsync(c, grains, time), ProbeStoreAsync(c, grains, time) }));
         return [.. Stopping(lifetime), .. found.OfType<string>()];
     }
 
     private static async Task<IResult> ReadsAsync(
-        HealthLooks looks, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime,
+        HealthProbes probes, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime,
         Outages outages) =>
-        Answer(outages.Current is { What: Missing.Silos, IsCertain: true } outage
-            ? [outage.Text] : await looks.Reads.TakeAsync(() => LookReadsAsync(chains, grains, time, lifetime)));
+        ToResult(outages.Current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage
+            ? [outage.Text] : await probes.Reads.RunAsync(() => ProbeReadsAsync(chains, grains, time, lifetime)));
 
-    private static async Task<string[]> LookReadsAsync(
+    private static async Task<string[]> ProbeReadsAsync(
         GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
     {
         string[] stopping = Stopping(lifetime);
         if (chains.All is []) return stopping;
-        OutageFilter.IsLook = true;   // a silent database refuses other calls of readers
+        OutageFilter.IsProbe = true;   // a silent database refuses other calls of readers
 
         // In an upgrade, a gateway is of use once a silo understands its calls. Those of heads are among the newest.
-        string? silent = await ProbeAsync(
+        string? failure = await ProbeAsync(
             () => AnyAsync(chains, c => Task.WhenAll(grains.GetReader(c).Ping(), grains.GetHeads(c).GetReport())), ReadyTimeout,
             time);
-        return [.. stopping, .. silent is null ? [] : new[] { $"the silos: {silent}" }];
+        return [.. stopping, .. failure is null ? [] : new[] { $"the silos: {failure}" }];
     }
 
     /// <summary>Ends well once one chain has answered. The trouble of one chain must not have the process restarted, or keep
     /// callers from the others.</summary>
-    private static async Task AnyAsync(GatewayChains chains, Func<ulong, Task> ask)
+    private static async Task AnyAsync(GatewayChains chains, Func<ulong, Task> invoke)
     {
-        Task[] calls = [.. chains.All.Select(c => ask(c.ChainId))];
+        Task[] calls = [.. chains.All.Select(c => invoke(c.ChainId))];
         await foreach (Task call in Task.WhenEach(calls))
         {
             if (call.IsCompletedSuccessfully) return;
@@ -93,17 +93,17 @@ internal static class HealthEndpoints
     private static string[] Stopping(IHostApplicationLifetime lifetime) =>
         lifetime.ApplicationStopping.IsCancellationRequested ? ["stopping"] : [];
 
-    private static async Task<string?> LookAtGrainAsync(GatewayChain chain, IGrainFactory grains, TimeProvider time)
+    private static async Task<string?> ProbeGrainAsync(GatewayChain chain, IGrainFactory grains, TimeProvider time)
     {
-        string? silent = await ProbeAsync(() => grains.GetChain(chain.ChainId).GetReport(), ReadyTimeout, time);
-        return silent is null ? null : $"{chain.Name}: {silent}";
+        string? failure = await ProbeAsync(() => grains.GetChain(chain.ChainId).GetReport(), ReadyTimeout, time);
+        return failure is null ? null : $"{chain.Name}: {failure}";
     }
 
-    private static async Task<string?> LookAtStoreAsync(GatewayChain chain, IGrainFactory grains, TimeProvider time)
+    private static async Task<string?> ProbeStoreAsync(GatewayChain chain, IGrainFactory grains, TimeProvider time)
     {
         string? full = null;
         string? broken = await ProbeAsync(
-            async () => full = (await grains.GetStoreKeeper(chain.ChainId).Look()).Problem, ReadyTimeout, time);
+            async () => full = (await grains.GetPruner(chain.ChainId).Reconcile()).Problem, ReadyTimeout, time);
         return (broken ?? full) is { } reason ? $"store of {chain.Name}: {reason}" : null;
     }
 
@@ -119,36 +119,36 @@ internal static class HealthEndpoints
         {
             return $"no answer within {timeout.TotalSeconds:F0} s";
         }
-        catch (Exception e) when (Absence.Is(e) || e is InvalidOperationException or ArgumentException)
+        catch (Exception e) when (UnavailableErrors.Is(e) || e is InvalidOperationException or ArgumentException)
         {
             return "fails; see the log";
         }
     }
 
-    public static IResult Answer(IReadOnlyList<string> problems) => TypedResults.Json(
+    public static IResult ToResult(IReadOnlyList<string> problems) => TypedResults.Json(
         new HealthJson { Ok = problems.Count == 0, Problems = [.. problems] }, GatewayJson.Default.HealthJson,
         statusCode: problems.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 }
 
 /// <summary>Looks at how the service is, one of a kind at a time: who asks meanwhile gets the same answer.</summary>
-internal sealed class HealthLooks
+internal sealed class HealthProbes
 {
-    public Look Alive { get; } = new();
+    public Probe Alive { get; } = new();
 
-    public Look Ready { get; } = new();
+    public Probe Ready { get; } = new();
 
-    public Look Reads { get; } = new();
+    public Probe Reads { get; } = new();
 
     /// <remarks>Thread-safe.</remarks>
-    internal sealed class Look
+    internal sealed class Probe
     {
         private readonly Lock _lock = new();
         private Task<string[]> _last = Task.FromResult<string[]>([]);
 
         /// <summary>What is not well, as the look under way finds it, or else a new one.</summary>
-        public Task<string[]> TakeAsync(Func<Task<string[]>> look)
+        public Task<string[]> RunAsync(Func<Task<string[]>> probe)
         {
-            lock (_lock) return _last.IsCompleted ? _last = look() : _last;
+            lock (_lock) return _last.IsCompleted ? _last = probe() : _last;
         }
     }
 }

@@ -21,19 +21,19 @@ internal sealed class IdempotencyCache(GatewayLimits limits, TimeProvider time)
         Entry? known;
         lock (_lock)
         {
-            Forget();
+            Evict();
             known = _entries.GetValueOrDefault(name);
             if (known is null) _entries[name] = new Entry(body, mine.Task, time.GetTimestamp());
         }
 
-        if (known is not null) return Equals(known.Body, body) ? await known.Answer : null;
+        if (known is not null) return Equals(known.Body, body) ? await known.Response : null;
         try
         {
-            object? answer = await work();
-            mine.SetResult(answer);
-            if (answer is IStatusCodeHttpResult { StatusCode: < 400 }) return answer;
+            object? response = await work();
+            mine.SetResult(response);
+            if (response is IStatusCodeHttpResult { StatusCode: < 400 }) return response;
             Drop(name);
-            return answer;
+            return response;
         }
         catch (Exception e)
         {
@@ -49,12 +49,12 @@ internal sealed class IdempotencyCache(GatewayLimits limits, TimeProvider time)
         lock (_lock) _entries.Remove(name);
     }
 
-    private void Forget()
+    private void Evict()
     {
         while (_entries.Count > 0 && (_entries.Count >= limits.IdempotencyKeysMax
             || time.GetElapsedTime(_entries.GetAt(0).Value.At) > limits.IdempotencyAge))
             _entries.RemoveAt(0);
     }
 
-    private sealed record Entry(object? Body, Task<object?> Answer, long At);
+    private sealed record Entry(object? Body, Task<object?> Response, long At);
 }

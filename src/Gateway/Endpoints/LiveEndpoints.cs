@@ -58,7 +58,7 @@ internal static class LiveEndpoints
         }
 
         Caller caller = Caller.Of(context);
-        if (feeds.Places.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-subscribers", refusal.Text);
+        if (feeds.Slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-subscribers", refusal.Text);
         LiveFeed feed = feeds.Enter(subject);
         try
         {
@@ -73,7 +73,7 @@ internal static class LiveEndpoints
         finally
         {
             feed.Leave();
-            feeds.Places.Leave(caller);
+            feeds.Slots.Leave(caller);
         }
 
         return TypedResults.Empty;
@@ -84,22 +84,22 @@ internal static class LiveEndpoints
     {
         PipeWriter target = LiveResponse.Begin(context, ContentType);
         await target.WriteAsync("retry: 2000\n\n"u8.ToArray(), cancellationToken);
-        long place = feed.Log.PlaceOf(lastEventId);
-        if (place == 0) await target.WriteAsync(LiveEvent.Reset, cancellationToken);
+        long cursor = feed.Log.CursorOf(lastEventId);
+        if (cursor == 0) await target.WriteAsync(LiveEvent.Reset, cancellationToken);
         while (!feed.HasFailed)
         {
             Task changed = feed.Log.Changed;   // before the look: what comes after it wakes
-            LiveEvent[] events = feed.Log.After(place, BatchMax);
+            LiveEvent[] events = feed.Log.After(cursor, BatchMax);
             foreach (LiveEvent one in events)
             {
                 // Waits for a slow reader here, and only here.
                 await target.WriteAsync(one.Frame, cancellationToken);
-                place = one.Sequence;
+                cursor = one.Sequence;
             }
 
             if (events.Length > 0) continue;
             await changed.WaitAsync(cancellationToken);
-            if (feed.Log.After(place, 1) is []) await target.WriteAsync(":\n\n"u8.ToArray(), cancellationToken);
+            if (feed.Log.After(cursor, 1) is []) await target.WriteAsync(":\n\n"u8.ToArray(), cancellationToken);
         }
     }
 }

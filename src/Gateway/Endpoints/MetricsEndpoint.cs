@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -11,9 +12,9 @@ internal static class MetricsEndpoint
     public static void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", WriteAsync).RequireAuthorization(Policies.Read)
         .Produces(200, contentType: "text/plain").WithTags("health").WithName("metrics").WithSummary("Measures in Prometheus text.");
 
-    private static async Task WriteAsync(HttpContext context, GatewayMetrics metrics, PrometheusScrape scrape, GatewayChains chains, ChainViews views)
+    private static async Task WriteAsync(HttpContext context, GatewayMetrics metrics, PrometheusScrape scrape, GatewayChains chains, ChainViewCache views)
     {
         await metrics.RefreshAsync(chains, views);
-        await scrape.AnswerAsync(context);
+        await scrape.HandleAsync(context);
     }
 }

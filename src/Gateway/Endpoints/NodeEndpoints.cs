@@ -10,6 +10,7 @@ using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -36,20 +37,20 @@ internal static class NodeEndpoints
     }
 
     private static async Task<IResult> ListAsync(
-        string? chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, Reports reports)
+        string? chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, GrainReportReader reports)
     {
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         return await Paging.PageAsync(
             await reports.OfNodesAsync(chain is null ? null : chains.Find(chain)!.ChainId), static n =>
-                n.Name, NodeGrainKey.IsName, cursor, limit, static n => Task.FromResult<NodeReport?>(n));
+                n.Name, NodeGrainKey.IsValidName, cursor, limit, static n => Task.FromResult<NodeReport?>(n));
     }
 
     private static async Task<IResult> ShowAsync(string node, IGrainFactory grains) =>
-        Answer(node, await FindAsync(node, grains));
+        ToResult(node, await FindAsync(node, grains));
 
     private static async Task<IResult> AddAsync(NodePostJson body, GatewayChains chains, IGrainFactory grains)
     {
-        if (!NodeGrainKey.IsName(body.Name))
+        if (!NodeGrainKey.IsValidName(body.Name))
             return Problem.Bad(
                 "bad-name", $"name has letters, digits, dots, dashes and underscores, {NodeGrainKey.NameLengthMax} at most.");
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
@@ -60,7 +61,7 @@ internal static class NodeEndpoints
         if (body.Rpc is not null && !NodeSetup.TryReadUrl(body.Rpc, out _))
             return Problem.Bad("bad-url", "rpc is an http, https, ws or wss URL.");
         string? head = body.Head == "newest" ? null : body.Head;
-        if (head is not null && (body.Engine is null || !NodeTrail.TryParse(head, out _)))
+        if (head is not null && (body.Engine is null || !NodeFollowDistance.TryParse(head, out _)))
             return Problem.Bad(
                 "bad-head", "head, only with engine, is newest, safe, finalized, or a time up to 30 days such as 1h.");
         if (body.Driver is not (null or NodeSetup.Supernode) || body is { Driver: not null, Engine: null })
@@ -71,10 +72,10 @@ internal static class NodeEndpoints
         if (SyncModeText.Find(body.SyncMode ?? "consensus-layer") is not { } mode)
             return Problem.Bad("bad-mode", "syncMode is consensus-layer or execution-layer.");
         if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
-        if (await FindTwinAsync(body.Name, url, body.Engine is null ? NodeKind.OpNode : NodeKind.Engine, grains) is { } twin)
-            return Problem.Conflict("same-client", $"This is the client of node '{twin}', which is kept at the tip already.");
-        if (!await grains.GetNodeBook().Add(body.Name))
-            return Problem.Conflict("too-many", $"A service has {INodeBookGrain.NodesMax} nodes at most.");
+        if (await FindDuplicateAsync(body.Name, url, body.Engine is null ? NodeKind.OpNode : NodeKind.Engine, grains) is { } duplicate)
+            return Problem.Conflict("same-client", $"This is the client of node '{duplicate}', which is kept at the tip already.");
+        if (!await grains.GetNodeRegistry().Add(body.Name))
+            return Problem.Conflict("too-many", $"A service has {INodeRegistryGrain.NodesMax} nodes at most.");
         NodeReport report = await grains.GetNode(body.Name).Configure(new NodeSetup
         {
             ChainId = chain.ChainId,
@@ -92,14 +93,14 @@ internal static class NodeEndpoints
 
     /// <summary>The node that is the same client, by whatever name it is reached; null if there is none. Behind TLS, and below a
     /// path, a proxy may lead to several clients at one address.</summary>
-    private static async Task<string?> FindTwinAsync(string name, Uri url, NodeKind kind, IGrainFactory grains)
+    private static async Task<string?> FindDuplicateAsync(string name, Uri url, NodeKind kind, IGrainFactory grains)
     {
         if (url is not { Scheme: "http" or "ws", PathAndQuery: "/" }) return null;
         NodeReport?[] all = await Task.WhenAll(
-            (await grains.GetNodeBook().List()).Where(n => n != name).Select(n => grains.GetNode(n).GetReport()));
+            (await grains.GetNodeRegistry().List()).Where(n => n != name).Select(n => grains.GetNode(n).GetReport()));
         NodeReport[] others = [.. all.OfType<NodeReport>().Where(n => n.Kind == kind)];
         if (others.Length == 0) return null;
-        HashSet<string> servers = [PlaceOf(url)];
+        HashSet<string> servers = [AuthorityOf(url)];
         try
         {
             foreach (IPAddress address in await Dns.GetHostAddressesAsync(url.IdnHost.Trim('[', ']')))
@@ -110,9 +111,9 @@ internal static class NodeEndpoints
             // Its name leads nowhere yet.
         }
 
-        return Array.Find(others, n => servers.Contains(n.Server ?? "") || servers.Contains(PlaceOf(new Uri(n.Address))))?.Name;
+        return Array.Find(others, n => servers.Contains(n.Server ?? "") || servers.Contains(AuthorityOf(new Uri(n.Address))))?.Name;
 
-        static string PlaceOf(Uri url) => $"{url.IdnHost.Trim('[', ']')}:{url.Port}";
+        static string AuthorityOf(Uri url) => $"{url.IdnHost.Trim('[', ']')}:{url.Port}";
     }
 
     private static async Task<IResult> RemoveAsync(string node, IGrainFactory grains)
@@ -120,30 +121,30 @@ internal static class NodeEndpoints
         if (await FindAsync(node, grains) is not { } report) return NoNode(node);
         if (report.IsConfigured) return Configured();
         await grains.GetNode(node).Remove();
-        await grains.GetNodeBook().Remove(node);
+        await grains.GetNodeRegistry().Remove(node);
         return TypedResults.NoContent();
     }
 
     private static async Task<IResult> PauseAsync(
         string node, [Range(1, FleetEndpoints.PauseMax)] int? seconds, string? why, IGrainFactory grains, TimeProvider time)
     {
-        if (FleetEndpoints.Check(seconds, why) is { } mistake) return mistake;
+        if (FleetEndpoints.Check(seconds, why) is { } error) return error;
         if (await FindAsync(node, grains) is null) return NoNode(node);
-        return Answer(node, seconds is not { } length ? await grains.GetNode(node).Pause(true)
+        return ToResult(node, seconds is not { } length ? await grains.GetNode(node).Pause(true)
             : await grains.GetNode(node).PauseUntil(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? "")));
     }
 
     private static async Task<IResult> ResumeAsync(string node, IGrainFactory grains) =>
-        Answer(node, await FindAsync(node, grains) is null ? null : await grains.GetNode(node).Pause(false));
+        ToResult(node, await FindAsync(node, grains) is null ? null : await grains.GetNode(node).Pause(false));
 
     /// <summary>Only names of the book are asked: any other text would wake a grain for nothing.</summary>
     private static async Task<NodeReport?> FindAsync(string name, IGrainFactory grains) =>
-        (await grains.GetNodeBook().List()).Contains(name) ? await grains.GetNode(name).GetReport() : null;
+        (await grains.GetNodeRegistry().List()).Contains(name) ? await grains.GetNode(name).GetReport() : null;
 
-    private static IResult Answer(string name, NodeReport? node) =>
+    private static IResult ToResult(string name, NodeReport? node) =>
         node is null ? NoNode(name) : TypedResults.Ok(node);
 
-    public static IResult NoNode(string name) => Problem.NotFound("no-such-node", $"There is no node '{Texts.Short(name)}'.");
+    public static IResult NoNode(string name) => Problem.NotFound("no-such-node", $"There is no node '{CallerText.Short(name)}'.");
 
     private static IResult Configured() =>
         Problem.Conflict("node-configured", "The configuration names this node; change it there.");

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Routing;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -30,40 +31,40 @@ internal static class NodeHealthEndpoint
             .WithSummary("503 if a client is to be restarted: it is stuck on a block that others have passed. One at a time.");
     }
 
-    private static async Task<IResult> ShowAliveAsync(string node, NodeLooks looks) =>
-        await looks.FindAsync(node) is not { } report ? NodeEndpoints.NoNode(node)
-        : await looks.MustRestartAsync(report) ? Answer(false, "It is stuck on a block that others have passed: restart it.")
-        : Answer(true, report.IsStuck ? "It is stuck. Its turn to be restarted has yet to come." : "It needs no restart.");
+    private static async Task<IResult> ShowAliveAsync(string node, NodeStatusCache statusCache) =>
+        await statusCache.FindAsync(node) is not { } report ? NodeEndpoints.NoNode(node)
+        : await statusCache.MustRestartAsync(report) ? ToResult(false, "It is stuck on a block that others have passed: restart it.")
+        : ToResult(true, report.IsStuck ? "It is stuck. Its turn to be restarted has yet to come." : "It needs no restart.");
 
     private static async Task<IResult> ShowAsync(
-        string node, [Range(0, LagMax)] double? maxLag, [Range(0, long.MaxValue)] long? maxBehind, NodeLooks looks)
+        string node, [Range(0, LagMax)] double? maxLag, [Range(0, long.MaxValue)] long? maxBehind, NodeStatusCache statusCache)
     {
         if (maxLag is < 0 or > LagMax or double.NaN)
             return Problem.Bad("bad-lag", $"maxLag is a number of seconds from 0 to {LagMax}.");
         if (maxBehind < 0) return Problem.Bad("bad-behind", "maxBehind is a number of blocks.");
-        if (await looks.FindAsync(node) is not { } report) return NodeEndpoints.NoNode(node);
-        (bool isFresh, string text) = await looks.IsOutAsync(node) ? (false, "It is restarted in turn.")
-            : Judge(report, maxLag, maxBehind);
-        return Answer(isFresh, text);
+        if (await statusCache.FindAsync(node) is not { } report) return NodeEndpoints.NoNode(node);
+        (bool isFresh, string text) = await statusCache.IsRestartingAsync(node) ? (false, "It is restarted in turn.")
+            : Evaluate(report, maxLag, maxBehind);
+        return ToResult(isFresh, text);
     }
 
-    private static IResult Answer(bool isWell, string text) => TypedResults.Text(
+    private static IResult ToResult(bool isWell, string text) => TypedResults.Text(
         text + "\n", "text/plain", statusCode: isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 
     /// <summary>Whether a node is fresh, and why. Without a limit it has to be where it should be: one that is kept behind on
     /// purpose is, and so is one whose chain nobody follows.</summary>
     /// <param name="lagMax">Age of its newest block at most, in seconds; null for any.</param>
     /// <param name="behindMax">Blocks that it may lack at most; null for any.</param>
-    internal static (bool IsFresh, string Text) Judge(NodeReport node, double? lagMax, long? behindMax)
+    internal static (bool IsFresh, string Text) Evaluate(NodeReport node, double? lagMax, long? behindMax)
     {
         if (node.IsSilent) return (false, "It does not answer.");
-        (double? lag, double? most) = lagMax is null && behindMax is null
+        (double? lag, double? limit) = lagMax is null && behindMax is null
             ? (node.LateSeconds, LateMax) : (node.LagSeconds, lagMax);
-        if ((most is not null && lag is null) || (behindMax is not null && node.Behind is null))
+        if ((limit is not null && lag is null) || (behindMax is not null && node.Behind is null))
             return (false, "Where it stands is not known.");
         string text = string.Create(
             CultureInfo.InvariantCulture,
             $"Its newest block is {node.LagSeconds ?? 0:F0} s old, and it is {node.Behind ?? 0} blocks behind.");
-        return (!(lag > most) && !(node.Behind > (ulong?)behindMax), text);
+        return (!(lag > limit) && !(node.Behind > (ulong?)behindMax), text);
     }
 }

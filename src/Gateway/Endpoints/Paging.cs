@@ -23,7 +23,7 @@ internal static class Paging
     {
         int count = limit ?? LimitDefault;
         if (count is < 1 or > LimitMax) return Problem.Bad("bad-limit", $"limit is {LimitAllowed}.");
-        if (cursor is not null && !isKey(cursor)) return Problem.Bad("bad-cursor", $"cursor is what a page of this list has as next, not '{Texts.Short(cursor)}'.");
+        if (cursor is not null && !isKey(cursor)) return Problem.Bad("bad-cursor", $"cursor is what a page of this list has as next, not '{CallerText.Short(cursor)}'.");
         List<(string Key, T Item)> rest =
         [
             .. all.Select(i => (key(i), i)).Where(p => cursor is null || string.CompareOrdinal(p.Item1, cursor) < 0)

@@ -8,6 +8,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -36,7 +37,7 @@ internal static class PeerEndpoints
             .WithName("unprotectPeer").WithSummary("Takes a protection back.");
     }
 
-    private static async Task<IResult> ListAsync(string? chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, IGrainFactory grains, Reports reports)
+    private static async Task<IResult> ListAsync(string? chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
     {
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         HashSet<string> ids = [];
@@ -75,7 +76,7 @@ internal static class PeerEndpoints
     /// <summary>A stranger can be blocked too: its id is enough.</summary>
     private static async Task<IResult> BlockAsync(string peer, [Range(1, int.MaxValue)] int? seconds, HttpRequest request, IGrainFactory grains, TimeProvider time)
     {
-        if (!PeerAddress.IsName(peer)) return Problem.Bad("bad-peer", $"'{Texts.Short(peer)}' is no base58 peer id.");
+        if (!PeerAddress.IsName(peer)) return Problem.Bad("bad-peer", $"'{CallerText.Short(peer)}' is no base58 peer id.");
 
         // Who sends a time in a body must not get a block without end. Some programs send an empty object with each POST.
         byte[] body = new byte[16];
@@ -116,5 +117,5 @@ internal static class PeerEndpoints
         return (await grains.GetCluster().List()).Entries.Any(e => e.IsPeer && e.Subject == peer);
     }
 
-    private static IResult NoPeer(string peer) => Problem.NotFound("no-such-peer", $"No chain knows a peer '{Texts.Short(peer)}', and it is not kept out.");
+    private static IResult NoPeer(string peer) => Problem.NotFound("no-such-peer", $"No chain knows a peer '{CallerText.Short(peer)}', and it is not kept out.");
 }

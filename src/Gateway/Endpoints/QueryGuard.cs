@@ -17,7 +17,7 @@ internal sealed class QueryGuard(RequestDelegate next)
         if (unknown is null) return next(context);
         string known = names.All.Length == 0 ? "none" : string.Join(", ", names.All);
         return Problem.WriteAsync(
-            context, StatusCodes.Status400BadRequest, "unknown-parameter", $"There is no parameter '{Texts.Short(unknown)}' here; this takes {known}.");
+            context, StatusCodes.Status400BadRequest, "unknown-parameter", $"There is no parameter '{CallerText.Short(unknown)}' here; this takes {known}.");
     }
 
     /// <summary>Notes the parameters of a route: those of its handler that are texts, numbers or switches and do not stand in its path.</summary>

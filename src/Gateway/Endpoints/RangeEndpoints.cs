@@ -8,6 +8,7 @@ using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -55,7 +56,7 @@ internal static class RangeEndpoints
 
         // What an administrator's anchor proves is shown to everybody; anybody else's blocks are seen through this range only.
         TrustRank rank = Caller.May(context.User, Policies.Admin) ? TrustRank.Configured : TrustRank.Caller;
-        RangePosted posted = await grains.GetChain(chain.ChainId).PostRange(
+        RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(
             new RangePost(
                 body.First, body.Last ?? RangePost.ToHead, anchor, rank, lowerLink, body.Priority ?? 0, body.PreferredPeer,
                 body.Deadline, AnyPriority: body.Priority is null));
@@ -66,7 +67,7 @@ internal static class RangeEndpoints
 
     private static async Task<IResult> ListAsync(
         string? chain, [AllowedValues("open", "ended")] string? state, string? cursor, [Range(1, Paging.LimitMax)] int? limit,
-        bool? own, GatewayChains chains, IGrainFactory grains, Reports reports)
+        bool? own, GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
     {
         if (state is not (null or "open" or "ended")) return Problem.Bad("bad-state", "state is open or ended.");
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
@@ -74,7 +75,7 @@ internal static class RangeEndpoints
         foreach (GatewayChain one in chain is null ? chains.All : [chains.Find(chain)!])
         {
             ChainReport report = await grains.GetChain(one.ChainId).GetReport();
-            string[] open = own == true ? report.OwnRangeIds ?? [] : report.RangeIds;
+            string[] open = own == true ? report.InternalRangeIds ?? [] : report.RangeIds;
             if (state != "ended") all.AddRange(open.Select(r => (one.ChainId, r)));
             if (state != "open" && own != true) all.AddRange(report.EndedRangeIds.Select(r => (one.ChainId, r)));
         }
@@ -114,7 +115,7 @@ internal static class RangeEndpoints
         return report.State == RangeState.Unknown ? null : report;
     }
 
-    public static IResult NoRange(string id) => Problem.NotFound("no-such-range", $"There is no range '{Texts.Short(id)}'.");
+    public static IResult NoRange(string id) => Problem.NotFound("no-such-range", $"There is no range '{CallerText.Short(id)}'.");
 
     private static bool TryRead(BlockIdJson? json, out BlockId? block)
     {

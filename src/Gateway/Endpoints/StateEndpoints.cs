@@ -3,10 +3,11 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Accounts;
+using OpSync.Contracts.StateSync;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -30,7 +31,7 @@ internal static class StateEndpoints
     }
 
     private static async Task<IResult> PostAsync(
-        string chain, StatePostJson body, GatewayChains chains, StateViews views, IGrainFactory grains)
+        string chain, StatePostJson body, GatewayChains chains, StateReportCache views, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         BlockId? block = null;
@@ -46,8 +47,8 @@ internal static class StateEndpoints
             block = new BlockId(number, hash);
         }
 
-        StatePosted posted = await grains.GetStates(found.ChainId).Post(block);
-        views.Forget(found.ChainId);
+        StateSyncPostResult posted = await grains.GetStateSync(found.ChainId).Post(block);
+        views.Invalidate(found.ChainId);
         return posted.Report is { } report
             ? TypedResults.Accepted($"/v1/chains/{found.ChainId}/states/{report.Block.Hash}", report)
             : Problem.Refused("state-refused", posted.Refusal ?? "The state was refused.");
@@ -56,7 +57,7 @@ internal static class StateEndpoints
     private static async Task<IResult> ListAsync(string chain, GatewayChains chains, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
-        StateReport[] states = await grains.GetStates(found.ChainId).List();
+        StateReport[] states = await grains.GetStateSync(found.ChainId).List();
         return TypedResults.Ok(new PageJson<StateReport>(states, null));
     }
 
@@ -68,22 +69,22 @@ internal static class StateEndpoints
     }
 
     private static async Task<IResult> RemoveAsync(
-        string chain, string state, GatewayChains chains, StateViews views, IGrainFactory grains)
+        string chain, string state, GatewayChains chains, StateReportCache views, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (await FindAsync(found.ChainId, state, grains) is not { } report) return NoState(state);
-        IStateSyncGrain states = grains.GetStates(found.ChainId);
+        IStateSyncGrain states = grains.GetStateSync(found.ChainId);
         bool isDone = report.State == StateSyncState.Running
             ? await states.Cancel(report.Root) : await states.Prune([report.Root]);
-        views.Forget(found.ChainId);
+        views.Invalidate(found.ChainId);
         return isDone ? TypedResults.NoContent() : Problem.Conflict(
             "state-moved", "The state was ended or ordered anew at this moment: look again.");
     }
 
     private static async Task<StateReport?> FindAsync(ulong chainId, string state, IGrainFactory grains) =>
         Hash32.TryParse(state, out Hash32 hash)
-            ? Array.Find(await grains.GetStates(chainId).List(), r => r.Block.Hash == hash) : null;
+            ? Array.Find(await grains.GetStateSync(chainId).List(), r => r.Block.Hash == hash) : null;
 
     private static IResult NoState(string state) =>
-        Problem.NotFound("no-such-state", $"There is no state of a block '{Texts.Short(state)}'.");
+        Problem.NotFound("no-such-state", $"There is no state of a block '{CallerText.Short(state)}'.");
 }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Security;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
@@ -15,7 +16,7 @@ internal static class StatusEndpoints
             .WithSummary("Version, uptime, every chain in short, the nodes, and whether all is well.");
 
     private static async Task<IResult> ShowAsync(
-        GatewaySettings settings, GatewayChains chains, ChainViews views, Reports reports, Verdicts verdicts,
+        GatewaySettings settings, GatewayChains chains, ChainViewCache views, GrainReportReader reports, HealthSummaryCache healthCache,
         GatewayClock clock) =>
         TypedResults.Ok(new StatusJson
         {
@@ -25,7 +26,7 @@ internal static class StatusEndpoints
             Anonymous = !settings.HasCredentials ? "all" : settings.OpenRead ? "read" : "none",
             Chains = await views.ListAsync(chains.All),
             Nodes = await reports.OfNodesAsync(null),
-            Verdict = await verdicts.FindAsync(),
+            Verdict = await healthCache.FindAsync(),
         });
 }
 

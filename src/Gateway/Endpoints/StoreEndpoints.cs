@@ -24,14 +24,14 @@ internal static class StoreEndpoints
     private static async Task<IResult> ShowAsync(string chain, GatewayChains chains, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
-        return TypedResults.Ok(await grains.GetStoreKeeper(found.ChainId).Look());
+        return TypedResults.Ok(await grains.GetPruner(found.ChainId).Reconcile());
     }
 
     private static async Task<IResult> PruneAsync(string chain, PrunePostJson body, GatewayChains chains, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (body.Below is 0 or >= long.MaxValue) return Problem.Bad("bad-number", "below is a height above 0.");
-        PrunePosted posted = await grains.GetStoreKeeper(found.ChainId).Prune(body.Below, body.Force);
+        PrunePostResult posted = await grains.GetPruner(found.ChainId).Prune(body.Below, body.Force);
         return posted.NeededBy is { } who
             ? Problem.Conflict(
                 "still-needed",

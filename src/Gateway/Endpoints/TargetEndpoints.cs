@@ -58,10 +58,10 @@ internal static class TargetEndpoints
             return Problem.Of(
                 StatusCodes.Status403Forbidden, "forbidden",
                 "A hash is believed on the word of an administrator: this needs a token with the scope admin.");
-        TargetPosted posted = await grains.GetSyncManager(found.ChainId).Post(
+        TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(
             new TargetPost(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline));
         return posted.Report is { } report
-            ? TypedResults.Accepted($"/v1/chains/{found.ChainId}/targets/{report.Hash}", Json.Map.Target(found.ChainId, report))
+            ? TypedResults.Accepted($"/v1/chains/{found.ChainId}/targets/{report.Hash}", Json.JsonMapper.Target(found.ChainId, report))
             : Problem.Refused("target-refused", posted.Refusal ?? "The target was refused.");
     }
 
@@ -69,7 +69,7 @@ internal static class TargetEndpoints
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         TargetReport[] targets = await grains.GetSyncManager(found.ChainId).List();
-        return TypedResults.Ok(new PageJson<TargetJson>([.. targets.Select(t => Json.Map.Target(found.ChainId, t))], null));
+        return TypedResults.Ok(new PageJson<TargetJson>([.. targets.Select(t => Json.JsonMapper.Target(found.ChainId, t))], null));
     }
 
     private static async Task<IResult> ShowAsync(string chain, string hash, GatewayChains chains, IGrainFactory grains)
@@ -78,7 +78,7 @@ internal static class TargetEndpoints
         TargetReport? target = Hash32.TryParse(hash, out Hash32 wanted)
             ? Array.Find(await grains.GetSyncManager(found.ChainId).List(), t => t.Hash == wanted) : null;
         return target is null
-            ? Problem.NotFound("no-such-target", $"There is no target '{Texts.Short(hash)}'.")
-            : TypedResults.Ok(Json.Map.Target(found.ChainId, target));
+            ? Problem.NotFound("no-such-target", $"There is no target '{CallerText.Short(hash)}'.")
+            : TypedResults.Ok(Json.JsonMapper.Target(found.ChainId, target));
     }
 }

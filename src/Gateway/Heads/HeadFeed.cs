@@ -19,53 +19,53 @@ namespace OpSync.Gateway.Heads;
 /// What was told and is not of the chain any more is told once more, as left: the links of the old blocks lead to where the two
 /// branches meet.
 /// </remarks>
-internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBlocks blocks, TimeProvider time, ILogger log)
-    : Feed(new LiveLog("", 2 * ToldOf(chain.Spec)))   // who is not further behind than half of them misses nothing
+internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockResolver blocks, TimeProvider time, ILogger log)
+    : Feed(new LiveLog("", 2 * ReplayLimitOf(chain.Spec)))   // who is not further behind than half of them misses nothing
 {
     /// <summary>Type of the event with a new block's header.</summary>
     public const string Head = "head";
 
     /// <summary>Type of the event with the headers of blocks that the chain has left: see <see
-    /// cref="ToldHead.ReadLeft"/>.</summary>
-    public const string Left = "left";
+    /// cref="HeadEvent.ReadReorged"/>.</summary>
+    public const string Reorged = "left";
 
-    /// <summary>Type of the event that says which blocks are not told one by one: a <see cref="ToldGap"/>.</summary>
+    /// <summary>Type of the event that says which blocks are not told one by one: a <see cref="SkippedHeadsEvent"/>.</summary>
     public const string Gap = "gap";
 
     /// <summary>Type of the event that says that nobody knows any more which blocks the chain has left.</summary>
     public const string Lost = "lost";
 
     /// <summary>Blocks that the chain may leave at once. Nobody has seen it leave a fifth of that.</summary>
-    private const int LeftMax = 10_000;
+    private const int ReorgDepthMax = 10_000;
 
     /// <summary>Heads that are told of a slow chain after a long gap.</summary>
-    public const int ToldMax = 256;
+    public const int ReplayHeadsMin = 256;
 
     /// <summary>Of any chain: all that are kept have about 10 MB of headers.</summary>
-    private const int ToldOfAnyMax = 2_500;
+    private const int ReplayHeadsMax = 2_500;
 
     /// <summary>A subscriber to a faster chain may be away for as long.</summary>
-    private static readonly TimeSpan AwayMax = TimeSpan.FromMinutes(8);
+    private static readonly TimeSpan ReplayWindow = TimeSpan.FromMinutes(8);
 
     private const int PageCount = 32;
     private const int PageBytes = 1 << 20;
 
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
     private long _sequence;
-    private BlockId? _told;
-    private (long Sequence, BlockId? Block) _place;
+    private BlockId? _lastPublished;
+    private (long Sequence, BlockId? Block) _cursor;
 
     /// <summary>Where a new reader begins: an event of the log, and the highest block of the chain by then, if that is
     /// known.</summary>
-    public (long Sequence, BlockId? Block) Place
+    public (long Sequence, BlockId? Block) Cursor
     {
         get
         {
-            lock (_lock) return _place;
+            lock (_lock) return _cursor;
         }
     }
 
@@ -73,8 +73,8 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
     public Task Ready => _ready.Task;
 
     /// <summary>Heads that are told of a chain after a long gap.</summary>
-    public static int ToldOf(ChainSpec chain) =>
-        (int)Math.Clamp(chain.BlocksIn(AwayMax, ulong.MaxValue), ToldMax, ToldOfAnyMax);
+    public static int ReplayLimitOf(ChainSpec chain) =>
+        (int)Math.Clamp(chain.BlocksIn(ReplayWindow, ulong.MaxValue), ReplayHeadsMin, ReplayHeadsMax);
 
     public override async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -87,9 +87,9 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
             {
                 HeadsReport report = await heads.Wait(_sequence, WaitMax).WaitAsync(cancellationToken);
                 _sequence = report.Sequence;
-                await TakeAsync(report);
+                await PublishNewHeadsAsync(report);
                 if (report.Sequence == 0)
-                    await Task.Delay(RetryPause, time, cancellationToken);   // no silo serves the chain, and none waits
+                    await Task.Delay(RetryDelay, time, cancellationToken);   // no silo serves the chain, and none waits
                 hasFailed = false;
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
@@ -97,7 +97,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
                 // A silo has gone, or the store. What is new by then is told when they are back.
                 if (!hasFailed) RpcLog.HeadsFailed(log, chain.ChainId, e);
                 hasFailed = true;
-                await Task.Delay(RetryPause, time, cancellationToken);
+                await Task.Delay(RetryDelay, time, cancellationToken);
             }
         }
     }
@@ -108,8 +108,8 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
         {
             HeadsReport report = await heads.GetReport();
             _sequence = report.Sequence;
-            _told = report.Stored;
-            lock (_lock) _place = (Log.Last, _told);
+            _lastPublished = report.Stored;
+            lock (_lock) _cursor = (Log.Last, _lastPublished);
             _ready.TrySetResult();
         }
         catch (Exception e)
@@ -120,69 +120,69 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, NamedBl
     }
 
     /// <summary>Tells the blocks between the one told last and the stored head.</summary>
-    private async Task TakeAsync(HeadsReport report)
+    private async Task PublishNewHeadsAsync(HeadsReport report)
     {
-        if (report.Stored is not { } stored || stored == _told) return;
+        if (report.Stored is not { } stored || stored == _lastPublished) return;
         IBlockReaderGrain reader = grains.GetReader(chain.ChainId);
-        await GoBackAsync(reader);
-        ulong next = _told is { } told ? told.Number + 1 : report.From ?? stored.Number;
+        await PublishReorgAsync(reader);
+        ulong next = _lastPublished is { } published ? published.Number + 1 : report.From ?? stored.Number;
         if (next > stored.Number) return;
-        ulong first = Math.Max(next, stored.Number - Math.Min(stored.Number, (ulong)ToldOf(chain.Spec) - 1));
+        ulong first = Math.Max(next, stored.Number - Math.Min(stored.Number, (ulong)ReplayLimitOf(chain.Spec) - 1));
         if (await ReadAsync(reader, first, stored) is not { } found) return;
         BlockId below = found[0].Below;
-        if (first > next && _told is not null) Tell(Gap, new ToldGap(next, below).ToJson(), below);
-        else if (_told is { } last && below != last) return;
-        foreach ((BlockId block, _, byte[] header) in found) Tell(Head, header, block);
-        _told = stored;
+        if (first > next && _lastPublished is not null) Publish(Gap, new SkippedHeadsEvent(next, below).ToJson(), below);
+        else if (_lastPublished is { } last && below != last) return;
+        foreach ((BlockId block, _, byte[] header) in found) Publish(Head, header, block);
+        _lastPublished = stored;
     }
 
     /// <summary>Finds the blocks that the chain has left, from one that was told down to where the two branches meet.</summary>
-    /// <returns>Their headers, to be told as <see cref="Left"/>, or none; and the highest block that has stayed. Null if that
+    /// <returns>Their headers, to be told as <see cref="Reorged"/>, or none; and the highest block that has stayed. Null if that
     /// cannot be found out.</returns>
-    public static async Task<(byte[] Headers, BlockId? Stayed)?> FindLeftAsync(
-        ChainSpec chain, IBlockReaderGrain reader, NamedBlocks blocks, BlockId? told)
+    public static async Task<(byte[] Headers, BlockId? Stayed)?> FindReorgedAsync(
+        ChainSpec chain, IBlockReaderGrain reader, BlockResolver blocks, BlockId? published)
     {
-        List<byte[]> left = [];
-        while (told is { } block && await reader.GetRank(block) is null)
+        List<byte[]> reorged = [];
+        while (published is { } block && await reader.GetRank(block) is null)
         {
-            if (left.Count == LeftMax || await reader.GetByHash(block.Hash) is not { } stored) return null;
-            left.Add(await blocks.ReadHeaderAsync(chain, stored));
-            told = block.Number == 0 ? null : new BlockId(block.Number - 1, stored.ParentHash);
+            if (reorged.Count == ReorgDepthMax || await reader.GetByHash(block.Hash) is not { } stored) return null;
+            reorged.Add(await blocks.ReadHeaderAsync(chain, stored));
+            published = block.Number == 0 ? null : new BlockId(block.Number - 1, stored.ParentHash);
         }
 
-        left.Reverse();
+        reorged.Reverse();
         ArrayBufferWriter<byte> headers = new();
-        for (int i = 0; i < left.Count; i++)
+        for (int i = 0; i < reorged.Count; i++)
         {
             headers.Write(i == 0 ? "["u8 : ","u8);
-            headers.Write(left[i]);
+            headers.Write(reorged[i]);
         }
-        if (left.Count > 0) headers.Write("]"u8);
-        return (headers.WrittenSpan.ToArray(), told);
+        if (reorged.Count > 0) headers.Write("]"u8);
+        return (headers.WrittenSpan.ToArray(), published);
     }
 
     /// <summary>Tells which blocks the chain has left since they were told.</summary>
-    private async Task GoBackAsync(IBlockReaderGrain reader)
+    private async Task PublishReorgAsync(IBlockReaderGrain reader)
     {
-        if (await FindLeftAsync(chain.Spec, reader, blocks, _told) is var (headers, stayed))
+        if (await FindReorgedAsync(chain.Spec, reader, blocks, _lastPublished) is var (headers, commonAncestor))
         {
-            if (headers.Length > 0) Tell(Left, headers, stayed);
-            _told = stayed;
+            if (headers.Length > 0) Publish(Reorged, headers, commonAncestor);
+            _lastPublished = commonAncestor;
         }
         else
         {
-            Tell(Lost, [], null);
-            _told = null;
+            Publish(Lost, [], null);
+            _lastPublished = null;
         }
     }
 
     /// <param name="top">The highest block of the chain after this event.</param>
-    private void Tell(string type, byte[] json, BlockId? top)
+    private void Publish(string type, byte[] json, BlockId? top)
     {
         lock (_lock)
         {
             Log.Set($"{Log.Last}", type, json);   // each is a thing of its own
-            _place = (Log.Last, top);
+            _cursor = (Log.Last, top);
         }
     }
 

@@ -7,7 +7,7 @@ namespace OpSync.Gateway.Heads;
 
 /// <summary>The chains whose new heads anybody subscribes to.</summary>
 internal sealed class HeadFeeds(
-    IGrainFactory grains, NamedBlocks blocks, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<HeadFeeds> log)
+    IGrainFactory grains, BlockResolver blocks, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<HeadFeeds> log)
     : Feeds<HeadFeed>(lifetime, log)
 {
     /// <summary>Follows a chain; the caller gives it back with <see cref="Feed.Leave"/>, also if it cannot be followed.</summary>

@@ -7,7 +7,7 @@ namespace OpSync.Gateway.Hosting;
 internal static class FileLimit
 {
     /// <summary>What a service needs besides its callers: peers, nodes, sources, databases, and files of its own.</summary>
-    private const int Others = 512;
+    private const int ReservedFiles = 512;
 
     /// <summary>The limit of this process; null where nobody tells.</summary>
     public static int? Read()
@@ -27,5 +27,5 @@ internal static class FileLimit
     }
 
     /// <summary>Connections of callers that leave enough for everything else.</summary>
-    public static int ConnectionsOf(int files) => Math.Max(files - Others, files / 4);
+    public static int ConnectionsOf(int files) => Math.Max(files - ReservedFiles, files / 4);
 }

@@ -15,15 +15,16 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Net.Http.Headers;
+using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Live;
-using OpSync.Gateway.Page;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
 using OpSync.Gateway.Telemetry;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Hosting;
 
@@ -33,7 +34,7 @@ public static class GatewayHosting
     /// <summary>Texts. Blocks in bytes are packed already, or are asked for by who wants them as they are; events must not wait.</summary>
     private static readonly string[] CompressedTypes =
     [
-        BlockForms.Json, BlockForms.Header, BlockForms.Lines, Problem.ContentType, "text/plain", "text/html", "text/css", "text/javascript", "image/svg+xml",
+        BlockFormats.Json, BlockFormats.Header, BlockFormats.Lines, Problem.ContentType, "text/plain", "text/html", "text/css", "text/javascript", "image/svg+xml",
     ];
 
     /// <summary>An idle connection stays open for so long. Load balancers keep theirs for up to 10 minutes; if this side
@@ -57,32 +58,32 @@ public static class GatewayHosting
         if (settings.Cluster is { } cluster)
         {
             GatewayOrleans.Add(builder, cluster);
-            services.AddHostedService<OutageWatch>();
+            services.AddHostedService<OutageMonitor>();
         }
 
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(settings);
         services.AddSingleton(settings.Limits);
         services.AddSingleton<GatewayChains>();
-        services.AddSingleton<ChainViews>();
-        services.AddSingleton<Verdicts>();
-        services.AddSingleton<StateViews>();
+        services.AddSingleton<ChainViewCache>();
+        services.AddSingleton<HealthSummaryCache>();
+        services.AddSingleton<StateReportCache>();
         services.AddSingleton<GatewayClock>();
-        services.AddSingleton<HealthLooks>();
-        services.AddSingleton<NodeLooks>();
+        services.AddSingleton<HealthProbes>();
+        services.AddSingleton<NodeStatusCache>();
         services.AddSingleton<IdempotencyCache>();
         services.AddSingleton<LiveSource>();
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockStream>();
-        services.AddSingleton<BlockLoads>();
+        services.AddSingleton<BlockLoader>();
         services.AddSingleton(new CallerBudget(() => (settings.Limits.BlockBytesMax, settings.Limits.CallerBlockBytesMax)));
-        services.AddSingleton(s => new TokenBook(
+        services.AddSingleton(s => new TokenRegistry(
             () => settings.Tokens, () => settings.JwtSecret, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton<PrometheusScrape>();
         services.AddSingleton<FleetMetrics>();
         services.AddSingleton<GatewayMetrics>();
         OtlpExport.AddTo(services, settings.OtlpEndpoint, settings.Version);
-        if (settings.OtlpEndpoint is not null) services.AddHostedService<ChainFigures>();
+        if (settings.OtlpEndpoint is not null) services.AddHostedService<ChainMetricsCollector>();
         services.AddOpSyncRpc();
 
         services.ConfigureHttpJsonOptions(static o =>
@@ -120,7 +121,7 @@ public static class GatewayHosting
             .SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireClaim(BearerHandler.ScopeClaim, Policies.Admin).Build());
         services.AddSingleton<IAuthorizationMiddlewareResultHandler, RoutedAuthorization>();
         services.AddSingleton<CallerMetrics>();
-        services.AddSingleton<CallerRates>();
+        services.AddSingleton<CallerRateLimiter>();
         services.AddRequestTimeouts(o => o.DefaultPolicy = new RequestTimeoutPolicy { Timeout = settings.Limits.RequestTimeout });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(k => Configure(k, settings));
         return builder;
@@ -151,14 +152,14 @@ public static class GatewayHosting
         app.UseAuthentication();
         app.UseMiddleware<RateGuard>();
         app.UseAuthorization();
-        app.UseMiddleware<ChangeLog>();
+        app.UseMiddleware<AuditLog>();
         app.UseMiddleware<QueryGuard>();
         app.UseMiddleware<BodyGuard>();
 
         RouteGroupBuilder routes = app.MapGroup("").WithHead(), v1 = routes.MapGroup("/v1");
         ((IEndpointConventionBuilder)v1).Add(QueryGuard.Describe);
         StatusEndpoints.Map(v1);
-        WatchEndpoints.Map(v1);
+        MonitoringEndpoints.Map(v1);
         ChainEndpoints.Map(v1);
         StoreEndpoints.Map(v1);
         RangeEndpoints.Map(v1);
@@ -174,7 +175,7 @@ public static class GatewayHosting
         HealthEndpoints.Map(routes);
         MetricsEndpoint.Map(routes);
         routes.MapOpSyncRpc().RequireAuthorization(Policies.Read);
-        routes.MapOpSyncPage();
+        routes.MapOpSyncDashboard();
         routes.MapOpenApi("/openapi/v1.json").AllowAnonymous();
         app.Lifetime.ApplicationStarted.Register(() => Announce(app, settings));
         return app;
@@ -211,15 +212,15 @@ public static class GatewayHosting
         kestrel.Limits.MinResponseDataRate = new MinDataRate(bytesPerSecond: 240, gracePeriod: TimeSpan.FromSeconds(15));
         IServiceProvider services = kestrel.ApplicationServices;
         ILogger log = services.GetRequiredService<ILogger<GatewaySettings>>();
-        int most = int.MaxValue;
+        int connectionsMax = int.MaxValue;
         if (FileLimit.Read() is { } files)
         {
-            most = FileLimit.ConnectionsOf(files);
-            if (most < limits.ConnectionsMax) Log.FewFiles(log, files, most, limits.ConnectionsMax);
+            connectionsMax = FileLimit.ConnectionsOf(files);
+            if (connectionsMax < limits.ConnectionsMax) Log.FewFiles(log, files, connectionsMax, limits.ConnectionsMax);
         }
 
         ConnectionGate gate = new(
-            () => Math.Min(most, settings.Limits.ConnectionsMax), services.GetRequiredService<CallerMetrics>(),
+            () => Math.Min(connectionsMax, settings.Limits.ConnectionsMax), services.GetRequiredService<CallerMetrics>(),
             services.GetRequiredService<TimeProvider>(), log);
         foreach (IPEndPoint endpoint in settings.Listen)
         {

@@ -11,12 +11,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.OpenApi;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts;
-using OpSync.Contracts.Accounts;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
-using OpSync.Contracts.Watching;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
@@ -39,22 +39,22 @@ internal static class GatewayOpenApi
         [typeof(PageJson<NodeReport>)] = "PageJsonOfNodeJson",
         [typeof(NodeFactsReport)] = "NodeFactsJson",
         [typeof(NodeFactReport)] = "NodeFactJson",
-        [typeof(TurnReport)] = "TurnJson",
-        [typeof(TurnNodeReport)] = "TurnNodeJson",
-        [typeof(TurnPost)] = "TurnPostJson",
-        [typeof(TurnStepPost)] = "TurnStepPostJson",
+        [typeof(RollingRestartReport)] = "TurnJson",
+        [typeof(RollingRestartNodeReport)] = "TurnNodeJson",
+        [typeof(RollingRestartPost)] = "TurnPostJson",
+        [typeof(RollingRestartStepPost)] = "TurnStepPostJson",
         [typeof(StateReport)] = "StateSyncJson",
         [typeof(PageJson<StateReport>)] = "PageJsonOfStateSyncJson",
         [typeof(StoreReport)] = "StoreStatusJson",
         [typeof(StallReport)] = "StallJson",
         [typeof(TimeLeftReport)] = "TimeLeftJson",
-        [typeof(PeerShare)] = "ShareJson",
+        [typeof(PeerContribution)] = "ShareJson",
         [typeof(PeerLedgerEntry)] = "LedgerJson",
-        [typeof(Contradiction)] = "ContradictionJson",
+        [typeof(HashConflict)] = "ContradictionJson",
         [typeof(BlockId)] = "BlockIdJson",
-        [typeof(Verdict)] = "Verdict",
-        [typeof(PairNews)] = "PairNews",
-        [typeof(TurnElsewhere)] = "TurnElsewhere",
+        [typeof(HealthSummary)] = "Verdict",
+        [typeof(PairSyncMessage)] = "PairNews",
+        [typeof(RemoteRestarts)] = "TurnElsewhere",
     };
 
     public static void Configure(OpenApiOptions options)

@@ -16,7 +16,7 @@ internal static class GatewayOrleans
     /// counts as dead (7 s at most, by default) and this process knows it: the second try goes elsewhere.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(8), ResponseTimeoutFast = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan ConnectPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectRetryDelay = TimeSpan.FromSeconds(1);
 
     public static void Add(IHostApplicationBuilder builder, GatewayCluster cluster) => builder.UseOrleansClient(client =>
     {
@@ -28,7 +28,7 @@ internal static class GatewayOrleans
         // Whoever starts first waits for the others: a cluster that is not there yet is no reason to end.
         client.UseConnectionRetryFilter(static async (_, stopping) =>
         {
-            await Task.Delay(ConnectPause, stopping).ConfigureAwait(false);
+            await Task.Delay(ConnectRetryDelay, stopping).ConfigureAwait(false);
             return true;
         });
         if (cluster.Tls is { } tls) client.UseTls(tls);

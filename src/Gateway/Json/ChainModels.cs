@@ -1,7 +1,7 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Accounts;
+using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
 
 namespace OpSync.Gateway.Json;

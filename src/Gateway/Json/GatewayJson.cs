@@ -1,10 +1,10 @@
 using System.Text.Json.Serialization;
-using OpSync.Contracts.Accounts;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
-using OpSync.Contracts.Watching;
 
 namespace OpSync.Gateway.Json;
 
@@ -28,7 +28,7 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PageJson<NodeReport>), TypeInfoPropertyName = "NodePage")]
 [JsonSerializable(typeof(PageJson<BlockedJson>), TypeInfoPropertyName = "BlockedPage")]
 [JsonSerializable(typeof(PageJson<Incident>), TypeInfoPropertyName = "IncidentPage")]
-[JsonSerializable(typeof(Verdict))]
+[JsonSerializable(typeof(HealthSummary))]
 [JsonSerializable(typeof(HistoryReport))]
 [JsonSerializable(typeof(BlockPostJson))]
 [JsonSerializable(typeof(ChainDetailJson))]
@@ -43,10 +43,10 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(PeerReport))]
 [JsonSerializable(typeof(NodePostJson))]
 [JsonSerializable(typeof(NodeReport))]
-[JsonSerializable(typeof(TurnPost))]
-[JsonSerializable(typeof(TurnStepPost))]
-[JsonSerializable(typeof(TurnReport))]
-[JsonSerializable(typeof(PairNews))]
+[JsonSerializable(typeof(RollingRestartPost))]
+[JsonSerializable(typeof(RollingRestartStepPost))]
+[JsonSerializable(typeof(RollingRestartReport))]
+[JsonSerializable(typeof(PairSyncMessage))]
 [JsonSerializable(typeof(GoneJson))]
 [JsonSerializable(typeof(StatusJson))]
 [JsonSerializable(typeof(HealthJson))]

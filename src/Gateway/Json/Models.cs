@@ -1,6 +1,6 @@
 using System.ComponentModel.DataAnnotations;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
-using OpSync.Contracts.Watching;
 
 namespace OpSync.Gateway.Json;
 
@@ -111,7 +111,7 @@ internal sealed record StatusJson
     public IReadOnlyList<NodeReport>? Nodes { get; init; }
 
     /// <summary>Whether all is well; null where that cannot be asked now.</summary>
-    public Verdict? Verdict { get; init; }
+    public HealthSummary? Verdict { get; init; }
 }
 
 /// <summary>Health for probes.</summary>

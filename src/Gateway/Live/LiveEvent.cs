@@ -12,7 +12,7 @@ internal sealed record LiveEvent(string Epoch, long Sequence, string Type, strin
     public const string Gone = "gone";
 
     /// <summary>Type of the event that says that blocks were replaced. It tells what happened, and so it is never gone.</summary>
-    public const string Reorganisation = "reorganisation";
+    public const string Reorg = "reorganisation";
 
     /// <summary>Begins a stream that tells everything from the start: what a subscriber knew before is void.</summary>
     public static readonly byte[] Reset = "event: reset\ndata: {}\n\n"u8.ToArray();

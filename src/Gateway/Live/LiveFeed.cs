@@ -5,10 +5,10 @@ namespace OpSync.Gateway.Live;
 
 /// <summary>Watches one subject: asks the grains at a fixed pace.</summary>
 internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource source, TimeProvider time, ILogger log)
-    : Feed(new LiveLog(epoch, ThingsMax))
+    : Feed(new LiveLog(epoch, KeysMax))
 {
     /// <summary>States of one subject: the open ranges of a few chains and the peers shown.</summary>
-    private const int ThingsMax = 2_048;
+    private const int KeysMax = 2_048;
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PulsePeriod = TimeSpan.FromSeconds(15);
@@ -29,7 +29,7 @@ internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource sou
                 {
                     await source.ReadAsync(subject, Log);
                 }
-                catch (Exception e) when (Absence.Is(e))
+                catch (Exception e) when (UnavailableErrors.Is(e))
                 {
                     Gateway.Log.FeedFailed(log, subject.ToString(), e);
                 }

@@ -16,7 +16,7 @@ internal sealed class LiveFeeds(
 
     private long _feedNumber;
 
-    public LastingPlaces Places { get; } = new(
+    public StreamSlots Slots { get; } = new(
         "streams of events", nameof(GatewayLimits.SubscribersMax),
         () => (settings.Limits.SubscribersMax, settings.Limits.CallerSubscribersMax), metrics);
 

@@ -9,7 +9,7 @@ namespace OpSync.Gateway.Live;
 /// gets exactly what changed.</summary>
 /// <remarks>Thread-safe. Bounded by the number of things, of which one that is no more is dropped first, then the one changed
 /// longest ago. Who asks for a place from before such a drop is told everything anew.</remarks>
-internal sealed class LiveLog(string epoch, int thingsMax)
+internal sealed class LiveLog(string epoch, int keysMax)
 {
     private readonly Lock _lock = new();
     private readonly List<LiveEvent> _events = [];   // by sequence
@@ -24,7 +24,7 @@ internal sealed class LiveLog(string epoch, int thingsMax)
     /// <summary>The place of the latest event: who begins there hears only of new ones.</summary>
     public long Last => Interlocked.Read(ref _sequence);
 
-    public int ThingsMax => thingsMax;
+    public int KeysMax => keysMax;
 
     /// <summary>Sets the state of a thing; nothing happens if it is the same as before.</summary>
     public void Set(string key, string type, byte[] json)
@@ -44,7 +44,7 @@ internal sealed class LiveLog(string epoch, int thingsMax)
         lock (_lock)
         {
             foreach (string key in _latest.Values.Where(
-                e => !e.IsGone && e.Type != LiveEvent.Reorganisation && !keys.Contains(e.Key)).Select(e => e.Key).ToArray())
+                e => !e.IsGone && e.Type != LiveEvent.Reorg && !keys.Contains(e.Key)).Select(e => e.Key).ToArray())
             {
                 changed |= Put(key, LiveEvent.Gone, JsonSerializer.SerializeToUtf8Bytes(GoneJson.Of(key), GatewayJson.Default.GoneJson));
             }
@@ -77,7 +77,7 @@ internal sealed class LiveLog(string epoch, int thingsMax)
     }
 
     /// <summary>The place that a last event id names; the start if it is of another life, too long ago, or none at all.</summary>
-    public long PlaceOf(string? lastEventId)
+    public long CursorOf(string? lastEventId)
     {
         if (lastEventId is null || !lastEventId.StartsWith(epoch + "-", StringComparison.Ordinal)) return 0;
         if (!long.TryParse(lastEventId.AsSpan(epoch.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out long sequence)) return 0;
@@ -91,7 +91,7 @@ internal sealed class LiveLog(string epoch, int thingsMax)
             if (before.Json.AsSpan().SequenceEqual(json)) return false;
             _events.RemoveAt(IndexAfter(before.Sequence - 1));
         }
-        else if (_latest.Count >= thingsMax)
+        else if (_latest.Count >= keysMax)
         {
             int drop = Math.Max(0, _events.FindIndex(static e => e.IsGone));
             _dropped = Math.Max(_dropped, _events[drop].Sequence);

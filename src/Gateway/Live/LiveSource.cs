@@ -3,15 +3,15 @@ using System.Text.Json;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Live;
 
 /// <summary>Reads the state of a subject from the grains. Events: <c>chain</c>, <c>range</c>, <c>peer</c> and <c>node</c>, each
 /// with the JSON that the REST interface has for it, <c>reorganisation</c> for each one of a chain, and <c>gone</c> for a
 /// range, peer or node that no chain lists any more. Who watches everything also hears the <c>verdict</c>.</summary>
-internal sealed class LiveSource(GatewayChains chains, ChainViews views, Verdicts verdicts, Reports reports, IGrainFactory grains)
+internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, HealthSummaryCache healthCache, GrainReportReader reports, IGrainFactory grains)
 {
     /// <summary>Peers of a chain that are shown live, those that can be asked first; the list of peers has all.</summary>
     private const int PeersShown = 128;
@@ -20,7 +20,7 @@ internal sealed class LiveSource(GatewayChains chains, ChainViews views, Verdict
     private const int EndedShown = 8;
 
     /// <summary>Whoever begins to watch hears of the latest reorganisation, and of those shortly before it.</summary>
-    private static readonly TimeSpan ForksTold = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReorgReplayWindow = TimeSpan.FromSeconds(10);
 
     public async Task ReadAsync(LiveSubject subject, LiveLog log)
     {
@@ -63,8 +63,8 @@ internal sealed class LiveSource(GatewayChains chains, ChainViews views, Verdict
         {
             const string key = "verdict/all";
             known.Add(key);
-            if (await verdicts.FindAsync() is { } verdict)
-                log.Set(key, "verdict", JsonSerializer.SerializeToUtf8Bytes(verdict, GatewayJson.Default.Verdict));
+            if (await healthCache.FindAsync() is { } health)
+                log.Set(key, "verdict", JsonSerializer.SerializeToUtf8Bytes(health, GatewayJson.Default.HealthSummary));
         }
 
         log.Retain(known);
@@ -80,12 +80,12 @@ internal sealed class LiveSource(GatewayChains chains, ChainViews views, Verdict
         ChainJson chainJson = view.Chain with { Lag = null, Store = null };
         log.Set(key, "chain", JsonSerializer.SerializeToUtf8Bytes(chainJson, GatewayJson.Default.ChainJson));
         known.Add(key);
-        Reorganisation[] forks = view.Heads?.Reorganisations ?? [];
-        foreach (Reorganisation fork in forks.Where(f => f.At > forks[^1].At - ForksTold))
+        Reorg[] reorgs = view.Heads?.Reorganisations ?? [];
+        foreach (Reorg reorg in reorgs.Where(f => f.At > reorgs[^1].At - ReorgReplayWindow))
         {
-            ReorganisationJson json = Map.Reorganisation(chain.Name, fork);
+            ReorganisationJson json = JsonMapper.Reorg(chain.Name, reorg);
             log.Set(
-                $"reorganisation/{chain.ChainId}/{fork.Sequence}", LiveEvent.Reorganisation,
+                $"reorganisation/{chain.ChainId}/{reorg.Sequence}", LiveEvent.Reorg,
                 JsonSerializer.SerializeToUtf8Bytes(json, GatewayJson.Default.ReorganisationJson));
         }
 
@@ -112,8 +112,8 @@ internal sealed class LiveSource(GatewayChains chains, ChainViews views, Verdict
     private static string Set(LiveLog log, NodeReport report)
     {
         string key = NodeKey(report.Name);
-        NodeReport news = report.HeadAt is null ? report : report with { LagSeconds = null };   // that it grows is none
-        log.Set(key, "node", JsonSerializer.SerializeToUtf8Bytes(news, GatewayJson.Default.NodeReport));
+        NodeReport update = report.HeadAt is null ? report : report with { LagSeconds = null };   // that it grows is none
+        log.Set(key, "node", JsonSerializer.SerializeToUtf8Bytes(update, GatewayJson.Default.NodeReport));
         return key;
     }
 

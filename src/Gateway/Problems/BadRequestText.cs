@@ -20,7 +20,7 @@ internal static partial class BadRequestText
         ("to", Height, static t => ulong.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("follow", "true or false", static t => bool.TryParse(t, out _)),
         ("own", "true or false", static t => bool.TryParse(t, out _)),
-        ("hours", WatchEndpoints.HoursAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
+        ("hours", MonitoringEndpoints.HoursAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("maxLag", "a number of seconds", static t => double.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("maxBehind", "a number of blocks", static t => long.TryParse(t, CultureInfo.InvariantCulture, out _)),
         ("seconds", "a whole number, 1 or more", static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
@@ -41,7 +41,7 @@ internal static partial class BadRequestText
     {
         foreach ((string name, string allowed, Func<string, bool> takes) in s_parameters)
         {
-            if (request.Query[name].ToString() is { Length: > 0 } text && !takes(text)) return Short($"{name} is {allowed}, not '{Texts.Short(text)}'.");
+            if (request.Query[name].ToString() is { Length: > 0 } text && !takes(text)) return Short($"{name} is {allowed}, not '{CallerText.Short(text)}'.");
         }
 
         return null;
@@ -49,15 +49,15 @@ internal static partial class BadRequestText
 
     private static string OfBody(JsonException e)
     {
-        string text = e.Message, place = e.Path is { Length: > 1 } path ? $" at {path}" : "";
-        if (text.Contains("could not be mapped", StringComparison.Ordinal)) return $"The body has a member that this does not take{place}{Quoted(text)}.";
+        string text = e.Message, location = e.Path is { Length: > 1 } path ? $" at {path}" : "";
+        if (text.Contains("could not be mapped", StringComparison.Ordinal)) return $"The body has a member that this does not take{location}{Quoted(text)}.";
         int missing = text.IndexOf("including: ", StringComparison.Ordinal);
-        if (missing >= 0) return $"The body lacks{place}: {text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
-        if (text.Contains("could not be converted", StringComparison.Ordinal)) return $"The body has a value of another kind, or out of bounds{place}.";
-        if (text.StartsWith("Duplicate", StringComparison.Ordinal)) return $"The body has a member twice{place}{Quoted(text)}.";
-        if (text.Contains("allow null values", StringComparison.Ordinal)) return $"The body has null{place}, which must have a value.";
+        if (missing >= 0) return $"The body lacks{location}: {text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
+        if (text.Contains("could not be converted", StringComparison.Ordinal)) return $"The body has a value of another kind, or out of bounds{location}.";
+        if (text.StartsWith("Duplicate", StringComparison.Ordinal)) return $"The body has a member twice{location}{Quoted(text)}.";
+        if (text.Contains("allow null values", StringComparison.Ordinal)) return $"The body has null{location}, which must have a value.";
         int end = text.IndexOf(" Path: ", StringComparison.Ordinal);
-        return $"The body is not what this takes{place}: {(end < 0 ? text : text[..end])}";
+        return $"The body is not what this takes{location}: {(end < 0 ? text : text[..end])}";
     }
 
     private static string Quoted(string text) => text.Split('\'') is [_, var name, ..] ? $": '{name}'" : "";

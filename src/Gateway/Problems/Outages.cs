@@ -10,13 +10,13 @@ internal sealed class Outages(TimeProvider time)
     public Outage? Current => _current;
 
     /// <summary>Notes what a look found. The same twice in a row is certain, and keeps its beginning.</summary>
-    public void Note(Missing missing) => _current =
-        missing == Missing.Nothing ? null
-        : _current is { } known && known.What == missing ? known with { IsCertain = true }
+    public void Record(UnavailableComponent missing) => _current =
+        missing == UnavailableComponent.Nothing ? null
+        : _current is { } known && known.What == missing ? known with { IsConfirmed = true }
         : new Outage(missing, time.GetUtcNow());
 }
 
-internal enum Missing
+internal enum UnavailableComponent
 {
     Nothing,
 
@@ -27,12 +27,12 @@ internal enum Missing
 }
 
 /// <param name="Since">When it was first found so.</param>
-/// <param name="IsCertain">False after a single look, which may only have met a busy machine: calls are still tried.</param>
-internal sealed record Outage(Missing What, DateTimeOffset Since, bool IsCertain = false)
+/// <param name="IsConfirmed">False after a single look, which may only have met a busy machine: calls are still tried.</param>
+internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, bool IsConfirmed = false)
 {
     /// <summary>The same for people, who may be anybody.</summary>
     public string Text => FormattableString.Invariant(
-        $"{(What == Missing.Silos ? "No silo answers" : "The database does not answer")} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. This goes on by itself when it does.");
+        $"{(What == UnavailableComponent.Silos ? "No silo answers" : "The database does not answer")} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. This goes on by itself when it does.");
 }
 
 /// <summary>A call that was not made, since it could not be answered now.</summary>

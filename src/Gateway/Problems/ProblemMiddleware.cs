@@ -24,7 +24,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, CallerMetrics metr
             await Problem.WriteAsync(context, e.StatusCode, Problem.CodeOf(e.StatusCode), BadRequestText.Of(context.Request, e));
             return;
         }
-        catch (Exception e) when (Absence.Is(e))
+        catch (Exception e) when (UnavailableErrors.Is(e))
         {
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
             await FailAsync(context, StatusCodes.Status503ServiceUnavailable, "unavailable", outages.Current?.Text ?? "The service could not answer in time; try again.");

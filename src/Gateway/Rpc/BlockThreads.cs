@@ -12,7 +12,7 @@ internal sealed class BlockThreads(Func<int> count) : TaskScheduler, IDisposable
     private const int WorkMax = 2_048;
 
     // Whoever finds no room waits for it without a thread: to put work in never blocks.
-    private readonly SemaphoreSlim _room = new(WorkMax);
+    private readonly SemaphoreSlim _slots = new(WorkMax);
     private readonly BlockingCollection<Task> _work = new(WorkMax);
     private readonly Lock _lock = new();
     private int _started;
@@ -21,14 +21,14 @@ internal sealed class BlockThreads(Func<int> count) : TaskScheduler, IDisposable
 
     public async Task<T> RunAsync<T>(Func<T> work)
     {
-        await _room.WaitAsync();
+        await _slots.WaitAsync();
         try
         {
             return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.DenyChildAttach, this);
         }
         finally
         {
-            _room.Release();
+            _slots.Release();
         }
     }
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Receipts;
 using OpSync.Codec.Transactions;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc;
@@ -17,16 +17,16 @@ namespace OpSync.Gateway.Rpc;
 /// </code>
 /// A block is worth having while all clients are away, or have pruned it. A read that took too long goes on, for the next caller.
 /// </remarks>
-internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimeProvider time)
+internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, TimeProvider time)
 {
     /// <summary>Time for all calls of a request together to wait for clients.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(4);
 
     /// <summary>Time for a store to give what it has.</summary>
-    private static readonly TimeSpan StoreTime = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>For so long nobody waits for a client again where it took too long.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SlowClientCooldown = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<ulong, long> _slow = [];   // chain -> when it took too long
 
@@ -36,22 +36,22 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
 
     /// <summary>Writes something of a block, or null where there is none.</summary>
     /// <param name="only">Place of the only transaction that is written; null for all.</param>
-    public async Task WriteAsync(RpcCall call, BlockName? name, int? only, Writer write)
+    public async Task WriteAsync(RpcCall call, BlockSelector? name, int? only, Writer write)
     {
         bool hasTime = call.Caller.Waited < 2 * WaitMax, isLeftOut = !hasTime && IsSlow(call.Chain.ChainId);
-        ReceiptsPlace? missing = null;
+        ReceiptsBlockRef? missing = null;
         await blocks.WriteAsync(call, name, (result, payload) =>
         {
-            Receipt[]? kept = logs.FindKept(payload.BlockHash);
-            if (kept is not null || isLeftOut || !NeedsReceipt(payload, only)) write(result, payload, kept);
-            else missing = BlockLogs.PlaceOf(payload);
+            Receipt[]? cached = logs.FindCached(payload.BlockHash);
+            if (cached is not null || isLeftOut || !NeedsReceipt(payload, only)) write(result, payload, cached);
+            else missing = BlockLogs.RefOf(payload);
         });
-        if (missing is not { } place) return;
+        if (missing is not { } blockRef) return;
         if (!hasTime) throw NoTimeLeft();
 
         // Nobody holds the block while a client is asked.
-        Receipt[]? receipts = await AskAsync(call, place);
-        await blocks.WriteAsync(call, BlockName.Again(place.Block), (result, payload) => write(result, payload, receipts));
+        Receipt[]? receipts = await FetchAsync(call, blockRef);
+        await blocks.WriteAsync(call, BlockSelector.Known(blockRef.Block), (result, payload) => write(result, payload, receipts));
     }
 
     private static bool NeedsReceipt(ExecutionPayloadView payload, int? only)
@@ -64,21 +64,21 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
         return false;
     }
 
-    private static RpcException NoTimeLeft() => new(RpcError.NotNow("the request has no time left for the nonces of deposits"));
+    private static RpcException NoTimeLeft() => new(RpcError.TryAgain("the request has no time left for the nonces of deposits"));
 
-    private bool IsSlow(ulong chainId) => _slow.TryGetValue(chainId, out long at) && time.GetElapsedTime(at) < Rest;
+    private bool IsSlow(ulong chainId) => _slow.TryGetValue(chainId, out long at) && time.GetElapsedTime(at) < SlowClientCooldown;
 
-    private async Task<Receipt[]?> AskAsync(RpcCall call, ReceiptsPlace place)
+    private async Task<Receipt[]?> FetchAsync(RpcCall call, ReceiptsBlockRef blockRef)
     {
         long started = time.GetTimestamp();
-        Task<Receipt[]?> reading = ReadAsync(call.Chain, place);
+        Task<Receipt[]?> reading = ReadAsync(call.Chain, blockRef);
         TimeSpan left = WaitMax - call.Caller.Waited;
-        TimeSpan patience = left < StoreTime || IsSlow(call.Chain.ChainId) ? StoreTime : left;
+        TimeSpan timeout = left < StoreTimeout || IsSlow(call.Chain.ChainId) ? StoreTimeout : left;
         try
         {
-            return await reading.WaitAsync(patience, time, call.Caller.Aborted);
+            return await reading.WaitAsync(timeout, time, call.Caller.Aborted);
         }
-        catch (TimeoutException) when (patience < WaitMax / 2 && !IsSlow(call.Chain.ChainId))
+        catch (TimeoutException) when (timeout < WaitMax / 2 && !IsSlow(call.Chain.ChainId))
         {
             throw NoTimeLeft();
         }
@@ -93,11 +93,11 @@ internal sealed class DepositReceipts(NamedBlocks blocks, BlockLogs logs, TimePr
         }
     }
 
-    private async Task<Receipt[]?> ReadAsync(GatewayChain chain, ReceiptsPlace place)
+    private async Task<Receipt[]?> ReadAsync(GatewayChain chain, ReceiptsBlockRef blockRef)
     {
         try
         {
-            return await logs.ReadAsync(chain, place);
+            return await logs.ReadAsync(chain, blockRef);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

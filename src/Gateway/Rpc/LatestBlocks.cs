@@ -17,25 +17,25 @@ internal sealed class LatestBlocks(IGrainFactory grains, TimeProvider time)
     /// <summary>A gap that lasts longer is no matter of moments, and the newest block counts again.</summary>
     private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
 
-    private readonly ConcurrentDictionary<ulong, Told> _told = [];
+    private readonly ConcurrentDictionary<ulong, Told> _reported = [];
 
     /// <summary>The newest block of a chain; null if none is stored.</summary>
     public async Task<BlockId?> FindAsync(ulong chain)
     {
         IBlockReaderGrain reader = grains.GetReader(chain);
         if (await reader.GetHead() is not { } head) return null;
-        if (_told.TryGetValue(chain, out Told? told) && head.Number > told.Number)
+        if (_reported.TryGetValue(chain, out Told? reported) && head.Number > reported.Number)
         {
-            Island[] above = (await reader.GetIslands(new BlockRange(told.Number, head.Number))).Islands;
-            bool hasGap = above.Length > 1 && above[0].Range.First <= told.Number;
-            if (hasGap && (told.GapSince is not { } since || time.GetElapsedTime(since) < GapMax))
+            BlockRun[] above = (await reader.GetRuns(new BlockRange(reported.Number, head.Number))).Runs;
+            bool hasGap = above.Length > 1 && above[0].Range.First <= reported.Number;
+            if (hasGap && (reported.GapSince is not { } since || time.GetElapsedTime(since) < GapMax))
             {
-                _told[chain] = new Told(told.Number, told.GapSince ?? time.GetTimestamp());
+                _reported[chain] = new Told(reported.Number, reported.GapSince ?? time.GetTimestamp());
                 return new BlockId(above[0].Range.Last, above[0].LastHash);
             }
         }
 
-        _told[chain] = new Told(head.Number, null);
+        _reported[chain] = new Told(head.Number, null);
         return head;
     }
 

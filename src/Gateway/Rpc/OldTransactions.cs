@@ -1,5 +1,6 @@
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 using OpSync.Gateway.Rpc.Logs;
 
@@ -12,91 +13,91 @@ namespace OpSync.Gateway.Rpc;
 ///                                                       RecentTransactions
 /// </code>
 /// The stored block proves it. Thread-safe. Wallets ask again and again for a transaction that no block has yet, so clients are
-/// not asked for the same one within <see cref="AskAgainAfter"/>. Somebody who makes hashes up costs an operator's quota no more
-/// than <see cref="AskedPerSecond"/>.
+/// not asked for the same one within <see cref="RetryAfter"/>. Somebody who makes hashes up costs an operator's quota no more
+/// than <see cref="LookupsPerSecond"/>.
 /// </remarks>
-internal sealed class OldTransactions(IGrainFactory grains, NamedBlocks blocks, TimeProvider time)
+internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks, TimeProvider time)
 {
     private const int KnownMax = 4_096;
 
     /// <summary>Transactions that clients are asked for in a second, for all callers together.</summary>
-    private const double AskedPerSecond = 5;
+    private const double LookupsPerSecond = 5;
 
     /// <summary>As many at once: a long batch of old ones.</summary>
-    private const int AskedAtOnce = 1_000;
+    private const int LookupBurst = 1_000;
 
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>The stored receipts are only the quickest way to find it.</summary>
-    private static readonly TimeSpan StoredTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>A block that was canonical so lately is not looked at again: a batch looks for each transaction twice.</summary>
-    private static readonly TimeSpan StandsFor = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CanonicalCacheDuration = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
-    private double _mayAsk = AskedAtOnce;
-    private long _countedAt = time.GetTimestamp();
+    private double _tokens = LookupBurst;
+    private long _refilledAt = time.GetTimestamp();
 
     // Null for one that nobody knew.
-    private readonly Dictionary<(ulong ChainId, Hash32 Transaction), (long At, TransactionPlace? Place)> _known = [];
+    private readonly Dictionary<(ulong ChainId, Hash32 Transaction), (long At, TransactionLocation? Place)> _known = [];
 
     /// <summary>The block that has a transaction, and its place there, where it was found lately or the receipts of that block
     /// are stored; else null.</summary>
-    public async Task<TransactionPlace?> FindStoredAsync(RpcCall call, Hash32 transaction)
+    public async Task<TransactionLocation?> FindStoredAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
-        if (Recall(chainId, transaction) is { Place: { } place } last)
+        if (FindCached(chainId, transaction) is { Place: { } location } last)
         {
-            bool stands = time.GetElapsedTime(last.At) < StandsFor;
-            if (!stands && (stands = await grains.GetReader(chainId).GetRank(place.Block.Block) is not null))
-                Remember(chainId, transaction, last.Place);
-            if (stands) return place;
+            bool isCanonical = time.GetElapsedTime(last.At) < CanonicalCacheDuration;
+            if (!isCanonical && (isCanonical = await grains.GetReader(chainId).GetRank(location.Block.Block) is not null))
+                Cache(chainId, transaction, last.Place);
+            if (isCanonical) return location;
         }
 
         return await LocateStoredAsync(grains.GetReceipts(chainId), transaction) is { } hash
-            ? await LookAsync(call, BlockName.Again(hash), transaction) : null;
+            ? await FindInBlockAsync(call, BlockSelector.Known(hash), transaction) : null;
     }
 
     /// <summary>The same, as clients say. Null where nobody knows it, or its block is not stored.</summary>
-    public async Task<TransactionPlace?> AskAsync(RpcCall call, Hash32 transaction)
+    public async Task<TransactionLocation?> FindRemoteAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
-        if (Recall(chainId, transaction) is { Place: null }) return null;
+        if (FindCached(chainId, transaction) is { Place: null }) return null;
         if (!TryTake()) throw new RpcException(RpcError.Busy("transactions are looked for that are not stored here"));
-        Hash32? told = await grains.GetReceipts(chainId).Locate(transaction);
-        TransactionPlace? found = told is { } hash ? await LookAsync(call, BlockName.Of(hash), transaction) : null;
-        if (found is null) Remember(chainId, transaction, null);
+        Hash32? reported = await grains.GetReceipts(chainId).Locate(transaction);
+        TransactionLocation? found = reported is { } hash ? await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) : null;
+        if (found is null) Cache(chainId, transaction, null);
         return found;
     }
 
     /// <summary>Looks for a transaction in the block that is said to have it.</summary>
-    private async Task<TransactionPlace?> LookAsync(RpcCall call, BlockName name, Hash32 transaction)
+    private async Task<TransactionLocation?> FindInBlockAsync(RpcCall call, BlockSelector name, Hash32 transaction)
     {
-        (_, TransactionPlace? place) = await blocks.LookAsync(call, name, payload =>
+        (_, TransactionLocation? location) = await blocks.InspectAsync(call, name, payload =>
         {
             int index = payload.Transactions.Count - 1;
             while (index >= 0 && Keccak256.Hash(payload.Transactions[index]) != transaction) index--;
-            return index < 0 ? (TransactionPlace?)null : new TransactionPlace(BlockLogs.PlaceOf(payload), index);
+            return index < 0 ? (TransactionLocation?)null : new TransactionLocation(BlockLogs.RefOf(payload), index);
         }, isQuick: true);
-        if (place is not null) Remember(call.Chain.ChainId, transaction, place);
-        return place;
+        if (location is not null) Cache(call.Chain.ChainId, transaction, location);
+        return location;
     }
 
-    private (long At, TransactionPlace? Place)? Recall(ulong chainId, Hash32 transaction)
+    private (long At, TransactionLocation? Place)? FindCached(ulong chainId, Hash32 transaction)
     {
         lock (_lock)
         {
-            return _known.TryGetValue((chainId, transaction), out var last) && time.GetElapsedTime(last.At) < AskAgainAfter
+            return _known.TryGetValue((chainId, transaction), out var last) && time.GetElapsedTime(last.At) < RetryAfter
                 ? last : null;
         }
     }
 
-    private void Remember(ulong chainId, Hash32 transaction, TransactionPlace? place)
+    private void Cache(ulong chainId, Hash32 transaction, TransactionLocation? location)
     {
         lock (_lock)
         {
             if (_known.Count >= KnownMax) _known.Clear();
-            _known[(chainId, transaction)] = (time.GetTimestamp(), place);
+            _known[(chainId, transaction)] = (time.GetTimestamp(), location);
         }
     }
 
@@ -104,10 +105,10 @@ internal sealed class OldTransactions(IGrainFactory grains, NamedBlocks blocks, 
     {
         lock (_lock)
         {
-            _mayAsk = Math.Min(AskedAtOnce, _mayAsk + (time.GetElapsedTime(_countedAt).TotalSeconds * AskedPerSecond));
-            _countedAt = time.GetTimestamp();
-            if (_mayAsk < 1) return false;
-            _mayAsk--;
+            _tokens = Math.Min(LookupBurst, _tokens + (time.GetElapsedTime(_refilledAt).TotalSeconds * LookupsPerSecond));
+            _refilledAt = time.GetTimestamp();
+            if (_tokens < 1) return false;
+            _tokens--;
             return true;
         }
     }
@@ -116,7 +117,7 @@ internal sealed class OldTransactions(IGrainFactory grains, NamedBlocks blocks, 
     {
         try
         {
-            return await reader.LocateStored(transaction).WaitAsync(StoredTime, time);
+            return await reader.LocateStored(transaction).WaitAsync(StoreTimeout, time);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

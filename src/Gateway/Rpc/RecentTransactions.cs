@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 
 namespace OpSync.Gateway.Rpc;
 
@@ -9,36 +9,36 @@ namespace OpSync.Gateway.Rpc;
 /// <remarks>Thread-safe. What a block holds is remembered, so that somebody who asks again and again until a transaction is there has each
 /// new block read once.</remarks>
 internal sealed class RecentTransactions(
-    LatestBlocks latest, NamedBlocks blocks, OldTransactions older, GatewaySettings settings)
+    LatestBlocks latest, BlockResolver blocks, OldTransactions older, GatewaySettings settings)
 {
-    private readonly Dictionary<ulong, TransactionMemory> _chains =
-        settings.Chains.ToDictionary(c => c.ChainId, _ => new TransactionMemory(2 * settings.RpcLimits.RecentBlocksMax, 2 * settings.RpcLimits.RecentTransactionsMax));
+    private readonly Dictionary<ulong, BlockTransactionsCache> _chains =
+        settings.Chains.ToDictionary(c => c.ChainId, _ => new BlockTransactionsCache(2 * settings.RpcLimits.RecentBlocksMax, 2 * settings.RpcLimits.RecentTransactionsMax));
 
     /// <summary>Null where no stored block is known to have it.</summary>
-    public async Task<TransactionPlace?> FindAsync(RpcCall call, Hash32 transaction)
+    public async Task<TransactionLocation?> FindAsync(RpcCall call, Hash32 transaction)
     {
         // First where it probably is: to read the newest blocks takes long, and clients answer only so often.
-        TransactionPlace? found = _chains[call.Chain.ChainId].Mentions(transaction)
+        TransactionLocation? found = _chains[call.Chain.ChainId].Contains(transaction)
             ? await FindRecentAsync(call, transaction) ?? await older.FindStoredAsync(call, transaction)
             : await older.FindStoredAsync(call, transaction) ?? await FindRecentAsync(call, transaction);
-        return found ?? await older.AskAsync(call, transaction);
+        return found ?? await older.FindRemoteAsync(call, transaction);
     }
 
-    private async Task<TransactionPlace?> FindRecentAsync(RpcCall call, Hash32 transaction)
+    private async Task<TransactionLocation?> FindRecentAsync(RpcCall call, Hash32 transaction)
     {
-        TransactionMemory memory = _chains[call.Chain.ChainId];
+        BlockTransactionsCache cache = _chains[call.Chain.ChainId];
         BlockId? next = await latest.FindAsync(call.Chain.ChainId);
         int seen = 0;
         for (int depth = 0; next is { } id && depth < settings.RpcLimits.RecentBlocksMax && seen < settings.RpcLimits.RecentTransactionsMax; depth++)
         {
-            BlockTransactions? block = memory.Find(id.Hash);
+            BlockTransactions? block = cache.Find(id.Hash);
             bool isNew = block is null;
-            block ??= await blocks.ReadTransactionsAsync(call, id, memory);
+            block ??= await blocks.ReadTransactionsAsync(call, id, cache);
             if (block is null) return null;
 
             // Another call may have read the block meanwhile.
-            if ((isNew || memory.Mentions(transaction)) && Array.IndexOf(block.Transactions, transaction) is >= 0 and int index)
-                return new TransactionPlace(new ReceiptsPlace(block.Block, block.ReceiptsRoot), index);
+            if ((isNew || cache.Contains(transaction)) && Array.IndexOf(block.Transactions, transaction) is >= 0 and int index)
+                return new TransactionLocation(new ReceiptsBlockRef(block.Block, block.ReceiptsRoot), index);
             seen += block.Transactions.Length;
             next = id.Number == 0 ? null : new BlockId(id.Number - 1, block.ParentHash);
         }
@@ -48,7 +48,7 @@ internal sealed class RecentTransactions(
 }
 
 /// <summary>The block that has a transaction, and its place there.</summary>
-internal readonly record struct TransactionPlace(ReceiptsPlace Block, int Index);
+internal readonly record struct TransactionLocation(ReceiptsBlockRef Block, int Index);
 
 /// <summary>The hashes of a block's transactions.</summary>
 internal sealed record BlockTransactions(BlockId Block, Hash32 ParentHash, Hash32 ReceiptsRoot, Hash32[] Transactions);
@@ -56,11 +56,11 @@ internal sealed record BlockTransactions(BlockId Block, Hash32 ParentHash, Hash3
 /// <summary>Blocks that were read lately, the lowest forgotten first.</summary>
 /// <remarks>Thread-safe.</remarks>
 /// <param name="transactionsMax">Transactions of all of them; one block may have more.</param>
-internal sealed class TransactionMemory(int blocksMax, int transactionsMax)
+internal sealed class BlockTransactionsCache(int blocksMax, int transactionsMax)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<Hash32, BlockTransactions> _blocks = [];
-    private readonly Dictionary<Hash32, int> _mentions = [];   // transaction -> blocks that have it: more than one after a reorganisation
+    private readonly Dictionary<Hash32, int> _referenceCounts = [];   // transaction -> blocks that have it: more than one after a reorganisation
     private int _transactions;
 
     public BlockTransactions? Find(Hash32 block)
@@ -69,9 +69,9 @@ internal sealed class TransactionMemory(int blocksMax, int transactionsMax)
     }
 
     /// <summary>Whether any remembered block has a transaction.</summary>
-    public bool Mentions(Hash32 transaction)
+    public bool Contains(Hash32 transaction)
     {
-        lock (_lock) return _mentions.ContainsKey(transaction);
+        lock (_lock) return _referenceCounts.ContainsKey(transaction);
     }
 
     public void Add(BlockTransactions block)
@@ -80,7 +80,7 @@ internal sealed class TransactionMemory(int blocksMax, int transactionsMax)
         {
             if (!_blocks.TryAdd(block.Block.Hash, block)) return;
             _transactions += block.Transactions.Length;
-            foreach (Hash32 transaction in block.Transactions) CollectionsMarshal.GetValueRefOrAddDefault(_mentions, transaction, out _)++;
+            foreach (Hash32 transaction in block.Transactions) CollectionsMarshal.GetValueRefOrAddDefault(_referenceCounts, transaction, out _)++;
             while (_blocks.Count > 1 && (_blocks.Count > blocksMax || _transactions > transactionsMax))
             {
                 BlockTransactions lowest = _blocks.Values.MinBy(static b => b.Block.Number)!;
@@ -88,7 +88,7 @@ internal sealed class TransactionMemory(int blocksMax, int transactionsMax)
                 _transactions -= lowest.Transactions.Length;
                 foreach (Hash32 transaction in lowest.Transactions)
                 {
-                    if (--CollectionsMarshal.GetValueRefOrAddDefault(_mentions, transaction, out _) == 0) _mentions.Remove(transaction);
+                    if (--CollectionsMarshal.GetValueRefOrAddDefault(_referenceCounts, transaction, out _) == 0) _referenceCounts.Remove(transaction);
                 }
             }
         }

@@ -9,7 +9,7 @@ namespace OpSync.Gateway.Rpc;
 /// <summary>The body of a request, read into memory that is charged as it arrives: who sends slowly holds what came, and nothing else.</summary>
 internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesMax) : IDisposable
 {
-    private readonly ChargedBytes _bytes = new(budget, caller);
+    private readonly BudgetedBuffer _bytes = new(budget, caller);
     private int _length;
 
     internal enum Outcome
@@ -49,25 +49,25 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
     public static (int Status, string Text) Refuse(
         HttpContext context, Outcome outcome, int bytesMax, CallerMetrics metrics, bool isPost = false)
     {
-        string whose = isPost ? "Post" : "";
+        string prefix = isPost ? "Post" : "";
         switch (outcome)
         {
             case Outcome.TooLong:
-                metrics.Refused(whose + nameof(RpcLimits.BodyBytesMax));
+                metrics.Refused(prefix + nameof(RpcLimits.BodyBytesMax));
                 return (StatusCodes.Status413PayloadTooLarge, $"The body is larger than {bytesMax} bytes.");
             case Outcome.NoRoom:
                 metrics.Refused(nameof(RpcLimits.BodiesBytesMax));
                 context.Response.Headers.RetryAfter = "1";
                 return (StatusCodes.Status503ServiceUnavailable, "More bodies come in than are held at a time; try again.");
             default:
-                metrics.Refused(whose + nameof(RpcLimits.BodyTimeout));
+                metrics.Refused(prefix + nameof(RpcLimits.BodyTimeout));
                 context.Response.Headers.Connection = "close";   // else the server would wait for the rest
                 return (StatusCodes.Status408RequestTimeout, "The body did not come in time.");
         }
     }
 
     /// <summary>Charges the caller for what is made of the body and lives as long as it.</summary>
-    public bool TryCharge(long bytes) => _bytes.TryCharge(bytes);
+    public bool TryReserve(long bytes) => _bytes.TryReserve(bytes);
 
     public void Dispose() => _bytes.Dispose();
 

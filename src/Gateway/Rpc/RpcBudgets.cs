@@ -11,17 +11,17 @@ internal sealed class RpcBudgets
     {
         RpcLimits limits = settings.RpcLimits;
         Bodies = new CallerBudget(limits.BodiesBytesMax, limits.CallerBodiesBytesMax);
-        Answers = new CallerBudget(() => (settings.RpcLimits.AnswersBytesMax, limits.CallerAnswersBytesMax));
-        Sockets = new LastingPlaces(
+        Responses = new CallerBudget(() => (settings.RpcLimits.AnswersBytesMax, limits.CallerAnswersBytesMax));
+        Sockets = new StreamSlots(
             "WebSockets", nameof(RpcLimits.SocketsMax), limits.SocketsMax, limits.CallerSocketsMax, metrics);
         metrics.Watch(nameof(RpcLimits.BodiesBytesMax), () => Bodies.Used, () => limits.BodiesBytesMax);
-        metrics.Watch(nameof(RpcLimits.AnswersBytesMax), () => Answers.Used, () => settings.RpcLimits.AnswersBytesMax);
+        metrics.Watch(nameof(RpcLimits.AnswersBytesMax), () => Responses.Used, () => settings.RpcLimits.AnswersBytesMax);
         metrics.Watch(nameof(RpcLimits.SocketsMax), () => Sockets.Used, () => limits.SocketsMax);
     }
 
     public CallerBudget Bodies { get; }
 
-    public CallerBudget Answers { get; }
+    public CallerBudget Responses { get; }
 
-    public LastingPlaces Sockets { get; }
+    public StreamSlots Sockets { get; }
 }

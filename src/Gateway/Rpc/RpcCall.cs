@@ -14,7 +14,7 @@ internal sealed record RpcCall(GatewayChain Chain, string Method, JsonElement Pa
 {
     /// <summary>Called once all of the result has found room. Without room the call is made again, and has to give the
     /// same.</summary>
-    public Action? Taken { get; set; }
+    public Action? OnBuffered { get; set; }
 
     public JsonElement this[int index] =>
         Parameters.ValueKind == JsonValueKind.Array && Parameters.GetArrayLength() > index ? Parameters[index] : default;

@@ -10,7 +10,7 @@ namespace OpSync.Gateway.Rpc;
 
 /// <summary>JSON-RPC over HTTP: reads the body within its limits, has it answered, and keeps what all requests hold in memory bounded.</summary>
 internal sealed class RpcEndpoint(
-    RpcServer server, SocketServer sockets, GatewayChains chains, GatewaySettings settings, RpcBudgets budgets, CallerRates rates,
+    RpcServer server, SocketServer sockets, GatewayChains chains, GatewaySettings settings, RpcBudgets budgets, CallerRateLimiter rates,
     TimeProvider time, CallerMetrics metrics)
 {
     /// <summary>Chains that a refusal names.</summary>
@@ -44,11 +44,11 @@ internal sealed class RpcEndpoint(
             return;
         }
 
-        RpcRights rights = new(context);
+        RpcPermissions permissions = new(context);
 
         // Only administrators post payloads; all other calls are short.
         bool maybeLong = context.Request.ContentLength is not { } length || length > settings.RpcLimits.BodyBytesMax;
-        bool isLong = maybeLong && await rights.IsAdminAsync();
+        bool isLong = maybeLong && await permissions.IsAdminAsync();
         Caller id = Caller.Of(context);
         using RequestBody body =
             new(budgets.Bodies, id, isLong ? settings.RpcLimits.PostBodyBytesMax : settings.RpcLimits.BodyBytesMax);
@@ -56,29 +56,29 @@ internal sealed class RpcEndpoint(
 
         long start = time.GetTimestamp();
         ValueTask<bool> TakeAsync() => rates.TakeAsync(context, settings.RpcLimits.BatchWaitMax - time.GetElapsedTime(start));
-        RpcCaller caller = new(id, rights.MayChangeAsync, TakeAsync, rates.RateOf(id), context.RequestAborted);
-        await AnswerAsync(context, chain, body, caller);
+        RpcCaller caller = new(id, permissions.MayChangeAsync, TakeAsync, rates.RateOf(id), context.RequestAborted);
+        await RespondAsync(context, chain, body, caller);
     }
 
-    private async Task AnswerAsync(HttpContext context, GatewayChain chain, RequestBody body, RpcCaller caller)
+    private async Task RespondAsync(HttpContext context, GatewayChain chain, RequestBody body, RpcCaller caller)
     {
         HttpResponse response = context.Response;
-        using AnswerBuffer answer = new(budgets.Answers, caller.Id, settings.RpcLimits.ResponseBytesMax, response.Body);
+        using ResponseBuffer buffer = new(budgets.Responses, caller.Id, settings.RpcLimits.ResponseBytesMax, response.Body);
         response.ContentType = "application/json";
         try
         {
-            await server.AnswerAsync(chain, body, answer, caller);
-            if (!answer.HasSent && answer.Length == 0)
+            await server.HandleAsync(chain, body, buffer, caller);
+            if (!buffer.HasSent && buffer.Length == 0)
             {
                 response.ContentType = null;
                 response.StatusCode = StatusCodes.Status204NoContent;
                 return;
             }
 
-            if (!answer.HasSent) response.ContentLength = answer.Length;
-            await answer.SendAsync(context.RequestAborted);
+            if (!buffer.HasSent) response.ContentLength = buffer.Length;
+            await buffer.SendAsync(context.RequestAborted);
         }
-        catch (OperationCanceledException) when (answer.HasSent)
+        catch (OperationCanceledException) when (buffer.HasSent)
         {
             // It took too long, or its caller went. What was begun must not look complete.
             if (context.Features.Get<IHttpRequestTimeoutFeature>()?.RequestTimeoutToken.IsCancellationRequested == true)

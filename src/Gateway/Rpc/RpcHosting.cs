@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpSync.Codec.Receipts;
-using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Heads;
 using OpSync.Gateway.Rpc.Filters;
 using OpSync.Gateway.Rpc.Logs;
@@ -12,6 +11,7 @@ using OpSync.Gateway.Rpc.Methods;
 using OpSync.Gateway.Rpc.Sockets;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc;
 
@@ -25,36 +25,36 @@ public static class RpcHosting
     public static IServiceCollection AddOpSyncRpc(this IServiceCollection services)
     {
         services.TryAddSingleton(TimeProvider.System);
-        services.TryAddSingleton(new ReceiptMemory(ReceiptBytes));   // or that of a silo in this process
+        services.TryAddSingleton(new ReceiptCache(ReceiptBytes));   // or that of a silo in this process
         services.TryAddSingleton<CallerMetrics>();
-        services.TryAddSingleton<CallerRates>();
+        services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();
-        services.TryAddSingleton<Reports>();
-        services.AddSingleton<HeadViews>();
+        services.TryAddSingleton<GrainReportReader>();
+        services.AddSingleton<HeadsReportCache>();
         services.AddSingleton<HeadFeeds>();
-        services.AddHostedService<SourceOffers>();
+        services.AddHostedService<GatewaySourcePublisher>();
         services.AddSingleton<RpcBudgets>();
         services.AddSingleton<GenesisBlocks>();
         services.AddSingleton<LatestBlocks>();
-        services.AddSingleton<NamedBlocks>();
+        services.AddSingleton<BlockResolver>();
         services.AddSingleton<OldTransactions>();
         services.AddSingleton<RecentTransactions>();
         services.AddSingleton<BlockLogs>();
         services.AddSingleton<DepositReceipts>();
         services.AddSingleton<LogSearch>();
         services.AddSingleton<ReceiptMethods>();
-        services.AddSingleton<StateBlocks>();
+        services.AddSingleton<StateResolver>();
         services.AddSingleton<StateMethods>();
-        services.AddSingleton<FilterBook>();
+        services.AddSingleton<FilterRegistry>();
         services.AddSingleton<FilterMethods>();
         services.AddSingleton<FeeMethods>();
         services.AddSingleton<EthMethods>();
         services.AddSingleton<OptimismMethods>();
-        services.AddSingleton<PeerChanges>();
+        services.AddSingleton<PeerAdminMethods>();
         services.AddSingleton<PeerMethods>();
         services.AddSingleton<AdminMethods>();
         services.AddSingleton<SubscriptionMethods>();
-        services.AddSingleton<BatchAhead>();
+        services.AddSingleton<BatchReceiptPrefetcher>();
         services.AddSingleton<RpcServer>();
         services.AddSingleton<SocketServer>();
         services.AddSingleton<RpcEndpoint>();

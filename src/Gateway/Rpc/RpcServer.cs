@@ -9,13 +9,13 @@ namespace OpSync.Gateway.Rpc;
 /// <summary>JSON-RPC 2.0: takes a request apart, calls the methods one after the other and puts the answers together.</summary>
 internal sealed class RpcServer(
     EthMethods eth, OptimismMethods optimism, PeerMethods peers, AdminMethods admin, SubscriptionMethods subscriptions,
-    BatchAhead ahead,
+    BatchReceiptPrefetcher prefetcher,
     GatewaySettings settings, TimeProvider time, CallerMetrics metrics,
     ILogger<RpcServer> log)
 {
     private const int MethodLengthMax = 128;
     private const int IdLengthMax = 256;
-    private const string Answers = "answers are under way";
+    private const string ResponsesBusyText = "answers are under way";
 
     /// <summary>Times that a call is made whose blocks the chain leaves meanwhile.</summary>
     private const int TriesMax = 3;
@@ -24,14 +24,14 @@ internal sealed class RpcServer(
     /// arrive.</summary>
     private const double TimeShare = 0.6;
 
-    private static readonly RpcError Late = RpcError.NotNow("the calls before this one took all the time of the request");
+    private static readonly RpcError Late = RpcError.TryAgain("the calls before this one took all the time of the request");
 
     /// <summary>Bytes of a row in the parser's table.</summary>
     private const int TokenBytes = 12;
 
-    /// <param name="answer">Where the answer goes; of a long batch the beginning is sent before the end is made. Nothing where there is
+    /// <param name="response">Where the answer goes; of a long batch the beginning is sent before the end is made. Nothing where there is
     /// no answer to give.</param>
-    public async Task AnswerAsync(GatewayChain chain, RequestBody body, AnswerBuffer answer, RpcCaller caller)
+    public async Task HandleAsync(GatewayChain chain, RequestBody body, ResponseBuffer response, RpcCaller caller)
     {
         RpcError? fault = RpcText.FindFault(body.Content.Span, settings.RpcLimits.DepthMax, out int tokens);
         if (fault is null && tokens > settings.RpcLimits.TokensMax)
@@ -40,7 +40,7 @@ internal sealed class RpcServer(
             fault = RpcError.InvalidRequest($"it has more than {settings.RpcLimits.TokensMax} values and names");
         }
 
-        if (fault is null && !body.TryCharge(Math.Max(0, ((long)tokens * TokenBytes) - ChargedBytes.OwnBytes)))
+        if (fault is null && !body.TryReserve(Math.Max(0, ((long)tokens * TokenBytes) - BudgetedBuffer.UnbudgetedBytes)))
         {
             metrics.Refused(nameof(RpcLimits.BodiesBytesMax));
             fault = RpcError.Busy("requests are taken apart");
@@ -48,28 +48,28 @@ internal sealed class RpcServer(
 
         if (fault is not null)
         {
-            WriteError(answer, default, fault);
+            WriteError(response, default, fault);
             return;
         }
 
         // It was read through once; there is nothing left to throw for.
         using JsonDocument document = JsonDocument.Parse(body.Content, new JsonDocumentOptions { MaxDepth = settings.RpcLimits.DepthMax });
         JsonElement request = document.RootElement;
-        if (request.ValueKind != JsonValueKind.Array) await AnswerOneAsync(chain, request, answer, caller, caller.IsCounted);
-        else await AnswerBatchAsync(chain, request, answer, caller);
+        if (request.ValueKind != JsonValueKind.Array) await HandleOneAsync(chain, request, response, caller, caller.IsCounted);
+        else await HandleBatchAsync(chain, request, response, caller);
     }
 
-    private async Task AnswerBatchAsync(GatewayChain chain, JsonElement batch, AnswerBuffer answer, RpcCaller caller)
+    private async Task HandleBatchAsync(GatewayChain chain, JsonElement batch, ResponseBuffer response, RpcCaller caller)
     {
         int count = batch.GetArrayLength();
         if (count == 0 || count > settings.RpcLimits.BatchMax)
         {
             if (count > 0) metrics.Refused(nameof(RpcLimits.BatchMax));
-            WriteError(answer, default, RpcError.InvalidRequest(count == 0 ? "empty batch" : $"{count} calls in a batch are more than {settings.RpcLimits.BatchMax}"));
+            WriteError(response, default, RpcError.InvalidRequest(count == 0 ? "empty batch" : $"{count} calls in a batch are more than {settings.RpcLimits.BatchMax}"));
             return;
         }
 
-        bool isCounted = caller.IsCounted, isAnswered = false;
+        bool isCounted = caller.IsCounted, hasResponse = false;
         long started = time.GetTimestamp();
         int index = 0;
         foreach (JsonElement request in batch.EnumerateArray())
@@ -77,24 +77,24 @@ internal sealed class RpcServer(
             caller.Aborted.ThrowIfCancellationRequested();
             bool isLate = caller.Subscriptions is null
                 && time.GetElapsedTime(started) > settings.Limits.RequestTimeout * TimeShare;
-            if (index++ % BatchAhead.CallsMax == 0 && !isLate) await ahead.ReadAsync(chain, batch, index - 1, caller);
+            if (index++ % BatchReceiptPrefetcher.CallsMax == 0 && !isLate) await prefetcher.ReadAsync(chain, batch, index - 1, caller);
 
             // What waits for its caller takes no room that the next result may wait for, and leaves room for an error.
-            if (answer.Length > AnswerBuffer.SendAt) await answer.SendAsync(caller.Aborted);
-            int before = answer.Length;
-            Append(answer, isAnswered ? ","u8 : "["u8);
-            int at = answer.Length;
-            await AnswerOneAsync(chain, request, answer, caller, isCounted, isLate);
+            if (response.Length > ResponseBuffer.SendAt) await response.SendAsync(caller.Aborted);
+            int before = response.Length;
+            Append(response, hasResponse ? ","u8 : "["u8);
+            int at = response.Length;
+            await HandleOneAsync(chain, request, response, caller, isCounted, isLate);
             isCounted = false;
-            if (answer.Length == at) answer.CutBack(before);   // a notification
-            else isAnswered = true;
+            if (response.Length == at) response.Truncate(before);   // a notification
+            else hasResponse = true;
         }
 
-        if (isAnswered) Append(answer, "]"u8);
+        if (hasResponse) Append(response, "]"u8);
     }
 
-    private async Task AnswerOneAsync(
-        GatewayChain chain, JsonElement request, AnswerBuffer answer, RpcCaller caller, bool isCounted,
+    private async Task HandleOneAsync(
+        GatewayChain chain, JsonElement request, ResponseBuffer response, RpcCaller caller, bool isCounted,
         bool isLate = false)
     {
         RpcError? error = FindFault(request, out JsonElement id);
@@ -102,51 +102,51 @@ internal sealed class RpcServer(
         if (!isCounted && !await caller.TakeToken())
         {
             if (error is null && id.ValueKind == JsonValueKind.Undefined) return;
-            error = RpcError.TooOften(caller.Rate);
+            error = RpcError.RateLimited(caller.Rate);
         }
 
         if (error is null)
         {
-            int start = answer.Length;
-            error = await WriteResultAsync(chain, request, id, answer, caller);
-            for (int tries = 1; error == RpcError.Moved && tries < TriesMax; tries++)
+            int start = response.Length;
+            error = await WriteResultAsync(chain, request, id, response, caller);
+            for (int tries = 1; error == RpcError.Reorged && tries < TriesMax; tries++)
             {
-                answer.CutBack(start);
-                error = await WriteResultAsync(chain, request, id, answer, caller);
+                response.Truncate(start);
+                error = await WriteResultAsync(chain, request, id, response, caller);
             }
 
-            if (answer.Lacking is > 0 and int size)
+            if (response.RequiredBytes is > 0 and int size)
             {
-                answer.CutBack(start);
-                bool hasRoom = await answer.ReserveAsync(size, settings.RpcLimits.TurnTimeout, time, caller.Aborted);
-                if (!hasRoom) metrics.Refused(nameof(RpcLimits.AnswersBytesMax));
-                else error = await WriteResultAsync(chain, request, id, answer, caller);
-                if (!hasRoom || answer.Lacking > 0) error = RpcError.Busy(Answers);
+                response.Truncate(start);
+                bool isReserved = await response.ReserveAsync(size, settings.RpcLimits.TurnTimeout, time, caller.Aborted);
+                if (!isReserved) metrics.Refused(nameof(RpcLimits.AnswersBytesMax));
+                else error = await WriteResultAsync(chain, request, id, response, caller);
+                if (!isReserved || response.RequiredBytes > 0) error = RpcError.Busy(ResponsesBusyText);
             }
 
             if (error == RpcError.TooLarge) metrics.Refused(nameof(RpcLimits.ResponseBytesMax));
 
             // Without an id nobody waits for the answer.
-            if (error is not null || id.ValueKind == JsonValueKind.Undefined) answer.CutBack(start);
+            if (error is not null || id.ValueKind == JsonValueKind.Undefined) response.Truncate(start);
             if (id.ValueKind == JsonValueKind.Undefined) return;
         }
 
-        if (error is not null) WriteError(answer, id, error);
+        if (error is not null) WriteError(response, id, error);
     }
 
     /// <summary>Calls the method and writes the answer, if there is no error.</summary>
-    private async Task<RpcError?> WriteResultAsync(GatewayChain chain, JsonElement request, JsonElement id, AnswerBuffer answer, RpcCaller caller)
+    private async Task<RpcError?> WriteResultAsync(GatewayChain chain, JsonElement request, JsonElement id, ResponseBuffer response, RpcCaller caller)
     {
         string method = request.GetProperty("method"u8).GetString()!;
         request.TryGetProperty("params"u8, out JsonElement parameters);
         try
         {
-            using Utf8JsonWriter writer = new(answer, new JsonWriterOptions { SkipValidation = true });
+            using Utf8JsonWriter writer = new(response, new JsonWriterOptions { SkipValidation = true });
             writer.WriteStartObject();
             writer.WriteString("jsonrpc"u8, "2.0"u8);
             WriteId(writer, id);
             writer.WritePropertyName("result"u8);
-            RpcCall call = new(chain, method, parameters, writer, answer.Room, caller);
+            RpcCall call = new(chain, method, parameters, writer, response.RemainingBytes, caller);
             if (await CallAsync(call) is { } error)
             {
                 writer.Reset();   // else disposal would write it out
@@ -155,11 +155,11 @@ internal sealed class RpcServer(
 
             writer.WriteEndObject();
             writer.Flush();
-            if (answer.Room == 0) return RpcError.TooLarge;
-            if (answer.Lacking == 0) call.Taken?.Invoke();
+            if (response.RemainingBytes == 0) return RpcError.TooLarge;
+            if (response.RequiredBytes == 0) call.OnBuffered?.Invoke();
             return null;
         }
-        catch (AnswerTooLongException)
+        catch (ResponseTooLargeException)
         {
             return RpcError.TooLarge;
         }
@@ -171,16 +171,16 @@ internal sealed class RpcServer(
         {
             if (call.Parameters.ValueKind is not (JsonValueKind.Array or JsonValueKind.Undefined or JsonValueKind.Null))
                 throw RpcException.InvalidParameters("parameters are given by position, in an array");
-            bool isServed = PlainMethods.TryAnswer(call) || await eth.TryAnswerAsync(call)
-                || await subscriptions.TryAnswerAsync(call) || await optimism.TryAnswerAsync(call)
-                || await peers.TryAnswerAsync(call) || await admin.TryAnswerAsync(call);
+            bool isServed = NodeInfoMethods.TryHandle(call) || await eth.TryHandleAsync(call)
+                || await subscriptions.TryHandleAsync(call) || await optimism.TryHandleAsync(call)
+                || await peers.TryHandleAsync(call) || await admin.TryHandleAsync(call);
             return isServed ? null : RpcError.UnknownMethod(call.Method);
         }
         catch (RpcException e)
         {
             return e.Error;
         }
-        catch (Exception e) when (e is not (OperationCanceledException or AnswerTooLongException) || (e is OperationCanceledException && !call.Caller.Aborted.IsCancellationRequested))
+        catch (Exception e) when (e is not (OperationCanceledException or ResponseTooLargeException) || (e is OperationCanceledException && !call.Caller.Aborted.IsCancellationRequested))
         {
             // Whatever failed behind a method fails this call and no other.
             RpcLog.CallFailed(log, call.Method, call.Chain.ChainId, e);
@@ -206,9 +206,9 @@ internal sealed class RpcServer(
             : RpcError.InvalidRequest($"the method is no string of 1 to {MethodLengthMax} characters");
     }
 
-    private static void WriteError(AnswerBuffer answer, JsonElement id, RpcError error)
+    private static void WriteError(ResponseBuffer response, JsonElement id, RpcError error)
     {
-        using Utf8JsonWriter writer = new(answer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        using Utf8JsonWriter writer = new(response, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
         writer.WriteStartObject();
         writer.WriteString("jsonrpc"u8, "2.0"u8);
         WriteId(writer, id);
@@ -226,9 +226,9 @@ internal sealed class RpcServer(
         else id.WriteTo(writer);
     }
 
-    private static void Append(AnswerBuffer answer, ReadOnlySpan<byte> text)
+    private static void Append(ResponseBuffer response, ReadOnlySpan<byte> text)
     {
-        text.CopyTo(answer.GetSpan(text.Length));
-        answer.Advance(text.Length);
+        text.CopyTo(response.GetSpan(text.Length));
+        response.Advance(text.Length);
     }
 }

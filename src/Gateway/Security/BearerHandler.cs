@@ -13,7 +13,7 @@ namespace OpSync.Gateway.Security;
 /// <summary>Reads <c>Authorization: Bearer</c>, or the key that <see cref="PathKeys"/> found. What a caller without either may do
 /// depends on the settings: on a gateway without credentials everything, but only directly from this machine.</summary>
 internal sealed class BearerHandler(
-    IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs, UrlEncoder encoder, GatewaySettings settings, TokenBook tokens)
+    IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs, UrlEncoder encoder, GatewaySettings settings, TokenRegistry tokens)
     : AuthenticationHandler<AuthenticationSchemeOptions>(options, logs, encoder)
 {
     public const string SchemeName = "Bearer";

@@ -7,20 +7,20 @@ namespace OpSync.Gateway.Security;
 
 /// <summary>Whom limits count: a token, or else an address. One of a fixed number of places, so that no flood of addresses grows a
 /// table; who shares a place by chance shares its limits.</summary>
-/// <param name="Place">Below <see cref="PlacesMax"/> without a token, at or above it with one.</param>
-internal readonly record struct Caller(int Place)
+/// <param name="Bucket">Below <see cref="BucketsMax"/> without a token, at or above it with one.</param>
+internal readonly record struct Caller(int Bucket)
 {
     /// <summary>Places of callers without a token, and again of those with one.</summary>
-    public const int PlacesMax = 4_096;
+    public const int BucketsMax = 4_096;
 
     /// <summary>True if the caller proved a token.</summary>
-    public bool HasToken => Place >= PlacesMax;
+    public bool HasToken => Bucket >= BucketsMax;
 
     /// <summary>The caller of a request, once authentication has run.</summary>
     public static Caller Of(HttpContext context)
     {
-        if (context.User.FindFirst(BearerHandler.NameClaim) is { } name) return new Caller(PlacesMax + (name.Value.GetHashCode(StringComparison.Ordinal) & (PlacesMax - 1)));
-        return new Caller(Hash(context.Connection.RemoteIpAddress) & (PlacesMax - 1));
+        if (context.User.FindFirst(BearerHandler.NameClaim) is { } name) return new Caller(BucketsMax + (name.Value.GetHashCode(StringComparison.Ordinal) & (BucketsMax - 1)));
+        return new Caller(Hash(context.Connection.RemoteIpAddress) & (BucketsMax - 1));
     }
 
     /// <summary>True if the caller may do what the policy asks for.</summary>

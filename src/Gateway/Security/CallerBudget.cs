@@ -9,10 +9,10 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
 {
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<Caller, Part> _parts = [];   // of those who hold something, or wait
+    private readonly Dictionary<Caller, Share> _shares = [];   // of those who hold something, or wait
     private readonly List<Waiter> _waiters = [];
     private long _used;
-    private long _turns;
+    private long _lastTicket;
 
     /// <param name="total">All there is.</param>
     /// <param name="perCaller">The part of one caller.</param>
@@ -24,11 +24,11 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
     public long Used => Interlocked.Read(ref _used);
 
     /// <summary>The most that was held at a time so far.</summary>
-    public long Most { get; private set; }
+    public long Peak { get; private set; }
 
     public long HeldBy(Caller caller)
     {
-        lock (_lock) return _parts.GetValueOrDefault(caller)?.Held ?? 0;
+        lock (_lock) return _shares.GetValueOrDefault(caller)?.Held ?? 0;
     }
 
     /// <summary>Takes room if there is some now.</summary>
@@ -38,14 +38,14 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         if (amount == 0) return true;
         lock (_lock)
         {
-            Part part = PartOf(caller);
-            if (Fits(part, amount))
+            Share share = ShareOf(caller);
+            if (Fits(share, amount))
             {
-                Take(part, amount);
+                Take(share, amount);
                 return true;
             }
 
-            Forget(part);
+            RemoveIfIdle(share);
             return false;
         }
     }
@@ -57,27 +57,27 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
     /// <summary>Waits for room for some time.</summary>
     /// <returns>The room, to be disposed of; null where there was none in time.</returns>
     public async ValueTask<Lease?> TakeAsync(
-        Caller caller, long amount, TimeSpan patience, TimeProvider time, CancellationToken cancellationToken)
+        Caller caller, long amount, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         Lease lease = new(this, caller, Math.Min(amount, limits().PerCaller));
         if (lease.Amount == 0) return lease;
         Waiter waiter;
         lock (_lock)
         {
-            Part part = PartOf(caller);
-            if (Fits(part, lease.Amount))
+            Share share = ShareOf(caller);
+            if (Fits(share, lease.Amount))
             {
-                Take(part, lease.Amount);
+                Take(share, lease.Amount);
                 return lease;
             }
 
-            waiter = new Waiter(part, lease.Amount);
+            waiter = new Waiter(share, lease.Amount);
             _waiters.Add(waiter);
         }
 
         try
         {
-            await waiter.Task.WaitAsync(patience, time, cancellationToken);
+            await waiter.Task.WaitAsync(timeout, time, cancellationToken);
             return lease;
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
@@ -86,7 +86,7 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
             lock (_lock)
             {
                 isGranted = !_waiters.Remove(waiter);
-                Forget(waiter.Part);
+                RemoveIfIdle(waiter.Share);
             }
 
             if (e is TimeoutException) return isGranted ? lease : null;
@@ -100,45 +100,45 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         if (amount == 0) return;
         lock (_lock)
         {
-            Part part = _parts[caller];
+            Share share = _shares[caller];
             _used -= amount;
-            part.Held -= amount;
-            while (_waiters.Count > 0 && _waiters.Where(w => Fits(w.Part, w.Amount)).MinBy(static w => w.Part.Turn) is { } next)
+            share.Held -= amount;
+            while (_waiters.Count > 0 && _waiters.Where(w => Fits(w.Share, w.Amount)).MinBy(static w => w.Share.Ticket) is { } next)
             {
                 _waiters.Remove(next);
-                Take(next.Part, next.Amount);
+                Take(next.Share, next.Amount);
                 next.SetResult();
             }
 
-            Forget(part);
+            RemoveIfIdle(share);
         }
     }
 
-    private Part PartOf(Caller caller)
+    private Share ShareOf(Caller caller)
     {
-        if (!_parts.TryGetValue(caller, out Part? part)) _parts[caller] = part = new Part(caller) { Turn = ++_turns };
-        return part;
+        if (!_shares.TryGetValue(caller, out Share? share)) _shares[caller] = share = new Share(caller) { Ticket = ++_lastTicket };
+        return share;
     }
 
     /// <remarks>Nobody gets the last part but for little: a few callers who give nothing back leave it to the others.</remarks>
-    private bool Fits(Part part, long amount)
+    private bool Fits(Share share, long amount)
     {
         (long total, long perCaller) = limits();
-        long little = total / 64 * 2, kept = Math.Min(total / 64 * 8, total - perCaller);
-        return part.Held + amount <= perCaller && _used + amount <= total - (part.Held + amount <= little ? 0 : kept);
+        long smallLimit = total / 64 * 2, reserve = Math.Min(total / 64 * 8, total - perCaller);
+        return share.Held + amount <= perCaller && _used + amount <= total - (share.Held + amount <= smallLimit ? 0 : reserve);
     }
 
-    private void Take(Part part, long amount)
+    private void Take(Share share, long amount)
     {
         _used += amount;
-        part.Held += amount;
-        part.Turn = ++_turns;
-        Most = Math.Max(Most, _used);
+        share.Held += amount;
+        share.Ticket = ++_lastTicket;
+        Peak = Math.Max(Peak, _used);
     }
 
-    private void Forget(Part part)
+    private void RemoveIfIdle(Share share)
     {
-        if (part.Held == 0 && !_waiters.Exists(w => w.Part == part)) _parts.Remove(part.Caller);
+        if (share.Held == 0 && !_waiters.Exists(w => w.Share == share)) _shares.Remove(share.Caller);
     }
 
     /// <summary>Room that is held until disposal.</summary>
@@ -155,19 +155,19 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         }
     }
 
-    private sealed class Part(Caller caller)
+    private sealed class Share(Caller caller)
     {
         public Caller Caller => caller;
 
         public long Held { get; set; }
 
         /// <summary>When the caller last came or got something: of those who wait, the lowest is next.</summary>
-        public long Turn { get; set; }
+        public long Ticket { get; set; }
     }
 
-    private sealed class Waiter(Part part, long amount) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Waiter(Share share, long amount) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
-        public Part Part => part;
+        public Share Share => share;
 
         public long Amount => amount;
     }

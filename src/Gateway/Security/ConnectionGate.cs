@@ -8,11 +8,11 @@ namespace OpSync.Gateway.Security;
 /// server's own limit is one of each address.</summary>
 internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan s_toldAgainAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_logInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
     private int _open;
-    private long? _toldAt;
+    private long? _loggedAt;
 
     /// <summary>Has a connection served, or closed.</summary>
     public ConnectionDelegate Before(ConnectionDelegate next) => connection => RunAsync(next, connection);
@@ -29,7 +29,7 @@ internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeP
 
             metrics.Refused(nameof(GatewayLimits.ConnectionsMax));
             connection.Abort();
-            Tell();
+            LogLimitReached();
         }
         finally
         {
@@ -37,12 +37,12 @@ internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeP
         }
     }
 
-    private void Tell()
+    private void LogLimitReached()
     {
         lock (_lock)
         {
-            if (_toldAt is { } at && time.GetElapsedTime(at) < s_toldAgainAfter) return;
-            _toldAt = time.GetTimestamp();
+            if (_loggedAt is { } at && time.GetElapsedTime(at) < s_logInterval) return;
+            _loggedAt = time.GetTimestamp();
         }
 
         Log.ConnectionsFull(log, max());

@@ -14,8 +14,8 @@ internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
 
     public Task InvokeAsync(HttpContext context)
     {
-        string meant = context.Request.Headers[IdentityHeader].ToString();
-        if (meant.Length > 0 && settings.Identity is { } own && own != meant)
+        string expected = context.Request.Headers[IdentityHeader].ToString();
+        if (expected.Length > 0 && settings.Identity is { } own && own != expected)
         {
             return Problem.WriteAsync(
                 context, StatusCodes.Status421MisdirectedRequest, "wrong-service",
@@ -23,10 +23,10 @@ internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
                     + "--gateway URL.");
         }
 
-        if (settings.Hosts.Count == 0 || IsTaken(context.Request.Host.Host)) return next(context);
+        if (settings.Hosts.Count == 0 || IsAllowed(context.Request.Host.Host)) return next(context);
         return Problem.WriteAsync(
             context, StatusCodes.Status421MisdirectedRequest, "wrong-host", "This gateway does not answer to that host name; the setting http.hosts has those it does.");
     }
 
-    private bool IsTaken(string host) => IPAddress.TryParse(host, out _) || LocalGuard.IsLoopback(host) || settings.Hosts.Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase);
+    private bool IsAllowed(string host) => IPAddress.TryParse(host, out _) || LocalGuard.IsLoopback(host) || settings.Hosts.Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase);
 }

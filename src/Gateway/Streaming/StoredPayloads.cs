@@ -10,7 +10,7 @@ namespace OpSync.Gateway.Streaming;
 internal static class StoredPayloads
 {
     /// <summary>What is looked for in a block.</summary>
-    public delegate T Look<out T>(ExecutionPayloadView payload);
+    public delegate T Inspector<out T>(ExecutionPayloadView payload);
 
     /// <summary>Bytes of a block's SSZ.</summary>
     public static int Measure(StoredPayload block)
@@ -26,14 +26,14 @@ internal static class StoredPayloads
         if (fault != SnappyFault.None || written != target.Length) throw Damaged(block, fault.ToString());
     }
 
-    public static T Read<T>(ChainSpec chain, StoredPayload block, Look<T> look)
+    public static T Read<T>(ChainSpec chain, StoredPayload block, Inspector<T> inspect)
     {
         byte[] ssz = [];
         try
         {
             return PayloadResponse.TryUnpack(
                 block.Wire, chain.VersionAt(block.Timestamp), out ExecutionPayloadView payload, out ssz)
-                ? look(payload) : throw Damaged(block, "its payload cannot be read");
+                ? inspect(payload) : throw Damaged(block, "its payload cannot be read");
         }
         finally
         {

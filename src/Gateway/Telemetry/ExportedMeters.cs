@@ -16,7 +16,7 @@ internal static class ExportedMeters
 
     /// <summary>The same for what is measured of each node: four times as many as there can be at a time, since removed ones
     /// count until the process ends.</summary>
-    public const int NodeSeriesMax = 4 * INodeBookGrain.NodesMax;
+    public const int NodeSeriesMax = 4 * INodeRegistryGrain.NodesMax;
 
     private const string Orleans = "Microsoft.Orleans";
 

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using OpSync.Contracts;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
-using OpSync.Contracts.Watching;
-using OpSync.Gateway.Endpoints;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Telemetry;
 
@@ -15,14 +15,14 @@ internal sealed class FleetMetrics : IDisposable
 
     private readonly Meter _meter = new("OpSync.Gateway");
     private readonly GatewayChains _chains;
-    private readonly Reports _reports;
-    private readonly Verdicts _verdicts;
+    private readonly GrainReportReader _reports;
+    private readonly HealthSummaryCache _healthCache;
     private volatile IReadOnlyList<NodeReport> _nodes = [];
-    private volatile Verdict? _verdict;
+    private volatile HealthSummary? _health;
 
-    public FleetMetrics(GatewayChains chains, Reports reports, Verdicts verdicts)
+    public FleetMetrics(GatewayChains chains, GrainReportReader reports, HealthSummaryCache healthCache)
     {
-        (_chains, _reports, _verdicts) = (chains, reports, verdicts);
+        (_chains, _reports, _healthCache) = (chains, reports, healthCache);
         Node("lag", "s", "Age of the node's newest block.", static n => n.LagSeconds);
         Node("behind", "{block}", "Blocks between the node's newest one and the newest one known.", static n => n.Behind);
         Node("block.duration", "s", "Time that the client takes to execute a block, lately.", static n => n.BlockSeconds);
@@ -40,17 +40,17 @@ internal sealed class FleetMetrics : IDisposable
             "{node}", "Nodes that are kept at the tip, by state.");
         _meter.CreateObservableGauge(
             "opsync.ok",
-            () => _verdict is { } verdict ? [new Measurement<int>(verdict.Ok ? 1 : 0)] : Array.Empty<Measurement<int>>(),
+            () => _health is { } health ? [new Measurement<int>(health.Ok ? 1 : 0)] : Array.Empty<Measurement<int>>(),
             null, "1 while nothing is wrong, else 0.");
         _meter.CreateObservableGauge(
             "opsync.verdict",
-            () => _verdict is { } verdict ? [new Measurement<int>((int)verdict.State)]
+            () => _health is { } health ? [new Measurement<int>((int)health.State)]
                 : Array.Empty<Measurement<int>>(),
             null, "0 all is well, 1 it catches up, 2 something is not well.");
         _meter.CreateObservableGauge(
             "opsync.troubles",
-            () => (_verdict?.Troubles ?? []).CountBy(static t => (t.Level, t.Code)).Select(static t => new Measurement<int>(
-                t.Value, new("level", EnumText<TroubleLevel>.Of(t.Key.Level)), new("code", t.Key.Code))),
+            () => (_health?.Troubles ?? []).CountBy(static t => (t.Level, t.Code)).Select(static t => new Measurement<int>(
+                t.Value, new("level", EnumText<Severity>.Of(t.Key.Level)), new("code", t.Key.Code))),
             "{trouble}", "What is not well, by level and code.");
     }
 
@@ -58,7 +58,7 @@ internal sealed class FleetMetrics : IDisposable
     public async Task RefreshAsync()
     {
         _nodes = await _reports.OfNodesAsync(null);
-        _verdict = await _verdicts.FindAsync();
+        _health = await _healthCache.FindAsync();
     }
 
     public void Dispose() => _meter.Dispose();

@@ -5,6 +5,7 @@ using OpSync.Gateway.Json;
 using OpSync.Gateway.Live;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Streaming;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Telemetry;
 
@@ -12,18 +13,18 @@ namespace OpSync.Gateway.Telemetry;
 internal sealed class GatewayMetrics : IDisposable
 {
     private readonly Meter _meter = new("OpSync.Gateway");
-    private readonly Reports _reports;
+    private readonly GrainReportReader _reports;
     private readonly FleetMetrics _fleet;
     private volatile ChainJson[] _chains = [];
     private volatile Measurement<int>[] _open = [], _stalled = [];
 
     public GatewayMetrics(
-        BlockStream streams, CallerBudget budget, LiveFeeds feeds, GatewayClock clock, Reports reports, FleetMetrics fleet)
+        BlockStream streams, CallerBudget budget, LiveFeeds feeds, GatewayClock clock, GrainReportReader reports, FleetMetrics fleet)
     {
         (_reports, _fleet) = (reports, fleet);
         _meter.CreateObservableGauge("opsync.gateway.streams", () => streams.Open, "{stream}", "Streams of blocks that are open.");
         _meter.CreateObservableGauge("opsync.gateway.block.bytes", () => budget.Used, "By", "Blocks on their way to callers.");
-        _meter.CreateObservableGauge("opsync.gateway.subscribers", () => feeds.Places.Used, "{subscriber}", "Subscribers of live events.");
+        _meter.CreateObservableGauge("opsync.gateway.subscribers", () => feeds.Slots.Used, "{subscriber}", "Subscribers of live events.");
         _meter.CreateObservableGauge("opsync.gateway.uptime", () => clock.Uptime.TotalSeconds, "s", "Time since the gateway started.");
         Chain("opsync.chain.blocks", "{block}", "Blocks stored.", static c => c.Blocks);
         Chain("opsync.chain.height", "{block}", "Height of the highest block stored.", static c => c.Stored?.Number ?? 0);
@@ -49,7 +50,7 @@ internal sealed class GatewayMetrics : IDisposable
     }
 
     /// <summary>Takes a fresh look at every chain, for the measures that follow. One that cannot be read has none.</summary>
-    public async Task RefreshAsync(GatewayChains chains, ChainViews views)
+    public async Task RefreshAsync(GatewayChains chains, ChainViewCache views)
     {
         _chains = [.. (await views.ListAsync(chains.All)).Where(static c => c.Problem is null)];
         List<Measurement<int>> all = [], stalled = [];

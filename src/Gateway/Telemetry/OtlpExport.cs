@@ -15,7 +15,7 @@ namespace OpSync.Gateway.Telemetry;
 internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExport> log) : IHostedLifecycleService, IDisposable
 {
     /// <summary>Time for the last export.</summary>
-    public static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Has Orleans tell the other process which request a call belongs to. Its own spans are not sent: there is one
     /// for each call between grains.</summary>
@@ -63,7 +63,7 @@ internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExpor
         try
         {
             await Task.WhenAll(Task.Run(() => metrics?.Dispose(), CancellationToken.None), Task.Run(() => traces?.Dispose(), CancellationToken.None))
-                .WaitAsync(FarewellMax, cancellationToken);
+                .WaitAsync(ShutdownTimeout, cancellationToken);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {

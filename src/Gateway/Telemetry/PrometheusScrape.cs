@@ -10,7 +10,7 @@ internal sealed class PrometheusScrape : IDisposable
 {
     private readonly ThreadPoolCounters _threadPool = new();
     private readonly MeterProvider _metrics;
-    private readonly RequestDelegate _answer;
+    private readonly RequestDelegate _handler;
 
     public PrometheusScrape(IServiceProvider services)
     {
@@ -23,15 +23,15 @@ internal sealed class PrometheusScrape : IDisposable
             // A kept answer would have the figures of chains from before the refresh.
             options.ScrapeResponseCacheDurationMilliseconds = 0;
         }).Build();
-        _answer = new ApplicationBuilder(services)
+        _handler = new ApplicationBuilder(services)
             .UseOpenTelemetryPrometheusScrapingEndpoint(_metrics, static _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();
     }
 
-    public Task AnswerAsync(HttpContext context)
+    public Task HandleAsync(HttpContext context)
     {
         // Everybody gets the text format 0.0.4. OpenMetrics writes the bounds of histograms in another way, and each bucket would become a new series.
         context.Request.Headers.Accept = default;
-        return _answer(context);
+        return _handler(context);
     }
 
     public void Dispose()

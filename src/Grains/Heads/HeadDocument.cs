@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
@@ -27,7 +27,7 @@ internal sealed class HeadDocument : IDocument
 
     public List<FillingEntry> Filling { get; set; } = [];
 
-    public List<Reorganisation> Reorganisations { get; set; } = [];
+    public List<Reorg> Reorganisations { get; set; } = [];
 
     /// <summary>The highest block that the sequencer signed, with nothing missing below it.</summary>
     public BlockId? Signed { get; set; }
@@ -57,50 +57,50 @@ internal sealed class HeadDocument : IDocument
 
     /// <summary>Who said what. Null in documents of versions that kept only what followed from it, which is in the members
     /// above. These are still written, and such a version can go on with them.</summary>
-    public EvidenceEntry? Evidence { get; set; }
+    public ForkChoiceStoreEntry? Evidence { get; set; }
 
     /// <summary>The document of a record; the signers are added by the caller.</summary>
     /// <param name="view">What people are told.</param>
     /// <param name="choice">Why; null before the first look.</param>
-    public static HeadDocument Of(HeadRecord record, FollowRecord view, Choice? choice) => new()
+    public static HeadDocument Of(PersistedHeadState record, LegacyFollowState view, ForkChoiceResult? choice) => new()
     {
         From = record.From,
         Depth = record.Depth,
-        Solid = view.Solid,
+        Solid = view.ContiguousHead,
         Unsafe = HeadEntry.Of(view.Unsafe),
         Safe = HeadEntry.Of(view.Safe),
         Finalized = HeadEntry.Of(FinalOf(record, view)),
         Signed = view.Signed,
         Dispute = view.Dispute,
-        Refused = RefusedEntry.Of(record.Evidence, choice, hasSafe: view.Safe is not null),
+        Refused = RefusedEntry.Of(record.Inputs, choice, hasSafe: view.Safe is not null),
         Filling =
         [
-            .. record.Filling.Select(static f => new FillingEntry
+            .. record.Backfills.Select(static f => new FillingEntry
             {
                 RangeId = f.Key, First = f.Value.Range.First, Last = f.Value.Top, Below = f.Value.Below,
-                IsClaim = f.Value.IsClaim, Wish = f.Value.Wish,
+                IsClaim = f.Value.IsClaim, Wish = f.Value.Purpose,
             }),
         ],
-        Reorganisations = [.. record.Reorganisations],
+        Reorganisations = [.. record.Reorgs],
         ChangesSeen = record.ChangesSeen,
-        Whole = record.Whole,
-        WholeFrom = record.WholeFrom,
-        Evidence = EvidenceEntry.Of(record.Evidence),
+        Whole = record.ContiguousHead,
+        WholeFrom = record.ContiguousFrom,
+        Evidence = ForkChoiceStoreEntry.From(record.Inputs),
     };
 
     /// <summary>A final block is written before anybody is told of it.</summary>
-    private static Head? FinalOf(HeadRecord record, FollowRecord view) =>
-        record.Evidence.Final is not { } final || final.Id == view.Finalized?.Id ? view.Finalized
+    private static Head? FinalOf(PersistedHeadState record, LegacyFollowState view) =>
+        record.Inputs.Finalized is not { } final || final.Id == view.Finalized?.Id ? view.Finalized
             : new Head(final, HeadSource.TrustedSource, view.Unsafe?.Since ?? default);
 
     /// <summary>What people were told last.</summary>
-    public FollowRecord ToView()
+    public LegacyFollowState ToView()
     {
-        FollowRecord view = new()
+        LegacyFollowState view = new()
         {
             From = From,
             Depth = Depth,
-            Solid = Solid,
+            ContiguousHead = Solid,
             Unsafe = Unsafe?.ToHead(),
             Safe = Safe?.ToHead(),
             Finalized = Finalized?.ToHead(),
@@ -108,44 +108,44 @@ internal sealed class HeadDocument : IDocument
             Dispute = Dispute,
             ChangesSeen = ChangesSeen,
         };
-        view.Reorganisations.AddRange(Reorganisations);
+        view.Reorgs.AddRange(Reorganisations);
         return view;
     }
 
-    public HeadRecord ToRecord() => new()
+    public PersistedHeadState ToRecord() => new()
     {
-        Evidence = Evidence?.ToEvidence() ?? FindEvidence(),
+        Inputs = Evidence?.ToStore() ?? MigrateLegacyState(),
         From = From,
         Depth = Depth,
-        Whole = Evidence is null ? Solid : Whole,
-        WholeFrom = Evidence is null ? From ?? 0 : WholeFrom,
-        Filling = Filling.ToImmutableDictionary(
+        ContiguousHead = Evidence is null ? Solid : Whole,
+        ContiguousFrom = Evidence is null ? From ?? 0 : WholeFrom,
+        Backfills = Filling.ToImmutableDictionary(
             static f => f.RangeId,
             static f => new Gap(new BlockRange(f.First, f.Last.Number), f.Last.Hash, f.Below, f.IsClaim, f.Wish)),
-        Reorganisations = [.. Reorganisations],
+        Reorgs = [.. Reorganisations],
         ChangesSeen = ChangesSeen,
     };
 
     /// <summary>What somebody must have said, by what a former version made of it.</summary>
-    private Evidence FindEvidence()
+    private ForkChoiceStore MigrateLegacyState()
     {
-        BlockId[] called = [.. Refused?.Called ?? (Safe is null ? Refused?.Roots : null) ?? []];
-        Evidence found = new()
+        BlockId[] invalidBlocks = [.. Refused?.Called ?? (Safe is null ? Refused?.Roots : null) ?? []];
+        ForkChoiceStore found = new()
         {
-            HasSpoken = Signed is not null || Unsafe?.By == HeadSource.Signature,
-            Final = Finalized?.ToHead().Block,
-            Replaced = [.. (Refused?.Roots ?? []).Except(called)],
+            HasSeenSignature = Signed is not null || Unsafe?.By == HeadSource.Signature,
+            Finalized = Finalized?.ToHead().Block,
+            Replaced = [.. (Refused?.Roots ?? []).Except(invalidBlocks)],
 
             // In a dispute, the safe block was the last one that both had. The sources say theirs again.
-            Apart = Dispute?.First,
+            DivergedAt = Dispute?.First,
             Disputed = Dispute?.First,
             Safe = Dispute is null ? Safe?.ToHead().Block : null,
-            Clients = EvidenceEntry.Restore(called),
+            Clients = ForkChoiceStoreEntry.Restore(invalidBlocks),
         };
         return Unsafe?.ToHead() is not { } head ? found : head.By switch
         {
             HeadSource.Signature => found with { Signed = [new SignedBranch(head.Block, (Instant)head.Since)] },
-            HeadSource.Administrator => found with { Ordered = head.Block },
+            HeadSource.Administrator => found with { AdminTarget = head.Block },
             _ => found with { Unsafe = head.Block },
         };
     }
@@ -196,7 +196,7 @@ internal sealed class HeadDocument : IDocument
         /// <summary>None in documents of versions that asked for many ranges at a time. Those end, and what is missing is asked
         /// for anew.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public GapWish Wish { get; set; }
+        public GapPurpose Wish { get; set; }
     }
 
     public sealed class RefusedEntry
@@ -211,15 +211,15 @@ internal sealed class HeadDocument : IDocument
         /// are all of them, and former versions did not say it.</summary>
         public List<BlockId>? Called { get; set; }
 
-        public static RefusedEntry? Of(Evidence evidence, Choice? choice, bool hasSafe)
+        public static RefusedEntry? Of(ForkChoiceStore store, ForkChoiceResult? choice, bool hasSafe)
         {
-            IReadOnlyList<BlockId> replaced = evidence.Replaced;
-            BlockId[] wrong = [.. replaced.Union(choice?.Wrong.Except(choice.Replaced) ?? [])];
-            return wrong.Length == 0 ? null : new RefusedEntry
+            IReadOnlyList<BlockId> replaced = store.Replaced;
+            BlockId[] rejected = [.. replaced.Union(choice?.Rejected.Except(choice.Replaced) ?? [])];
+            return rejected.Length == 0 ? null : new RefusedEntry
             {
-                Roots = [.. wrong],
-                Highest = Math.Max(wrong.Max(static w => w.Number), evidence.Lead?.Number ?? 0),
-                Called = !hasSafe || wrong.Length == replaced.Count ? null : [.. wrong.Except(replaced)],
+                Roots = [.. rejected],
+                Highest = Math.Max(rejected.Max(static w => w.Number), store.HighestSigned?.Number ?? 0),
+                Called = !hasSafe || rejected.Length == replaced.Count ? null : [.. rejected.Except(replaced)],
             };
         }
     }

@@ -3,15 +3,15 @@ using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Storing;
 using Orleans.Concurrency;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>Follows the tip of one chain with a <see cref="HeadLook"/>.</summary>
+/// <summary>Follows the tip of one chain with a <see cref="HeadReconciler"/>.</summary>
 /// <remarks>
 /// <code>
 /// calls   heard   told   heard           each leaves its news and gets its answer at once
@@ -23,109 +23,109 @@ namespace OpSync.Grains.Heads;
 [GrainType("heads"), Reentrant]
 internal sealed class HeadGrain(
     [PersistentState("heads", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    IBlockStores stores, IHeadWatch watch, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<HeadGrain> log)
-    : GrainWithDocument<HeadDocument>(state, new Epoch(time)), IHeadGrain
+    IBlockStores stores, IHeadSourcePoller poller, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<HeadGrain> log)
+    : GrainWithDocument<HeadDocument>(state, new FencingEpoch(time)), IHeadGrain
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(20);
 
     /// <summary>A look that is under way when the activation ends is waited for so long.</summary>
-    private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DeactivationTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Pause after a look that failed: the store does not come back sooner for being asked more.</summary>
-    private static readonly TimeSpan RestTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(2);
 
     /// <summary>Gateways offer their sources twice a minute. If none did for so long, there are none any more. At a start, they
     /// may come later than the silos.</summary>
-    private static readonly TimeSpan OfferTime = TimeSpan.FromMinutes(2), FirstOfferTime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2), FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
 
-    private readonly HeadSilos _silos = new(time);
+    private readonly SiloGossipStatus _silos = new(time);
     private readonly SteadyTime _steady = new(time);   // for all that lasts a while: the time of day may be set
-    private HeadNews _news = null!;   // with the state, at activation
-    private HeadRanges _ranges = null!;
-    private HeadLook _look = null!;
+    private HeadInbox _inbox = null!;   // with the state, at activation
+    private BackfillRanges _ranges = null!;
+    private HeadReconciler _reconciler = null!;
     private HeadSigners _signers = null!;
     private HeadSourceState _source = null!;
-    private HeadTeller _teller = null!;
+    private HeadPublisher _publisher = null!;
     private HeadGrainStore _store = null!;
-    private HeadRecord _written = null!;
-    private Task _looking = Task.CompletedTask;
+    private PersistedHeadState _written = null!;
+    private Task _reconciling = Task.CompletedTask;
     private (long Since, TimeSpan For) _offersAwaited;
     private long? _failedAt;   // the last look, and nobody has done one since
     private bool _hasNewSigner;
     private bool _isDue;
     private bool _isServed;
-    private bool _isOver;
+    private bool _isDeactivated;
 
     private ulong ChainId => unchecked((ulong)this.GetPrimaryKeyLong());
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        if (watch.Find(ChainId) is not var (chain, following) || stores.Find(ChainId) is not { } store) return Task.CompletedTask;
+        if (poller.Find(ChainId) is not var (chain, followOptions) || stores.Find(ChainId) is not { } store) return Task.CompletedTask;
         _isServed = true;
-        _news = new HeadNews(ChainId, log);
-        _ranges = new HeadRanges(ChainId, GrainFactory, watch, time, log);
-        _store = new HeadGrainStore(store, chain, GrainFactory, () => _isOver);
-        Follow(chain, following);
+        _inbox = new HeadInbox(ChainId, log);
+        _ranges = new BackfillRanges(ChainId, GrainFactory, poller, time, log);
+        _store = new HeadGrainStore(store, chain, GrainFactory, () => _isDeactivated);
+        Follow(chain, followOptions);
         this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions { DueTime = TickPeriod, Period = TickPeriod, KeepAlive = true });
         return Task.CompletedTask;
     }
 
     /// <summary>Begins with what is written down.</summary>
-    private void Follow(ChainSpec chain, ChainFollowing following)
+    private void Follow(ChainSpec chain, FollowOptions followOptions)
     {
         _written = Document.ToRecord();
-        _look = new HeadLook(chain, following, _store, _ranges, WriteAsync, _written, _steady.Now);
-        _signers = new HeadSigners(following, Document, time);
-        _source = new HeadSourceState(following, time, ChainId)
+        _reconciler = new HeadReconciler(chain, followOptions, _store, _ranges, WriteAsync, _written, _steady.Now);
+        _signers = new HeadSigners(followOptions, Document, time);
+        _source = new HeadSourceState(followOptions, time, ChainId)
         {
             Offered = _source?.Offered ?? [],
         };
-        HeadTeller? former = _teller;
-        _offersAwaited = (time.GetTimestamp(), former is null ? FirstOfferTime : OfferTime);
-        _teller = new HeadTeller(chain, _look, _signers, _source, _silos, _ranges, Document.ToView(), time, log);
-        _teller.Tell();
-        former?.End();
+        HeadPublisher? previous = _publisher;
+        _offersAwaited = (time.GetTimestamp(), previous is null ? FirstGatewaySourceTimeout : GatewaySourceTimeout);
+        _publisher = new HeadPublisher(chain, _reconciler, _signers, _source, _silos, _ranges, Document.ToView(), time, log);
+        _publisher.Publish();
+        previous?.End();
     }
 
     public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         if (!_isServed) return;
-        await _looking.WaitAsync(EndTime, time, cancellationToken).ConfigureAwait(
+        await _reconciling.WaitAsync(DeactivationTimeout, time, cancellationToken).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        _isOver = true;
-        if (!ReferenceEquals(_look.Record, _written)) await TryAsync(WriteAsync(_look.Record).AsTask());
+        _isDeactivated = true;
+        if (!ReferenceEquals(_reconciler.Record, _written)) await TryAsync(WriteAsync(_reconciler.Record).AsTask());
     }
 
-    public Task<SignerSet> Heard(HeardBlocks heard)
+    public Task<SignerSet> ReportGossip(GossipedBlocks gossip)
     {
         if (!_isServed || !_signers.IsFollowed) return Task.FromResult(new SignerSet(null));
-        _silos.Take(heard);
-        if (heard.Blocks.Length > 0) _source.Move();
-        foreach (HeardBlock block in heard.Blocks)
+        _silos.Apply(gossip);
+        if (gossip.Blocks.Length > 0) _source.OnChainAdvanced();
+        foreach (GossipedBlock block in gossip.Blocks)
         {
-            _ranges.LastHeard = (block.Block.ParentHash, block.From);
-            _news.Hear(block.Block);
+            _ranges.LastReceived = (block.Block.ParentHash, block.From);
+            _inbox.AddSigned(block.Block);
         }
 
-        if (heard.Blocks.Length > 0) Look();
-        return Task.FromResult(_signers.Set with { OnlyLinked = _look.IsCareful });
+        if (gossip.Blocks.Length > 0) StartReconcile();
+        return Task.FromResult(_signers.Set with { OnlyLinked = _reconciler.RequiresAncestryCheck });
     }
 
-    public Task SourceTold(SourceNews news)
+    public Task ReportSourceHeads(SourceUpdate update)
     {
         if (!_isServed) return Task.CompletedTask;
-        _source.Take(news);
-        SourceAgreement agreed = _source.Agree(_look.SignedAt);
-        if (!agreed.IsEmpty && news.Problem is null) _news.Tell(agreed);
+        _source.Apply(update);
+        QuorumHeads agreed = _source.ComputeQuorum(_reconciler.SignedAt);
+        if (!agreed.IsEmpty && update.Problem is null) _inbox.SetSourceHeads(agreed);
         return Task.CompletedTask;
     }
 
-    public Task SignerRead(SignerNews news)
+    public Task ReportSigner(SignerUpdate update)
     {
-        if (_isServed && _signers.Take(news) is { } changed)
+        if (_isServed && _signers.Apply(update) is { } changed)
         {
             Log.SignerChanged(log, ChainId, changed);
             _hasNewSigner = true;   // the next look writes it
@@ -134,7 +134,7 @@ internal sealed class HeadGrain(
         return Task.CompletedTask;
     }
 
-    public Task OfferSource(SourceOffer offer)
+    public Task OfferSource(GatewaySourceConfig offer)
     {
         if (_isServed) _source.Offer(offer);
         return Task.CompletedTask;
@@ -145,26 +145,26 @@ internal sealed class HeadGrain(
     public async Task Reached(L2BlockRef block)
     {
         if (!_isServed) return;
-        _news.Reach(block);
+        _inbox.SetReached(block);
         _isDue = true;
-        Look();
-        for (int looks = 0; looks < 2; looks++) await _looking;   // the one under way does not know of it
+        StartReconcile();
+        for (int passes = 0; passes < 2; passes++) await _reconciling;   // the one under way does not know of it
     }
 
-    public Task CalledInvalid(InvalidBlock claim)
+    public Task ReportInvalidBlock(InvalidBlock claim)
     {
         if (_isServed)
-            _news.Take(new ClientWord(claim.Node, claim.Client, claim.Machine ?? "", null, claim.Block, IsKept: true));
+            _inbox.AddClientStatus(new ClientHeadStatus(claim.Node, claim.Client, claim.Machine ?? "", null, claim.Block, IsKept: true));
         return Task.CompletedTask;
     }
 
-    public Task ClientStands(ClientStanding standing)
+    public Task ReportClientHead(ClientHeadUpdate update)
     {
         if (_isServed)
         {
-            _news.Take(new ClientWord(
-                standing.Node, standing.Client, standing.Machine ?? "", standing.Executed, standing.Refused, standing.Run,
-                IsWitness: standing.IsWitness));
+            _inbox.AddClientStatus(new ClientHeadStatus(
+                update.Node, update.Client, update.Machine ?? "", update.Executed, update.Rejected, update.Run,
+                IsWitness: update.IsWitness));
         }
 
         return Task.CompletedTask;
@@ -172,61 +172,61 @@ internal sealed class HeadGrain(
 
     public Task Poke() => _isServed ? OnTick() : Task.CompletedTask;
 
-    public Task<HeadsReport> GetReport() => Task.FromResult(MakeReport());
+    public Task<HeadsReport> GetReport() => Task.FromResult(BuildReport());
 
     public async Task<HeadsReport> Wait(long after, TimeSpan wait)
     {
-        if (_isServed && _teller.Sequence > after) return MakeReport();
+        if (_isServed && _publisher.Sequence > after) return BuildReport();
 
         // A silo that stops waits for all calls that are under way. So this one ends, and who calls again gets a short one.
         CancellationToken stopping = lifetime.ApplicationStopping;
         if (stopping.IsCancellationRequested) (wait, stopping) = (TickPeriod, default);
-        Task changed = _isServed ? _teller.Changed : new TaskCompletionSource().Task;   // another silo may serve the chain soon
+        Task changed = _isServed ? _publisher.Changed : new TaskCompletionSource().Task;   // another silo may serve the chain soon
         await changed.WaitAsync(wait < WaitMax ? wait : WaitMax, time, stopping).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return MakeReport();
+        return BuildReport();
     }
 
     private Task OnTick()
     {
-        if (_signers.IsFollowed) KeepWatch();
+        if (_signers.IsFollowed) EnsurePolling();
         _isDue = true;
-        Look();
-        _teller.Tell();   // the state changes with time, too
+        StartReconcile();
+        _publisher.Publish();   // the state changes with time, too
         return Task.CompletedTask;
     }
 
-    private void KeepWatch()
+    private void EnsurePolling()
     {
-        ulong? height = _source.Ask ?? _look.Heads.Choice?.Ask;
-        if (_look.Record.From is not null || _signers.IsAny || _source.IsAny)
-            watch.Keep(ChainId, _source.Offered, _silos.IsSignerInDoubt, height);
-        else if (_signers.IsAwaited) watch.Keep(ChainId, [], _silos.IsSignerInDoubt);
+        ulong? height = _source.ComparisonHeight ?? _reconciler.Heads.ForkChoice?.QueryHeight;
+        if (_reconciler.Record.From is not null || _signers.HasSigner || _source.HasSources)
+            poller.KeepPolling(ChainId, _source.Offered, _silos.HasUnknownSigner, height);
+        else if (_signers.IsAwaited) poller.KeepPolling(ChainId, [], _silos.HasUnknownSigner);
     }
 
     /// <summary>Begins a look, unless one is under way: the next one follows it if anything came meanwhile.</summary>
-    private void Look()
+    private void StartReconcile()
     {
-        bool isResting = _failedAt is { } failed && time.GetElapsedTime(failed) < RestTime;
-        if (_looking.IsCompleted && !isResting) _looking = LookAsync();
+        bool isBackingOff = _failedAt is { } failed && time.GetElapsedTime(failed) < FailureBackoff;
+        if (_reconciling.IsCompleted && !isBackingOff) _reconciling = ReconcileAsync();
     }
 
-    private async Task LookAsync()
+    private async Task ReconcileAsync()
     {
         await Task.Yield();   // until _looking is this one
         try
         {
-            if (watch.Find(ChainId) is var (chain, following) && !following.IsLike(_signers.Following))
+            if (poller.Find(ChainId) is var (chain, followOptions) && !followOptions.IsEquivalentTo(_signers.Options))
             {
-                await WriteAsync(_look.Record);   // nothing is told that may be forgotten
-                Follow(chain, following);
+                await WriteAsync(_reconciler.Record);   // nothing is told that may be forgotten
+                Follow(chain, followOptions);
             }
 
-            _look.ClockSet = _steady.Set;
-            await _news.GiveAsync(_look, _steady);
+            _reconciler.ClockAdjustment = _steady.ClockAdjustment;
+            await _inbox.DrainAsync(_reconciler, _steady);
             if (_isDue) await TickAsync();
-            _teller.Tell();
-            if (_isDue || _news.HasSigned) _looking = LookAsync();
+            _publisher.Publish();
+            if (_isDue || _inbox.HasSigned) _reconciling = ReconcileAsync();
         }
         catch (Exception e)
         {
@@ -238,21 +238,21 @@ internal sealed class HeadGrain(
     private async Task TickAsync()
     {
         _isDue = false;
-        if (!_source.IsAny && time.GetElapsedTime(_offersAwaited.Since) >= _offersAwaited.For) _look.ForgetSources();
-        _look.IsUnheard = _silos.AreUnheard(isNew: !_look.Record.Evidence.HasSpoken);
-        foreach (string range in _look.Record.Filling.Keys.Order(StringComparer.Ordinal))
+        if (!_source.HasSources && time.GetElapsedTime(_offersAwaited.Since) >= _offersAwaited.For) _reconciler.ClearSources();
+        _reconciler.IsGossipUnavailable = _silos.IsGossipUnavailable(isNew: !_reconciler.Record.Inputs.HasSeenSignature);
+        foreach (string range in _reconciler.Record.Backfills.Keys.Order(StringComparer.Ordinal))
         {
-            if ((await _ranges.FindAsync(range)).IsOver) _look.Wake();
+            if ((await _ranges.FindAsync(range)).IsOver) _reconciler.Wake();
         }
 
-        await _look.TickAsync(_steady.Now);
-        if (_hasNewSigner) await WriteAsync(_look.Record);
+        await _reconciler.TickAsync(_steady.Now);
+        if (_hasNewSigner) await WriteAsync(_reconciler.Record);
         _failedAt = null;
     }
 
-    private async ValueTask WriteAsync(HeadRecord record)
+    private async ValueTask WriteAsync(PersistedHeadState record)
     {
-        Document = HeadDocument.Of(record, _teller.View, _look.Heads.Choice);
+        Document = HeadDocument.Of(record, _publisher.View, _reconciler.Heads.ForkChoice);
         _signers.Save(Document);
         bool hadNewSigner = _hasNewSigner;
         _hasNewSigner = false;
@@ -268,6 +268,6 @@ internal sealed class HeadGrain(
         }
     }
 
-    private HeadsReport MakeReport() => _isServed
-        ? _teller.MakeReport() : HeadsReport.Of(ChainId, 0, FollowState.Off, "This chain is not served here.");
+    private HeadsReport BuildReport() => _isServed
+        ? _publisher.BuildReport() : HeadsReport.Of(ChainId, 0, FollowState.Off, "This chain is not served here.");
 }

@@ -10,26 +10,26 @@ namespace OpSync.Grains.Heads;
 internal sealed class HeadSigners
 {
     private readonly TimeProvider _time;
-    private readonly SignerBook _book;
+    private readonly SignerRotation _rotation;
 
-    public HeadSigners(ChainFollowing following, HeadDocument document, TimeProvider time)
+    public HeadSigners(FollowOptions options, HeadDocument document, TimeProvider time)
     {
-        Following = following;
+        Options = options;
         _time = time;
-        _book = new SignerBook(Parse(document.Signer), Parse(document.PreviousSigner), document.SignerChangedAt);
-        bool isReadFromL1 = following.L1 is not null && (following.Signer is null || following.IsNetworkSigner);
-        if (following.Signer is { } signer && (!isReadFromL1 || document.Signer is null)) _book.Set(signer, time.GetUtcNow());
+        _rotation = new SignerRotation(Parse(document.Signer), Parse(document.PreviousSigner), document.SignerChangedAt);
+        bool isReadFromL1 = options.L1 is not null && (options.Signer is null || options.IsNetworkSigner);
+        if (options.Signer is { } signer && (!isReadFromL1 || document.Signer is null)) _rotation.Set(signer, time.GetUtcNow());
         IsAwaited = isReadFromL1;
     }
 
     /// <summary>How the configuration wants the chain followed.</summary>
-    public ChainFollowing Following { get; }
+    public FollowOptions Options { get; }
 
     /// <summary>True if it wants that at all.</summary>
-    public bool IsFollowed => Following.IsOn;
+    public bool IsFollowed => Options.IsOn;
 
     /// <summary>True if a signer is known.</summary>
-    public bool IsAny => Signers.Current is not null;
+    public bool HasSigner => Signers.Current is not null;
 
     /// <summary>True if L1 is asked for the signer.</summary>
     public bool IsAwaited { get; }
@@ -42,30 +42,30 @@ internal sealed class HeadSigners
 
     /// <summary>Where the signer was learned.</summary>
     public string? From =>
-        !IsAny ? null : ReadAt is not null
-            || (IsAwaited && !Following.IsNetworkSigner) ? "L1" : Following.IsNetworkSigner ? "network" : "configuration";
+        !HasSigner ? null : ReadAt is not null
+            || (IsAwaited && !Options.IsNetworkSigner) ? "L1" : Options.IsNetworkSigner ? "network" : "configuration";
 
     /// <summary>For the silos.</summary>
     public SignerSet Set => new(Signers.Current?.ToString(), Signers.Previous?.ToString());
 
-    private BlockSigners Signers => Following.IsOn ? _book.At(_time.GetUtcNow()) : default;
+    private BlockSigners Signers => Options.IsOn ? _rotation.At(_time.GetUtcNow()) : default;
 
     /// <summary>Takes what L1 said.</summary>
     /// <returns>The new signer, if it has changed.</returns>
-    public string? Take(SignerNews news)
+    public string? Apply(SignerUpdate update)
     {
-        Problem = news.Problem;
-        if (Parse(news.Signer) is not { } signer) return null;
+        Problem = update.Problem;
+        if (Parse(update.Signer) is not { } signer) return null;
         ReadAt = _time.GetUtcNow();
-        return _book.Set(signer, ReadAt.Value) ? news.Signer : null;
+        return _rotation.Set(signer, ReadAt.Value) ? update.Signer : null;
     }
 
     /// <summary>Adds the signers to what is persisted.</summary>
     public void Save(HeadDocument document)
     {
-        BlockSigners signers = _book.At(_time.GetUtcNow());
+        BlockSigners signers = _rotation.At(_time.GetUtcNow());
         (document.Signer, document.PreviousSigner, document.SignerChangedAt) = (
-            signers.Current?.ToString(), signers.Previous?.ToString(), _book.ChangedAt);
+            signers.Current?.ToString(), signers.Previous?.ToString(), _rotation.ChangedAt);
     }
 
     private static Address? Parse(string? text) => Address.TryParse(text, out Address address) ? address : null;

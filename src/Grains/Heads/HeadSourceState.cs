@@ -11,100 +11,100 @@ namespace OpSync.Grains.Heads;
 /// <summary>The trusted sources of a chain as its head grain knows them: which they are, what they said last, and what they say
 /// together.</summary>
 /// <param name="chainId">The chain. Its interop may begin while the service runs.</param>
-internal sealed class HeadSourceState(ChainFollowing following, TimeProvider time, ulong chainId = 0)
+internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, ulong chainId = 0)
 {
     /// <summary>Age at which an answer counts for nothing any more.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(60);
 
     private readonly long _began = time.GetTimestamp();
     private readonly SteadyTime _steady = new(time);
-    private readonly SourceVotes _votes = new(default);
-    private readonly Dictionary<string, Answer> _answers = new(StringComparer.Ordinal);
+    private readonly SourceQuorum _quorum = new(default);
+    private readonly Dictionary<string, Answer> _responses = new(StringComparer.Ordinal);
     private BlockId? _safe;   // what they called safe together last
     private BlockId? _localSafe;
     private SourceSplit? _split;
-    private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _shown;
+    private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
 
     /// <summary>Sources that a gateway named, if the silos have none.</summary>
     public IReadOnlyList<SourceEndpoint> Offered { get; set; } = [];
 
     /// <summary>True if there is a source.</summary>
-    public bool IsAny => Endpoints.Count > 0;
+    public bool HasSources => Endpoints.Count > 0;
 
     /// <summary>True if an op-supernode answers: it knows which blocks were replaced.</summary>
     private bool HasSupernode => Endpoints.Any(IsSupernode);
 
     /// <summary>True if one answered lately.</summary>
-    public bool IsAnswering => Endpoints.Any(IsHeard);
+    public bool IsAnyResponding => Endpoints.Any(IsResponding);
 
     /// <summary>Why a chain without a signer gets no new blocks; null while one of them answers.</summary>
-    public string? Outage => IsAny && Endpoints.All(e => _answers.GetValueOrDefault(e.Key) is { Problem: not null })
+    public string? OutageText => HasSources && Endpoints.All(e => _responses.GetValueOrDefault(e.Key) is { Problem: not null })
         ? "Only its trusted source vouches for new blocks, and that says nothing: "
-            + string.Join("; ", Endpoints.Select(e => $"{e.Place}: {WhySilent(_answers.GetValueOrDefault(e.Key))}"))
+            + string.Join("; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"))
             + ". Start it; or name the chain's signer, and new blocks come without it."
         : null;
 
     /// <summary>Their newest block that was derived from L1; null if none says so, or none answers.</summary>
-    public BlockId? LocalSafe => IsAnswering ? _localSafe : null;
+    public BlockId? LocalSafe => IsAnyResponding ? _localSafe : null;
 
     /// <summary>Height at which they are to be compared, or null.</summary>
-    public ulong? Ask => _votes.Ask;
+    public ulong? ComparisonHeight => _quorum.QueryHeight;
 
-    private IReadOnlyList<SourceEndpoint> Endpoints => following.Sources.Count > 0 ? following.Sources : Offered;
+    private IReadOnlyList<SourceEndpoint> Endpoints => options.Sources.Count > 0 ? options.Sources : Offered;
 
-    private bool IsHeard(SourceEndpoint endpoint) =>
-        _answers.GetValueOrDefault(endpoint.Key)?.At is { } at && time.GetElapsedTime(at) <= StaleAfter;
+    private bool IsResponding(SourceEndpoint endpoint) =>
+        _responses.GetValueOrDefault(endpoint.Key)?.At is { } at && time.GetElapsedTime(at) <= StaleAfter;
 
     private bool IsSupernode(SourceEndpoint endpoint) =>
-        _answers.GetValueOrDefault(endpoint.Key)?.Kind == SourceKind.Supernode && IsHeard(endpoint);
+        _responses.GetValueOrDefault(endpoint.Key)?.Kind == SourceKind.Supernode && IsResponding(endpoint);
 
     private TimeSpan Now => time.GetElapsedTime(_began);
 
     /// <summary>Takes what a source said, or why it said nothing.</summary>
-    public void Take(SourceNews news)
+    public void Apply(SourceUpdate update)
     {
-        SourceEndpoint? endpoint = Endpoints.FirstOrDefault(e => news.Source is null || e.Key == news.Source);
-        if (endpoint is null && (Endpoints.Count > 0 || news.Source is not null)) return;   // taken out, or not offered here yet
+        SourceEndpoint? endpoint = Endpoints.FirstOrDefault(e => update.Source is null || e.Key == update.Source);
+        if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;   // taken out, or not offered here yet
         string key = endpoint?.Key ?? "";
-        _votes.Name(
+        _quorum.SetSources(
             endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)],
-            name => Endpoints.FirstOrDefault(e => e.Key == name)?.Voice ?? name);
-        _answers.TryGetValue(key, out Answer? before);
-        _answers[key] = news.Problem is { } problem
+            name => Endpoints.FirstOrDefault(e => e.Key == name)?.DuplicateOf ?? name);
+        _responses.TryGetValue(key, out Answer? before);
+        _responses[key] = update.Problem is { } problem
             ? (before ?? new Answer(null, null, null)) with { Problem = problem }
-            : new Answer(news.StatusJson, null, time.GetTimestamp()) { Kind = news.Kind ?? endpoint?.Kind, Heard = _steady.Now };
-        if (news.Problem is null) _localSafe = news.LocalSafe?.Id;
-        SourceWord word = new(news.Unsafe, news.Safe, news.Finalized, news.At, news.L1);
-        if (news.Kind != SourceKind.Supernode && HasSupernode && Networks.HasInterop(chainId, time.GetUtcNow()))
-            word = word with { Safe = null, Finalized = null };   // it cannot know which blocks were replaced
-        _votes.Take(key, news.Problem is null ? word : null, Now);
+            : new Answer(update.StatusJson, null, time.GetTimestamp()) { Kind = update.Kind ?? endpoint?.Kind, Received = _steady.Now };
+        if (update.Problem is null) _localSafe = update.LocalSafe?.Id;
+        SourceHeads heads = new(update.Unsafe, update.Safe, update.Finalized, update.At, update.L1);
+        if (update.Kind != SourceKind.Supernode && HasSupernode && Networks.HasInterop(chainId, time.GetUtcNow()))
+            heads = heads with { Safe = null, Finalized = null };   // it cannot know which blocks were replaced
+        _quorum.OnResponse(key, update.Problem is null ? heads : null, Now);
     }
 
     /// <summary>The chain has a newer block.</summary>
-    public void Move() => _votes.Move(Now);
+    public void OnChainAdvanced() => _quorum.OnChainAdvanced(Now);
 
     /// <summary>What they say together.</summary>
     /// <param name="signedAt">The sequencer's block of a height, or null.</param>
-    public SourceAgreement Agree(Func<ulong, Hash32?> signedAt)
+    public QuorumHeads ComputeQuorum(Func<ulong, Hash32?> signedAt)
     {
-        SourceAgreement agreed = _votes.Agree(signedAt, Now);
+        QuorumHeads agreed = _quorum.ComputeQuorum(signedAt, Now);
         _split = agreed.Split;
-        if (!agreed.IsEmpty || _votes.Ask is null) _safe = agreed.Safe?.Id;   // else they are still being compared
+        if (!agreed.IsEmpty || _quorum.QueryHeight is null) _safe = agreed.Safe?.Id;   // else they are still being compared
         return agreed;
     }
 
     /// <summary>Takes sources that a gateway names.</summary>
-    public void Offer(SourceOffer offer)
+    public void Offer(GatewaySourceConfig offer)
     {
         List<SourceEndpoint> offered = [];
-        foreach (SourceOffer one in offer.Others is { } others ? [offer, .. others] : (SourceOffer[])[offer])
+        foreach (GatewaySourceConfig one in offer.Others is { } others ? [offer, .. others] : (GatewaySourceConfig[])[offer])
         {
             if (!Uri.TryCreate(one.Url, UriKind.Absolute, out Uri? url) || url.Scheme is not ("http" or "https")) continue;
             if (!Enum.IsDefined(one.Kind)) continue;
             offered.Add(new SourceEndpoint(
-                url, one is { IsFoundOut: true, Kind: not SourceKind.Supernode } ? null : one.Kind,
+                url, one is { IsKindInferred: true, Kind: not SourceKind.Supernode } ? null : one.Kind,
                 [.. one.Headers.Chunk(2).Where(static h => h.Length == 2).Select(static h => (h[0], h[1]))])
-            { Voice = one.Voice });
+            { DuplicateOf = one.DuplicateOf });
         }
 
         if (offered.Count > 0) Offered = offered;
@@ -113,45 +113,45 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
     /// <summary>Each of them, for people.</summary>
     public SourceReport[] ReportEach() => [.. Endpoints.Select(e =>
     {
-        Answer? answer = _answers.GetValueOrDefault(e.Key);
-        (string? trouble, string? problem) = Explain(e, answer);
+        Answer? response = _responses.GetValueOrDefault(e.Key);
+        (string? code, string? problem) = Explain(e, response);
         return new SourceReport(
-            answer?.Kind ?? e.Kind ?? SourceKind.OpNode, e.Place, problem, null, null, trouble,
-            StandingOf(e) == SourceStanding.Silent ? HeardAt(answer) : null);
+            response?.Kind ?? e.Kind ?? SourceKind.OpNode, e.DisplayAddress, problem, null, null, code,
+            HealthOf(e) == SourceHealth.Unresponsive ? ReceivedAt(response) : null);
     })];
 
     /// <summary>All of them together, for people and for the gateways.</summary>
-    public SourceReport? ReportAll(FollowRecord record)
+    public SourceReport? ReportAll(LegacyFollowState record)
     {
         if (Endpoints is not [var first, ..]) return null;
-        SourceEndpoint? good = Endpoints.FirstOrDefault(e => StandingOf(e) == SourceStanding.Well)
-            ?? Endpoints.FirstOrDefault(IsHeard);
+        SourceEndpoint? good = Endpoints.FirstOrDefault(e => HealthOf(e) == SourceHealth.Healthy)
+            ?? Endpoints.FirstOrDefault(IsResponding);
         SourceEndpoint shown = good ?? first;
-        Answer? answer = _answers.GetValueOrDefault(shown.Key);
+        Answer? response = _responses.GetValueOrDefault(shown.Key);
 
         // Silos and gateways of former versions know two kinds.
-        SourceKind kind = (answer?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
+        SourceKind kind = (response?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
         if (good is null)
         {
-            string problem = Endpoints.Count == 1 ? Explain(first, answer).Problem!
+            string problem = Endpoints.Count == 1 ? Explain(first, response).Problem!
                 : $"none of the {Endpoints.Count} trusted sources of this chain (setting source) answers. "
-                    + string.Join("; ", Endpoints.Select(e => $"{e.Place}: {WhySilent(_answers.GetValueOrDefault(e.Key))}"));
-            return new SourceReport(kind, shown.Place, problem, null, null, "sourceSilent");
+                    + string.Join("; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"));
+            return new SourceReport(kind, shown.DisplayAddress, problem, null, null, "sourceSilent");
         }
 
         return new SourceReport(
-            kind, shown.Place, null, Show(answer?.StatusJson, record), record.Dispute is null ? _safe : record.Safe?.Id);
+            kind, shown.DisplayAddress, null, SanitizeStatus(response?.StatusJson, record), record.Dispute is null ? _safe : record.Safe?.Id);
     }
 
     /// <summary>Where they contradict each other or the sequencer; null if they do not.</summary>
-    public string? Dispute(SourceDispute? dispute)
+    public string? DescribeDispute(SourceDispute? dispute)
     {
         if (dispute is not null)
         {
-            string who = Endpoints.Count == 1 ? $"The trusted source {Endpoints[0].Place}"
-                : $"The trusted sources {NamesOf(Endpoints.Where(e => StandingOf(e) != SourceStanding.Silent))}";
+            string subject = Endpoints.Count == 1 ? $"The trusted source {Endpoints[0].DisplayAddress}"
+                : $"The trusted sources {NamesOf(Endpoints.Where(e => HealthOf(e) != SourceHealth.Unresponsive))}";
             return string.Create(CultureInfo.InvariantCulture,
-                $"{who} and the sequencer have different blocks from block {dispute.First:N0} on. New blocks follow the "
+                $"{subject} and the sequencer have different blocks from block {dispute.First:N0} on. New blocks follow the "
                 + $"sequencer; safe and finalized stay at the last block that both have. Probably the source missed an upgrade: "
                 + $"compare its version with the release notes.");
         }
@@ -164,52 +164,52 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
     }
 
     private static string NamesOf(IEnumerable<SourceEndpoint> endpoints) =>
-        string.Join(", ", endpoints.Select(static e => e.Place));
+        string.Join(", ", endpoints.Select(static e => e.DisplayAddress));
 
-    private SourceStanding StandingOf(SourceEndpoint endpoint) => _answers.GetValueOrDefault(endpoint.Key) is { At: not null }
-        ? _votes.StandingOf(endpoint.Key, Now) : SourceStanding.Silent;
+    private SourceHealth HealthOf(SourceEndpoint endpoint) => _responses.GetValueOrDefault(endpoint.Key) is { At: not null }
+        ? _quorum.HealthOf(endpoint.Key, Now) : SourceHealth.Unresponsive;
 
-    private (string? Trouble, string? Problem) Explain(SourceEndpoint endpoint, Answer? answer) => StandingOf(endpoint) switch
+    private (string? Trouble, string? Problem) Explain(SourceEndpoint endpoint, Answer? response) => HealthOf(endpoint) switch
     {
-        SourceStanding.Silent => (
+        SourceHealth.Unresponsive => (
             "sourceSilent",
-            $"the trusted source of this chain (setting source) has not answered {SilenceOf(answer)}: {WhySilent(answer)}"),
-        SourceStanding.Stopped => (
+            $"the trusted source of this chain (setting source) has not answered {FormatLastResponse(response)}: {FailureReason(response)}"),
+        SourceHealth.Stopped => (
             "sourceStopped",
             "it answers, but its safe blocks stand still while the chain goes on: look whether it has its L1 endpoint"),
-        SourceStanding.Late => (
+        SourceHealth.Lagging => (
             "sourceLate", "it is minutes behind the other sources, and is not waited for: look at its L1 endpoint and its load"),
-        SourceStanding.Elsewhere => (
+        SourceHealth.Diverged => (
             "sourceElsewhere", "it has other blocks than most sources, and counts for nothing: probably it missed an upgrade"),
         _ => (null, null),
     };
 
     /// <summary>A time, and no length: the text is kept, and a length in it would soon be wrong.</summary>
-    private string SilenceOf(Answer? answer) =>
-        HeardAt(answer) is { } at ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC") : "yet";
+    private string FormatLastResponse(Answer? response) =>
+        ReceivedAt(response) is { } at ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC") : "yet";
 
-    private DateTimeOffset? HeardAt(Answer? answer) => answer?.Heard is { } at ? _steady.TimeOfDay(at) : null;
+    private DateTimeOffset? ReceivedAt(Answer? response) => response?.Received is { } at ? _steady.TimeOfDay(at) : null;
 
-    private static string WhySilent(Answer? answer) => answer?.Problem ?? "it was not asked yet";
+    private static string FailureReason(Answer? response) => response?.Problem ?? "it was not asked yet";
 
     /// <summary>The status of a source as others may hear it: its own safe and final blocks may be dead.</summary>
-    private byte[]? Show(byte[]? status, FollowRecord record)
+    private byte[]? SanitizeStatus(byte[]? status, LegacyFollowState record)
     {
         if (status is null) return null;
-        if (_shown is { } shown && shown.Status == status && (shown.Safe, shown.Finalized) == (record.Safe, record.Finalized))
+        if (_sanitized is { } shown && shown.Status == status && (shown.Safe, shown.Finalized) == (record.Safe, record.Finalized))
             return shown.Shown;
         using JsonDocument document = JsonDocument.Parse(status);
-        if (SyncStatus.Read(document.RootElement, out SyncStatus? told) is not null) return null;
+        if (SyncStatus.Read(document.RootElement, out SyncStatus? reported) is not null) return null;
         byte[] bytes = status;
-        if ((told!.SafeL2.Id, told.FinalizedL2.Id) != (record.Safe?.Id ?? default, record.Finalized?.Id ?? default))
+        if ((reported!.SafeL2.Id, reported.FinalizedL2.Id) != (record.Safe?.Id ?? default, record.Finalized?.Id ?? default))
         {
             ArrayBufferWriter<byte> json = new();
             using (Utf8JsonWriter writer = new(json))
-                told.With(record.Safe?.Block ?? default, record.Finalized?.Block ?? default).Write(writer);
+                reported.With(record.Safe?.Block ?? default, record.Finalized?.Block ?? default).Write(writer);
             bytes = json.WrittenSpan.ToArray();
         }
 
-        _shown = (status, record.Safe, record.Finalized, bytes);
+        _sanitized = (status, record.Safe, record.Finalized, bytes);
         return bytes;
     }
 
@@ -221,6 +221,6 @@ internal sealed class HeadSourceState(ChainFollowing following, TimeProvider tim
         public SourceKind? Kind { get; init; }
 
         /// <summary>The same as <see cref="At"/>, to be told as a time of day.</summary>
-        public Instant? Heard { get; init; }
+        public Instant? Received { get; init; }
     }
 }

@@ -9,5 +9,5 @@ public interface IPairLink
     string? Address { get; }
 
     /// <summary>Tells it something, and gives its answer, or why there is none.</summary>
-    Task<(PairNews? Answer, string? Problem)> TellAsync(PairNews news);
+    Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message);
 }

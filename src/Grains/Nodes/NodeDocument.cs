@@ -1,14 +1,14 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Nodes;
 
 /// <summary>What the grain of a node persists.</summary>
 internal sealed record NodeDocument : IDocument
 {
-    private bool _hasOwn;   // written by this version or a later one
+    private bool _hasIndividualPause;   // written by this version or a later one
 
     public static int CurrentVersion => 1;
 
@@ -53,26 +53,26 @@ internal sealed record NodeDocument : IDocument
     public string PausedFor { get; set; } = "";
 
     /// <summary>The former four as they are written down.</summary>
-    public OwnPause? Own
+    public IndividualPause? Own
     {
-        get => new OwnPause(IsPaused, PausedAt, PausedUntil, PausedFor);
+        get => new IndividualPause(IsPaused, PausedAt, PausedUntil, PausedFor);
         set
         {
-            if (value is not var (isPaused, at, until, why)) return;
-            (IsPaused, PausedAt, PausedUntil, PausedFor, _hasOwn) = (isPaused, at, until, why, true);
+            if (value is not var (isPaused, at, until, reason)) return;
+            (IsPaused, PausedAt, PausedUntil, PausedFor, _hasIndividualPause) = (isPaused, at, until, reason, true);
         }
     }
 
     /// <summary>What silos of a former version read: they know no other reason to leave a node alone.</summary>
     [JsonPropertyName("IsPaused")]
-    public bool FormerIsPaused { get => IsHalted || HasSupernode; set => IsPaused = _hasOwn ? IsPaused : value; }
+    public bool FormerIsPaused { get => IsHalted || HasSupernode; set => IsPaused = _hasIndividualPause ? IsPaused : value; }
 
     /// <inheritdoc cref="FormerIsPaused"/>
     [JsonPropertyName("PausedAt")]
     public DateTimeOffset FormerPausedAt
     {
         get => IsPaused ? PausedAt : PausedWithAll?.Begun ?? PausedAt;
-        set => PausedAt = _hasOwn ? PausedAt : value;
+        set => PausedAt = _hasIndividualPause ? PausedAt : value;
     }
 
     /// <inheritdoc cref="FormerIsPaused"/>
@@ -81,12 +81,12 @@ internal sealed record NodeDocument : IDocument
     {
         get => HasSupernode || IsPaused && PausedUntil is null ? null
             : IsPaused && !(PausedWithAll?.Until > PausedUntil) ? PausedUntil : PausedWithAll?.Until;
-        set => PausedUntil = _hasOwn ? PausedUntil : value;
+        set => PausedUntil = _hasIndividualPause ? PausedUntil : value;
     }
 
     /// <inheritdoc cref="FormerIsPaused"/>
     [JsonPropertyName("PausedFor")]
-    public string FormerPausedFor { get => PausedFor; set => PausedFor = _hasOwn ? PausedFor : value; }
+    public string FormerPausedFor { get => PausedFor; set => PausedFor = _hasIndividualPause ? PausedFor : value; }
 
     /// <summary>True if it was resumed by itself, and not only when a pause ran out.</summary>
     public bool IsResumed { get; set; }
@@ -103,9 +103,9 @@ internal sealed record NodeDocument : IDocument
     public string PauseText => (IsPaused, PausedUntil, PausedWithAll) switch
     {
         (true, null, _) => "",
-        (true, { } until, null) => TextOf(until, PausedFor),
-        (true, { } until, { } all) when until > all.Until => TextOf(until, PausedFor),
-        (_, _, { } all) => TextOf(all.Until, all.Why),
+        (true, { } until, null) => FormatPause(until, PausedFor),
+        (true, { } until, { } all) when until > all.Until => FormatPause(until, PausedFor),
+        (_, _, { } all) => FormatPause(all.Until, all.Why),
         _ => "",
     };
 
@@ -127,18 +127,18 @@ internal sealed record NodeDocument : IDocument
     /// <summary>Rises with each activation that commands the node.</summary>
     public long Epoch { get; set; }
 
-    private static string TextOf(DateTimeOffset until, string why) =>
-        string.Create(CultureInfo.InvariantCulture, $"Until {until.UtcDateTime:yyyy-MM-dd HH:mm} UTC. {why}").TrimEnd();
+    private static string FormatPause(DateTimeOffset until, string reason) =>
+        string.Create(CultureInfo.InvariantCulture, $"Until {until.UtcDateTime:yyyy-MM-dd HH:mm} UTC. {reason}").TrimEnd();
 }
 
 /// <summary>A pause by name, or the end of one.</summary>
-internal sealed record OwnPause(bool IsPaused, DateTimeOffset At, DateTimeOffset? Until, string Why);
+internal sealed record IndividualPause(bool IsPaused, DateTimeOffset At, DateTimeOffset? Until, string Why);
 
 /// <summary>A pause that ends by itself.</summary>
 internal sealed record NodePause(DateTimeOffset Begun, DateTimeOffset Until, string Why);
 
 /// <summary>What the grain with the names of all nodes persists.</summary>
-internal sealed class NodeBookDocument : IDocument
+internal sealed class NodeRegistryDocument : IDocument
 {
     public static int CurrentVersion => 1;
 

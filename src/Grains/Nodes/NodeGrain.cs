@@ -6,8 +6,8 @@ using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Grains.Ranges;
-using OpSync.Grains.Storing;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
@@ -22,31 +22,31 @@ namespace OpSync.Grains.Nodes;
 [GrainType("node")]
 internal sealed class NodeGrain(
     [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    SecretBox box, INodeLinks links, ChainNews news, INodeHomes homes, IHeadWatch watch, TimeProvider time,
+    SecretBox box, INodeLinks links, SyncTargetWatcher targets, INodePlacement placement, IHeadSourcePoller poller, TimeProvider time,
     ILogger<NodeGrain> log)
-    : GrainWithDocument<NodeDocument>(state, new Epoch(time)), INodeGrain, IRemindable, INodeWorld
+    : GrainWithDocument<NodeDocument>(state, new FencingEpoch(time)), INodeGrain, IRemindable, INodeRunnerHost
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>It moves to another silo no more often than this.</summary>
-    private static readonly TimeSpan StayMin = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MigrationIntervalMin = TimeSpan.FromMinutes(5);
 
-    private NodeFeed? _feed;
-    private (NodeAddress Node, ChainSpec Chain) _fed;   // by this feed
-    private NodeTip? _tip;
+    private NodeDriver? _driver;
+    private (NodeAddress Node, ChainSpec Chain) _driven;   // by this feed
+    private NodeSyncTarget? _tip;
     private HeadsReport? _heads;
     private readonly SteadyTime _steady = new(time);
-    private readonly PauseEnd _own = new(new SteadyTime(BootTime.Of(time)));   // they end also while the machine sleeps
-    private readonly PauseEnd _ofAll = new(new SteadyTime(BootTime.Of(time)));
-    private (NodeStep Step, Instant Since)? _doing;
+    private readonly PauseDeadline _individualPause = new(new SteadyTime(BootTime.Of(time)));   // they end also while the machine sleeps
+    private readonly PauseDeadline _fleetPause = new(new SteadyTime(BootTime.Of(time)));
+    private (NodeStep Step, Instant Since)? _pendingCall;
     private string? _fault;
     private Task _running = Task.CompletedTask;
     private CancellationTokenSource _stop = new();
     private IGrainTimer? _timer;
     private string? _rangeId;
-    private readonly long _cameAt = time.GetTimestamp();
+    private readonly long _activatedAt = time.GetTimestamp();
     private long _failedCalls;
-    private BlockPace _pace;
+    private ExecutionTimeAverage _executionTime;
 
     private string Name => this.GetPrimaryKeyString();
 
@@ -55,7 +55,7 @@ internal sealed class NodeGrain(
 
     private bool IsKnown => Document.ChainId != 0;
 
-    private NodeTrail? Trail => Document.KeptAt is { } text && NodeTrail.TryParse(text, out NodeTrail trail) ? trail : null;
+    private NodeFollowDistance? FollowDistance => Document.KeptAt is { } text && NodeFollowDistance.TryParse(text, out NodeFollowDistance distance) ? distance : null;
 
     protected override (string Name, bool IsNeeded)? Reminder => ("node", IsKnown);
 
@@ -64,34 +64,34 @@ internal sealed class NodeGrain(
 
     /// <summary>A trusted source says which blocks are dead. Without one, L1 says which heads it supports.</summary>
     private bool ChecksHeads => Document.Kind == NodeKind.Engine
-        && watch.Find(Document.ChainId) is { Following.Source: null } && links.HasL1(Document.ChainId);
+        && poller.Find(Document.ChainId) is { Following.Source: null } && links.HasL1(Document.ChainId);
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        Begin();
+        Start();
         return Task.CompletedTask;
     }
 
-    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => EndAsync();
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => StopAsync();
 
     public async Task<NodeReport> Configure(NodeSetup setup)
     {
         if (_running.IsCompleted || Change(Document) != Document) await ChangeAsync(Change);
-        return MakeReport();
+        return BuildReport();
 
-        NodeDocument Change(NodeDocument former)
+        NodeDocument Change(NodeDocument previous)
         {
-            bool isSameNode = (former.ChainId, former.Kind, former.Url) == (setup.ChainId, setup.Kind, setup.Url);
+            bool isSameNode = (previous.ChainId, previous.Kind, previous.Url) == (setup.ChainId, setup.Kind, setup.Url);
 
             // While its file is missing, the former secret is as good as any.
             bool keepsSecret =
-                (isSameNode && setup.Lacks is not null) || former.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
-            return former with
+                (isSameNode && setup.Lacks is not null) || previous.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
+            return previous with
             {
                 ChainId = setup.ChainId,
                 Kind = setup.Kind,
                 Url = setup.Url,
-                JwtSecret = keepsSecret ? former.JwtSecret : setup.JwtSecret,
+                JwtSecret = keepsSecret ? previous.JwtSecret : setup.JwtSecret,
                 SyncMode = setup.SyncMode,
                 SkipsStartCheck = setup.SkipsStartCheck,
                 IsConfigured = setup.IsConfigured,
@@ -99,8 +99,8 @@ internal sealed class NodeGrain(
                 Lacks = setup.Lacks,
                 HasSupernode = setup.HasSupernode,
                 KeptAt = setup.Head,
-                Head = isSameNode ? former.Head : null,
-                Refused = isSameNode ? former.Refused : null,
+                Head = isSameNode ? previous.Head : null,
+                Refused = isSameNode ? previous.Refused : null,
             };
         }
     }
@@ -117,33 +117,33 @@ internal sealed class NodeGrain(
             IsResumed = !on,
             Refused = null,
         });
-        return MakeReport();
+        return BuildReport();
     }
 
-    public async Task<NodeReport?> PauseUntil(DateTimeOffset until, string why)
+    public async Task<NodeReport?> PauseUntil(DateTimeOffset until, string reason)
     {
         if (!IsKnown) return null;
         if (!Document.IsPaused || Document.PausedUntil is not null)
         {
             DateTimeOffset now = time.GetUtcNow();
             await ChangeAsync(
-                d => d with { IsPaused = true, PausedAt = now, PausedUntil = until, PausedFor = why, IsResumed = false });
+                d => d with { IsPaused = true, PausedAt = now, PausedUntil = until, PausedFor = reason, IsResumed = false });
         }
 
-        return MakeReport();
+        return BuildReport();
     }
 
-    public async Task PauseWithAll(DateTimeOffset until, string why)
+    public async Task PauseWithFleet(DateTimeOffset until, string reason)
     {
-        if (IsKnown) await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, why) });
+        if (IsKnown) await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, reason) });
     }
 
-    public async Task ResumeWithAll()
+    public async Task ResumeWithFleet()
     {
         if (Document.PausedWithAll is not null) await ChangeAsync(static d => d with { PausedWithAll = null });
     }
 
-    public Task<NodeOrders?> GetOrders() => Task.FromResult(!IsKnown ? null : new NodeOrders
+    public Task<NodeOverrides?> GetOverrides() => Task.FromResult(!IsKnown ? null : new NodeOverrides
     {
         Setup = new NodeSetup
         {
@@ -160,12 +160,12 @@ internal sealed class NodeGrain(
         },
         IsPaused = Document.IsPaused,
         At = Document.PausedAt,
-        Left = _own.Left,
+        Left = _individualPause.Remaining,
         Why = Document.PausedFor,
         IsResumed = Document.IsResumed,
     });
 
-    public async Task<NodeOrders?> TakePause(bool isPaused, bool isResumed, TimeSpan? left, string why)
+    public async Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason)
     {
         if (!IsKnown) return null;
         DateTimeOffset now = time.GetUtcNow();
@@ -173,12 +173,12 @@ internal sealed class NodeGrain(
         {
             IsPaused = isPaused,
             PausedAt = now,
-            PausedUntil = isPaused ? now + left : null,
-            PausedFor = why,
+            PausedUntil = isPaused ? now + remaining : null,
+            PausedFor = reason,
             PausedWithAll = isResumed ? null : d.PausedWithAll,
             IsResumed = isResumed,
         });
-        return await GetOrders();
+        return await GetOverrides();
     }
 
     public async Task<bool> Remove()
@@ -191,7 +191,7 @@ internal sealed class NodeGrain(
 
     public Task Poke()
     {
-        Begin();
+        Start();
         return Task.CompletedTask;
     }
 
@@ -201,28 +201,28 @@ internal sealed class NodeGrain(
         await Poke();
     }
 
-    public Task<NodeReport?> GetReport() => Task.FromResult(IsKnown ? MakeReport() : IsLocked ? Locked() : null);
+    public Task<NodeReport?> GetReport() => Task.FromResult(IsKnown ? BuildReport() : IsLocked ? BuildLockedReport() : null);
 
     /// <summary>Writes other settings down and begins anew with them. If they cannot be written, it goes on with the former
     /// ones.</summary>
     private async Task ChangeAsync(Func<NodeDocument, NodeDocument> change)
     {
-        await EndAsync();
+        await StopAsync();
         try
         {
             await ReplaceAsync(change(Document));
         }
         finally
         {
-            Begin();
+            Start();
         }
     }
 
-    private void Begin()
+    private void Start()
     {
         if (!IsKnown || _timer is not null) return;
-        _own.Take(Document.PausedAt, Document.IsPaused ? Document.PausedUntil : null);
-        _ofAll.Take(Document.PausedWithAll?.Begun ?? default, Document.PausedWithAll?.Until);
+        _individualPause.Restore(Document.PausedAt, Document.IsPaused ? Document.PausedUntil : null);
+        _fleetPause.Restore(Document.PausedWithAll?.Begun ?? default, Document.PausedWithAll?.Until);
         _stop = new CancellationTokenSource();
         _running = RunAsync(_stop.Token);
 
@@ -233,49 +233,49 @@ internal sealed class NodeGrain(
 
     private async Task OnTick()
     {
-        if (_ofAll.IsOver) await ResumeWithAll();
-        if (_own.IsOver) await ChangeAsync(d => d with { IsPaused = false, PausedAt = time.GetUtcNow(), PausedUntil = null });
+        if (_fleetPause.HasExpired) await ResumeWithFleet();
+        if (_individualPause.HasExpired) await ChangeAsync(d => d with { IsPaused = false, PausedAt = time.GetUtcNow(), PausedUntil = null });
         if (_running.IsCompleted && IsKnown && !_stop.IsCancellationRequested) _running = RunAsync(_stop.Token);
 
-        if (_doing is null && time.GetElapsedTime(_cameAt) >= StayMin && homes.FindOther(Name) is { } home)
+        if (_pendingCall is null && time.GetElapsedTime(_activatedAt) >= MigrationIntervalMin && placement.FindOther(Name) is { } targetSilo)
         {
-            RequestContext.Set(IPlacementDirector.PlacementHintKey, home);
+            RequestContext.Set(IPlacementDirector.PlacementHintKey, targetSilo);
             MigrateOnIdle();
             return;
         }
 
         // While a node works or is silent, the chain goes on, and the node falls behind.
-        if (_doing is { } doing && Now - doing.Since >= NodeWork.SilenceMax)
+        if (_pendingCall is { } pending && Now - pending.Since >= PendingCallStatus.ResponseGracePeriod)
             _heads = await GrainFactory.GetHeads(Document.ChainId).GetReport();
     }
 
-    private async Task EndAsync()
+    private async Task StopAsync()
     {
         _timer?.Dispose();
         _timer = null;
         await _stop.CancelAsync();
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        Document.Head = _feed?.Head ?? Document.Head;
-        (_feed, _tip) = (null, null);
+        Document.Head = _driver?.Head ?? Document.Head;
+        (_driver, _tip) = (null, null);
     }
 
     private async Task RunAsync(CancellationToken stop)
     {
         try
         {
-            if (watch.Find(Document.ChainId) is not { } chain) return;
+            if (poller.Find(Document.ChainId) is not { } chain) return;
 
             NodeAddress node = new(
                 Document.ChainId, Document.Kind, new Uri(Document.Url),
                 Document.JwtSecret is { } secret ? new JwtSecret(secret) : null, Document.SkipsStartCheck,
                 Document.Rpc is { } rpc ? new Uri(rpc) : null);
-            (_feed, _fed) = (MakeFeed(chain.Spec), (node, chain.Spec));
-            NodeMemory memory = new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns);
-            await new NodeRunner(Name, _feed, memory, this)
+            (_driver, _driven) = (CreateDriver(chain.Spec), (node, chain.Spec));
+            PersistedNodeState persisted = new(Document.Head, Document.Refused, Document.IsAlone, Document.Returns);
+            await new NodeRunner(Name, _driver, persisted, this)
             {
                 IsPaused = Document.IsHalted,
                 PausedAt = Document.PausedAt,
-                IsKeptSafe = Trail?.Rank > TrustRank.Signed,
+                IsKeptSafe = FollowDistance?.Rank > TrustRank.Signed,
             }.RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -289,75 +289,75 @@ internal sealed class NodeGrain(
         }
     }
 
-    async Task<NodeTip?> INodeWorld.FindTipAsync(CancellationToken stop)
+    async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
     {
-        (_heads, NodeTip? tip) = await news.FindAsync(Document.ChainId).WaitAsync(stop);
-        _tip = Trail is { } trail ? await FindTipAsync(trail, tip, _fed.Chain, stop) : tip;
+        (_heads, NodeSyncTarget? tip) = await targets.FindAsync(Document.ChainId).WaitAsync(stop);
+        _tip = FollowDistance is { } distance ? await FindTipAsync(distance, tip, _driven.Chain, stop) : tip;
         _fault = null;
         return _tip;
     }
 
-    async Task INodeWorld.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
+    async Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
     {
-        using IDisposable? early = wait.Taken is { } taken && Trail is null ? links.ExpectBlock(_fed.Node, taken, stop) : null;
-        await (wait.IsForNews
-            ? news.WaitAsync(Document.ChainId, _heads!.Sequence, wait.Most, stop) : Task.Delay(wait.Most, time, stop));
+        using IDisposable? early = wait.Delivered is { } taken && FollowDistance is null ? links.ExpectBlock(_driven.Node, taken, stop) : null;
+        await (wait.WakesOnUpdate
+            ? targets.WaitAsync(Document.ChainId, _heads!.Sequence, wait.Timeout, stop) : Task.Delay(wait.Timeout, time, stop));
     }
 
-    Task<NodeReply> INodeWorld.DoAsync(NodeStep step, CancellationToken stop) =>
-        step is NodeStep.Fetch fetch ? OrderAsync(fetch) : AskAsync(_fed.Node, step, stop);
+    Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken stop) =>
+        step is NodeStep.Fetch fetch ? RequestBackfillAsync(fetch) : ExecuteStepAsync(_driven.Node, step, stop);
 
-    Task INodeWorld.KeepAsync(NodeMemory memory)
+    Task INodeRunnerHost.PersistAsync(PersistedNodeState persisted)
     {
-        (Document.Head, Document.Refused, Document.IsAlone, Document.Returns) = memory;
+        (Document.Head, Document.Refused, Document.IsAlone, Document.Returns) = persisted;
         return WriteAsync();
     }
 
-    async Task INodeWorld.SayAsync(ClientWord word)
+    async Task INodeRunnerHost.ReportAsync(ClientHeadStatus status)
     {
         try
         {
-            await GrainFactory.GetHeads(Document.ChainId).ClientStands(
-                new ClientStanding(word.Node, word.Client, word.Machine, word.Executed, word.Refused, word.Run, word.IsWitness));
+            await GrainFactory.GetHeads(Document.ChainId).ReportClientHead(
+                new ClientHeadUpdate(status.Node, status.Client, status.Machine, status.Executed, status.Refused, status.Run, status.IsWitness));
         }
-        catch (Exception e) when (Outage.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             // It is said again soon. The node gets its blocks meanwhile.
         }
     }
 
     /// <summary>How far a client may go that is kept behind. While nobody knows that, it stays where it is.</summary>
-    private async Task<NodeTip?> FindTipAsync(NodeTrail trail, NodeTip? tip, ChainSpec chain, CancellationToken stop) =>
-        tip is { } newest && newest.HeightOf(trail, chain) is { } height
+    private async Task<NodeSyncTarget?> FindTipAsync(NodeFollowDistance distance, NodeSyncTarget? tip, ChainSpec chain, CancellationToken stop) =>
+        tip is { } newest && newest.HeightOf(distance, chain) is { } height
             ? await links.FindTipAsync(Document.ChainId, newest, height, stop)
-            : _tip is { } before ? new NodeTip(before.Top) : null;
+            : _tip is { } before ? new NodeSyncTarget(before.Top) : null;
 
-    private async Task<NodeReply> AskAsync(NodeAddress node, NodeStep step, CancellationToken stop)
+    private async Task<NodeStepResult> ExecuteStepAsync(NodeAddress node, NodeStep step, CancellationToken stop)
     {
         // Of two activations, the write of the earlier one fails, also if it has slept: so a node never has two masters.
         if (!Epoch.IsHeld) await WriteAsync();
-        Epoch.Awake();
-        _doing = (step, Now);
+        Epoch.Renew();
+        _pendingCall = (step, Now);
         try
         {
-            NodeReply reply = await links.DoAsync(node, step, stop);
+            NodeStepResult reply = await links.DoAsync(node, step, stop);
             _failedCalls += reply.FailedCalls;
-            if (reply is NodeReply.Pushed { Worked.Ticks: > 0 } pushed) _pace.Take(pushed.Count, pushed.Worked);
+            if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed) _executionTime.Add(pushed.Count, pushed.ExecutionTime);
             return reply;
         }
         finally
         {
-            _doing = null;
+            _pendingCall = null;
         }
     }
 
-    private NodeFeed MakeFeed(ChainSpec chain)
+    private NodeDriver CreateDriver(ChainSpec chain)
     {
-        if (Document.IsHalted || Document.HasSupernode) return new Onlooker(Document.Kind, Document.Refused, Now);
-        if (Document.Kind == NodeKind.OpNode) return new OpNodeQueue(Now, Document.Head?.Number, chain.Genesis.Number);
+        if (Document.IsHalted || Document.HasSupernode) return new PassiveNodeDriver(Document.Kind, Document.Refused, Now);
+        if (Document.Kind == NodeKind.OpNode) return new OpNodeDriver(Now, Document.Head?.Number, chain.Genesis.Number);
         ulong newest = chain.ExpectedNumberAt((ulong)time.GetUtcNow().ToUnixTimeSeconds()) ?? chain.Genesis.Number;
-        return new EngineQueue(
-            new EngineQueueOptions
+        return new EngineDriver(
+            new EngineDriverOptions
             {
                 Mode = Document.SyncMode,
                 ChecksHeads = ChecksHeads,
@@ -371,29 +371,29 @@ internal sealed class NodeGrain(
     }
 
     /// <summary>Has the chain fetch what the node needs. Ranges of several nodes share what they have in common.</summary>
-    private async Task<NodeReply> OrderAsync(NodeStep.Fetch fetch)
+    private async Task<NodeStepResult> RequestBackfillAsync(NodeStep.Fetch fetch)
     {
         IChainGrain chain = GrainFactory.GetChain(Document.ChainId);
         string blocks = $"Blocks from {fetch.First} on, which it needs, are not stored here";
-        if (fetch.Last - fetch.First >= NodeNeed.FetchMax)
-            return new NodeReply.Ordered($"{blocks}, and they are too many to be fetched: start it from a newer snapshot.");
+        if (fetch.Last - fetch.First >= NodeRetentionHold.FetchMax)
+            return new NodeStepResult.Ordered($"{blocks}, and they are too many to be fetched: start it from a newer snapshot.");
         if (_rangeId is { } open)
         {
             RangeReport range = await GrainFactory.GetRange(Document.ChainId, open).GetReport();
             if (range.State == RangeState.Unknown || range.State.HasEnded()) _rangeId = null;
-            else return new NodeReply.Ordered(
+            else return new NodeStepResult.Ordered(
                 $"{blocks} yet. They are being fetched: {range.Stored} so far. {range.StallText}".TrimEnd());
         }
 
-        RangePosted posted = await chain.PostRange(
+        RangePostResult posted = await chain.PostRange(
             new RangePost(
-                fetch.First, _tip!.Value.Top.Number, _tip.Value.Top, TrustRank.Signed, null, 1, Wish: $"node/{Name}"));
+                fetch.First, _tip!.Value.Top.Number, _tip.Value.Top, TrustRank.Signed, null, 1, Purpose: $"node/{Name}"));
         _rangeId = posted.RangeId;
-        return new NodeReply.Ordered(
+        return new NodeStepResult.Ordered(
             posted.Refusal is { } refusal ? $"{blocks}: {refusal}" : $"{blocks} yet. They are being fetched.");
     }
 
-    private NodeReport Locked() => new()
+    private NodeReport BuildLockedReport() => new()
     {
         Name = Name,
         ChainId = 0,
@@ -404,44 +404,44 @@ internal sealed class NodeGrain(
     };
 
     /// <summary>How the node stands, with the time of day since when.</summary>
-    private ShownStatus StatusOf(NodeFeed feed)
+    private NodeStatusView StatusOf(NodeDriver driver)
     {
-        NodeStatus status = _doing is { } doing ? NodeWork.During(feed.Status, doing.Step, doing.Since, Now) : feed.Status;
-        return new ShownStatus(status.State, status.Text, _steady.TimeOfDay(status.Since));
+        NodeStatus status = _pendingCall is { } pending ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, Now) : driver.Status;
+        return new NodeStatusView(status.State, status.Text, _steady.TimeOfDay(status.Since));
     }
 
     /// <summary>What it is worth meanwhile is looked at. One that does not answer says so, too.</summary>
-    private ShownStatus PausedStatus(ShownStatus? seen)
+    private NodeStatusView PausedStatus(NodeStatusView? seen)
     {
-        string silence = seen?.State == NodeState.Unreachable ? " " + seen.Value.Text : "";
-        return new ShownStatus(
-            NodeState.Paused, (Document.PauseText + silence).Trim(),
+        string unreachableText = seen?.State == NodeState.Unreachable ? " " + seen.Value.Text : "";
+        return new NodeStatusView(
+            NodeState.Paused, (Document.PauseText + unreachableText).Trim(),
             Document.IsPaused ? Document.PausedAt : Document.PausedWithAll!.Begun);
     }
 
-    private NodeReport MakeReport()
+    private NodeReport BuildReport()
     {
         DateTimeOffset now = time.GetUtcNow();
-        ChainSpec? spec = watch.Find(Document.ChainId)?.Spec;
-        ShownStatus? seen = _feed is { } feed ? StatusOf(feed) : null;
-        ShownStatus status = Document.IsHalted ? PausedStatus(seen)
-            : spec is null ? new ShownStatus(NodeState.Stopped, $"Chain {Document.ChainId} is not served here.", now)
-            : _fault is { } fault ? new ShownStatus(NodeState.Waiting, fault, now)
-            : seen ?? new ShownStatus(NodeState.Starting, "", now);
+        ChainSpec? spec = poller.Find(Document.ChainId)?.Spec;
+        NodeStatusView? seen = _driver is { } driver ? StatusOf(driver) : null;
+        NodeStatusView status = Document.IsHalted ? PausedStatus(seen)
+            : spec is null ? new NodeStatusView(NodeState.Stopped, $"Chain {Document.ChainId} is not served here.", now)
+            : _fault is { } fault ? new NodeStatusView(NodeState.Waiting, fault, now)
+            : seen ?? new NodeStatusView(NodeState.Starting, "", now);
         if (Document.Lacks is { } lacks && status.State == NodeState.Refusing) status = status with { Text = lacks };
-        BlockId? head = _feed?.Head ?? Document.Head, top = _heads?.Stored ?? _tip?.Top;
+        BlockId? head = _driver?.Head ?? Document.Head, top = _heads?.Stored ?? _tip?.Top;
         (FollowState chain, ulong? newest) = (_heads?.State ?? FollowState.Off, _heads?.Unsafe?.Id.Number);
         ulong? due = newest ?? top?.Number;   // it should have this block
-        if (Trail is { } trail)
+        if (FollowDistance is { } distance)
         {
             newest ??= top?.Number;
             (top, chain, due) = (_tip?.Top, FollowState.Off, _tip?.Top.Number);   // newer blocks are not for it
-            if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"It is kept {trail}." };
+            if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"It is kept {distance}." };
         }
 
         DateTimeOffset? headAt = head is { } own ? spec?.TimeOf(own.Number) : null;
         if (spec is not null && top is { } last)
-            status = NodeWork.Beside(status, chain, spec.TimeOf(last.Number + 1));
+            status = PendingCallStatus.WithChainState(status, chain, spec.TimeOf(last.Number + 1));
         return new NodeReport
         {
             Name = Name,
@@ -454,28 +454,28 @@ internal sealed class NodeGrain(
             Text = status.Text,
             Since = status.Since,
             Head = head,
-            Safe = _feed?.Settled.Safe,
-            Finalized = _feed?.Settled.Finalized,
+            Safe = _driver?.SafeAndFinalized.Safe,
+            Finalized = _driver?.SafeAndFinalized.Finalized,
             Top = top,
             Newest = newest,
             HeadAt = headAt,
             KeptAt = Document.KeptAt,
-            LagSeconds = headAt is { } at ? Math.Round(NodeWork.AgeOf(at, now).TotalSeconds, 1) : null,
+            LagSeconds = headAt is { } at ? Math.Round(PendingCallStatus.AgeOf(at, now).TotalSeconds, 1) : null,
             LateSeconds = headAt is { } from
-                ? NodeWork.LateBy(from, spec!.TimeOf(due ?? head!.Value.Number), chain, now).TotalSeconds : null,
+                ? PendingCallStatus.LateBy(from, spec!.TimeOf(due ?? head!.Value.Number), chain, now).TotalSeconds : null,
             IsSilent = seen?.State == NodeState.Unreachable,
-            BlocksPerSecond = _feed?.SpeedAt(Now) ?? 0,
+            BlocksPerSecond = _driver?.SpeedAt(Now) ?? 0,
             ChecksHeads = ChecksHeads,
             FailedCalls = _failedCalls,
-            Server = _feed?.Server is { } server ? $"{server.Address}:{server.Port}" : null,
-            Version = _feed?.Program is { } program && $"{program.Client} {program.Version}".Trim() is { Length: > 0 } version
+            Server = _driver?.Server is { } server ? $"{server.Address}:{server.Port}" : null,
+            Version = _driver?.Software is { } program && $"{program.Client} {program.Version}".Trim() is { Length: > 0 } version
                 ? version : null,
-            ForkTimes = _feed?.Program?.ForkTimes,
-            Announced = [.. (_feed?.Program?.Announced ?? []).Select(static f => new AnnouncedUpgrade(f.Name, f.Time))],
+            ForkTimes = _driver?.Software?.ForkTimes,
+            Announced = [.. (_driver?.Software?.Announced ?? []).Select(static f => new AnnouncedUpgrade(f.Name, f.Time))],
             HasRpc = Document.Rpc is not null,
-            BlockSeconds = _pace.Seconds,
-            Facts = _feed is { } known ? FactReports.Of(known.Facts, _steady.Set) : null,
-            IsStuck = _doing is { } call && NodeWork.IsStuck(call.Step, Now - call.Since),
+            BlockSeconds = _executionTime.Seconds,
+            Facts = _driver is { } known ? NodeFactsMapper.Map(known.Facts, _steady.ClockAdjustment) : null,
+            IsStuck = _pendingCall is { } call && PendingCallStatus.IsStuck(call.Step, Now - call.Since),
         };
     }
 }

@@ -1,4 +1,4 @@
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
@@ -24,9 +24,9 @@ internal sealed record PairDecisionDocument(
         known.Key, known.Value, known.Own, known.Others, clock.TimeOfDay(known.At),
         known.End is { } end ? clock.TimeOfDay(end) : null, known.Mark);
 
-    public PairDecision Read(SteadyTime clock) => new(Key, Value, Own, Others, clock.Begun(At))
+    public PairDecision Read(SteadyTime clock) => new(Key, Value, Own, Others, clock.RestoreStart(At))
     {
-        End = End is { } end ? clock.End(At, end) : null,
+        End = End is { } end ? clock.RestoreEnd(At, end) : null,
         Mark = Mark,
     };
 }

@@ -1,4 +1,4 @@
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Peers;
@@ -8,8 +8,8 @@ internal sealed class ClusterDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
-    /// <summary>Version of the <see cref="AccessBook"/>.</summary>
+    /// <summary>Version of the <see cref="ClusterBlocklist"/>.</summary>
     public long Version { get; set; }
 
-    public List<Exclusion> KeptOut { get; set; } = [];
+    public List<BlocklistEntry> KeptOut { get; set; } = [];
 }

@@ -1,4 +1,4 @@
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Peers;

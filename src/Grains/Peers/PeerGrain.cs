@@ -1,12 +1,12 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Storing;
-using OpSync.Sync.Asking;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
 
@@ -27,17 +27,17 @@ internal sealed partial class PeerGrain(
     [PersistentState("peer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IPeerLinks links,
     IBlockStores stores,
-    IAsker asker,
+    IPeerRequestSender sender,
     IOptions<PeerPolicyOptions> peerOptions,
-    IOptions<EndpointPolicyOptions> endpointOptions,
+    IOptions<RpcEndpointLimits> endpointOptions,
     TimeProvider time,
-    ILogger<PeerGrain> log) : GrainWithDocument<PeerDocument>(state, new Epoch(time)), IPeerGrain
+    ILogger<PeerGrain> log) : GrainWithDocument<PeerDocument>(state, new FencingEpoch(time)), IPeerGrain
 {
     private const int AddressesMax = 8;
     private const int ChainsMax = 64;
 
     /// <summary>Most characters of a problem that chains are told.</summary>
-    private const int TroubleMax = 160;
+    private const int ProblemLengthMax = 160;
 
     /// <summary>The <see cref="LinkState.Problem"/> of a peer that is kept out.</summary>
     private const string BannedProblem = "banned";
@@ -49,58 +49,58 @@ internal sealed partial class PeerGrain(
     private static readonly TimeSpan FlushPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>Chains hear of this peer this often even if nothing changed: a notice may be lost.</summary>
-    private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UpdateInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>After a ban, and after the grain woke, the cluster is told this many times that the peer is not kept out: a
     /// notice may be lost.</summary>
-    private const int ReadmittedNotices = 3;
+    private const int UnbanUpdateCount = 3;
 
     /// <summary>While its peer is kept out, the grain stays active to see the end, but no longer than this. No ban is longer, and
     /// an operator's longer block holds without the grain.</summary>
-    private static readonly TimeSpan AwakeMax = TimeSpan.FromHours(25);
+    private static readonly TimeSpan KeepActiveMax = TimeSpan.FromHours(25);
 
     private readonly long _start = time.GetTimestamp();
     private PeerPolicyOptions _options = null!;   // with the state, at activation
 
     /// <summary>Number of the last notice. It starts at the wall clock, above the numbers of all former activations: their
     /// notices may still arrive.</summary>
-    private long _notices = time.GetUtcNow().ToUnixTimeMilliseconds();
+    private long _updateSequence = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     private PeerPolicy _policy = null!;
     private readonly RecentWork _work = new();
     private LinkState _link = new(false, "not connected yet", false, [], "");
     private IGrainTimer? _timer;
     private (Guid Sender, long Sequence) _lastBatch;
-    private int _askedBesides;   // open questions of ranges that are not for blocks
+    private int _otherRequestsInFlight;   // open questions of ranges that are not for blocks
     private bool _dirty;
-    private bool _away;
-    private bool _leaving;
-    private bool _isDialled;   // if not, each tick tries: a write that must come first may have failed
-    private int _readmittedNotices = ReadmittedNotices;
-    private DateTimeOffset? _awayUntil;
-    private ulong[]? _usableTold;
-    private TimeSpan _toldAt;
+    private bool _isBanned;
+    private bool _isDeactivating;
+    private bool _isDialed;   // if not, each tick tries: a write that must come first may have failed
+    private int _unbanUpdatesLeft = UnbanUpdateCount;
+    private DateTimeOffset? _bannedUntil;
+    private ulong[]? _usableLastSent;
+    private TimeSpan _sentAt;
     private TimeSpan _flushedAt;
 
     private PeerKey Key => new(this.GetPrimaryKeyString());
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    private PeerPolicyOptions OptionsNow => EndpointKey.Is(Key.Value) ? endpointOptions.Value.Over(peerOptions.Value)
-        : ExecutionKey.Is(Key.Value) ? peerOptions.Value.OfClients() : peerOptions.Value;
+    private PeerPolicyOptions CurrentOptions => EndpointKey.Is(Key.Value) ? endpointOptions.Value.Over(peerOptions.Value)
+        : ExecutionKey.Is(Key.Value) ? peerOptions.Value.ForExecutionClients() : peerOptions.Value;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        _options = OptionsNow;
+        _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = Document.Configured }, Document.Policy, time.GetUtcNow(), Now);
-        NoteRules();
+        SyncChainRules();
         StartTimer();
         return ConnectAsync();
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
-        _leaving = true;
+        _isDeactivating = true;
 
         // An idle activation has no open requests. Its link stays, and wakes the grain when the connection changes.
         if (reason.ReasonCode != DeactivationReasonCode.ActivationIdle) links.Release(Key, Epoch.Value);
@@ -127,52 +127,52 @@ internal sealed partial class PeerGrain(
 
         await FlushAsync();
         await ConnectAsync();
-        TellChains(force: true);
-        return MakeReport();
+        NotifyChains(force: true);
+        return BuildReport();
     }
 
-    public async Task<FetchAnswer> Fetch(FetchOrder order)
+    public async Task<FetchBatchResult> Fetch(FetchBatch fetch)
     {
-        if (!await CommandsAsync()) return Refuse(RefusalReason.NotConnected, RetrySoon);
-        bool ready = _link.Connected && Serves(order.Range.ChainId);
-        PeerClaim claim = new(NameOf(order.Range), order.Priority);
-        Admission admission = _policy.Admit(ready ? order.Items.Length : 0, Now, time.GetUtcNow(), links.CountOpen(Key), claim);
-        if (!ready && admission.Reason != RefusalReason.Banned)
+        if (!await ConfirmEpochAsync()) return Refuse(RefusalReason.NotConnected, RetrySoon);
+        bool ready = _link.Connected && Serves(fetch.Range.ChainId);
+        PeerRequester requester = new(NameOf(fetch.Range), fetch.Priority);
+        RequestGrant grant = _policy.Admit(ready ? fetch.Items.Length : 0, Now, time.GetUtcNow(), links.CountOpen(Key), requester);
+        if (!ready && grant.Reason != RefusalReason.Banned)
         {
-            return _link.Connected ? Refuse(RefusalReason.Unsupported, NoticePeriod) : Refuse(RefusalReason.NotConnected, RetrySoon);
+            return _link.Connected ? Refuse(RefusalReason.Unsupported, UpdateInterval) : Refuse(RefusalReason.NotConnected, RetrySoon);
         }
 
-        if (admission.Granted > 0)
+        if (grant.Granted > 0)
         {
-            AskItem[] items = new AskItem[admission.Granted];
+            BlockRequest[] items = new BlockRequest[grant.Granted];
             for (int i = 0; i < items.Length; i++)
-                items[i] = order.Items[i] with { Priority = order.Priority, Rank = order.Rank };
+                items[i] = fetch.Items[i] with { Priority = fetch.Priority, Rank = fetch.Rank };
 
-            _work.Add(order.Range.ChainId, order.Range.RangeId, Now);
-            links.Fetch(Key, order.Range, items, _policy.Timeout, Epoch.Value);
+            _work.Add(fetch.Range.ChainId, fetch.Range.RangeId, Now);
+            links.Fetch(Key, fetch.Range, items, _policy.Timeout, Epoch.Value);
         }
 
-        return new FetchAnswer(
-            admission.Granted, admission.RetryAfter, admission.Reason ?? RefusalReason.None);
+        return new FetchBatchResult(
+            grant.Granted, grant.RetryAfter, grant.Reason ?? RefusalReason.None);
     }
 
-    public async Task<Answer> Ask(ulong chainId, Question question)
+    public async Task<PeerResponse> Send(ulong chainId, PeerRequest request)
     {
         // After a freeze, another activation may have taken over. The next tick finds out: ask nothing before.
-        bool isAsked = Epoch.IsHeld && _link.Connected && !_away && (!question.IsForBlocks || TryAdmit(chainId));
-        if (!isAsked) return new Answer(FetchOutcome.NotAsked);
-        if (question.IsForBlocks || question.Range is not { } range)
-            return await asker.AskAsync(Key, chainId, question, Epoch.Value);
-        TimeSpan retryAfter = _policy.AdmitBesides(NameOf(range), _askedBesides, Now, time.GetUtcNow());
-        if (retryAfter > TimeSpan.Zero) return new Answer(FetchOutcome.NotAsked, RetryAfter: retryAfter);
-        _askedBesides++;
+        bool canSend = Epoch.IsHeld && _link.Connected && !_isBanned && (!request.IsForBlocks || TryAdmit(chainId));
+        if (!canSend) return new PeerResponse(FetchOutcome.NotAsked);
+        if (request.IsForBlocks || request.Range is not { } range)
+            return await sender.SendAsync(Key, chainId, request, Epoch.Value);
+        TimeSpan retryAfter = _policy.AdmitAuxiliary(NameOf(range), _otherRequestsInFlight, Now, time.GetUtcNow());
+        if (retryAfter > TimeSpan.Zero) return new PeerResponse(FetchOutcome.NotAsked, RetryAfter: retryAfter);
+        _otherRequestsInFlight++;
         try
         {
-            return await asker.AskAsync(Key, chainId, question, Epoch.Value);
+            return await sender.SendAsync(Key, chainId, request, Epoch.Value);
         }
         finally
         {
-            _askedBesides--;
+            _otherRequestsInFlight--;
         }
     }
 
@@ -187,30 +187,30 @@ internal sealed partial class PeerGrain(
 
         TimeSpan now = Now;
         DateTimeOffset wall = time.GetUtcNow();
-        Standing worst = Standing.Same;
-        foreach (FetchEnd end in batch.Items)
+        PeerSanction worst = PeerSanction.None;
+        foreach (CompletedRequest end in batch.Items)
         {
-            Standing standing = _policy.Report(
-                end.Outcome, end.Bytes, end.Elapsed, now, wall, end.FirstByteAfter, end.Late, end.ChainId, end.Number, end.Gap,
-                end.AwaitsProof);
-            if (standing > worst) worst = standing;
+            PeerSanction sanction = _policy.Report(
+                end.Outcome, end.Bytes, end.Elapsed, now, wall, end.FirstByteAfter, end.Late, end.ChainId, end.Number, end.RulesMismatch,
+                end.AwaitsVerification);
+            if (sanction > worst) worst = sanction;
         }
 
         _dirty = true;
-        await OnStandingAsync(worst);
+        await OnSanctionAsync(worst);
     }
 
-    public Task Proven(int blocks)
+    public Task ReportVerified(int blocks)
     {
         _dirty = true;
-        _policy.Prove(blocks, time.GetUtcNow());
+        _policy.CreditVerified(blocks, time.GetUtcNow());
         return Task.CompletedTask;
     }
 
-    public Task Misbehaved(ulong chainId)
+    public Task ReportMisbehavior(ulong chainId)
     {
         _dirty = true;
-        return OnStandingAsync(_policy.Charge(FetchOutcome.Malformed, Now, time.GetUtcNow(), chainId));
+        return OnSanctionAsync(_policy.Penalize(FetchOutcome.Malformed, Now, time.GetUtcNow(), chainId));
     }
 
     public Task Cancel(RangeKey range)
@@ -232,34 +232,34 @@ internal sealed partial class PeerGrain(
         if (epoch != Epoch.Value) return Task.FromResult(Epoch.Value);
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
         bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
-        _link = _away ? Banned(link) : link;
+        _link = _isBanned ? Banned(link) : link;
         _policy.SetMayGrantMore(link.MayGrantMore);
         _policy.SetLimit(link.Limit, Now);
-        TellChains(force: !sameHeaders || !sameProblem);
+        NotifyChains(force: !sameHeaders || !sameProblem);
         return Task.FromResult(Epoch.Value);
     }
 
     public Task<PeerReport> Block(DateTimeOffset? until)
     {
         _policy.Block(until, time.GetUtcNow());
-        return DecidedAsync(LedgerAct.Blocked);
+        return ApplyOperatorActionAsync(LedgerAction.Blocked);
     }
 
     public Task<PeerReport> Unblock()
     {
         _policy.Unblock(time.GetUtcNow());
-        _readmittedNotices = ReadmittedNotices;   // the cluster may have missed earlier notices
+        _unbanUpdatesLeft = UnbanUpdateCount;   // the cluster may have missed earlier notices
         if (_link.Problem == BannedProblem) _link = _link with { Problem = Document.Addresses.Count == 0 ? "no address is known" : "" };
-        return DecidedAsync(LedgerAct.Unblocked);
+        return ApplyOperatorActionAsync(LedgerAction.Unblocked);
     }
 
     public Task<PeerReport> Protect(bool on)
     {
         _policy.Protect(on, time.GetUtcNow());
-        return DecidedAsync(on ? LedgerAct.Protected : LedgerAct.Unprotected);
+        return ApplyOperatorActionAsync(on ? LedgerAction.Protected : LedgerAction.Unprotected);
     }
 
-    public Task<PeerReport> GetReport() => Task.FromResult(MakeReport());
+    public Task<PeerReport> GetReport() => Task.FromResult(BuildReport());
 
     public async Task<bool> Forget()
     {
@@ -267,12 +267,12 @@ internal sealed partial class PeerGrain(
         Document.Configured = false;
         Document.Addresses.Clear();
         Document.Chains.Clear();
-        if (!_away)
+        if (!_isBanned)
         {
             // Together these close the connection and stop the dialling, and keep nobody out afterwards.
-            links.KeepOut(Key, time.GetUtcNow(), []);
-            links.Readmit(Key);
-            (_link, _isDialled) = (_link with { Connected = false, Problem = "removed" }, false);
+            links.Block(Key, time.GetUtcNow(), []);
+            links.Unblock(Key);
+            (_link, _isDialed) = (_link with { Connected = false, Problem = "removed" }, false);
         }
 
         await FlushAsync();
@@ -281,18 +281,18 @@ internal sealed partial class PeerGrain(
 
     private async Task OnTick()
     {
-        if (Epoch.Value > 0 && !Epoch.IsHeld && !await CommandsAsync()) return;
-        Epoch.Awake();
-        if (_options != OptionsNow) RenewPolicy();
-        if (_away || (!_isDialled && Document.Addresses.Count > 0)) await ConnectAsync();
-        if (_policy.Held.Count > 0 && (Now >= _decideAt || _policy.Held[^1] != _decidedLast)) await DecideAsync();
-        TellChains(force: Now - _toldAt >= NoticePeriod);
+        if (Epoch.Value > 0 && !Epoch.IsHeld && !await ConfirmEpochAsync()) return;
+        Epoch.Renew();
+        if (_options != CurrentOptions) RenewPolicy();
+        if (_isBanned || (!_isDialed && Document.Addresses.Count > 0)) await ConnectAsync();
+        if (_policy.PendingPenalties.Count > 0 && (Now >= _resolveAt || _policy.PendingPenalties[^1] != _resolvedLast)) await ResolvePenaltiesAsync();
+        NotifyChains(force: Now - _sentAt >= UpdateInterval);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
     }
 
     private void RenewPolicy()
     {
-        _options = OptionsNow;
+        _options = CurrentOptions;
         _policy = new PeerPolicy(_options with { Configured = Document.Configured }, _policy.Persist(), time.GetUtcNow(), Now);
         _policy.SetMayGrantMore(_link.MayGrantMore);
         _policy.SetLimit(_link.Limit, Now);
@@ -305,26 +305,26 @@ internal sealed partial class PeerGrain(
             OnTick, new GrainTimerCreationOptions { DueTime = TimeSpan.FromSeconds(1), Period = TimeSpan.FromSeconds(1), KeepAlive = Document.Configured });
     }
 
-    private async Task<PeerReport> DecidedAsync(LedgerAct act)
+    private async Task<PeerReport> ApplyOperatorActionAsync(LedgerAction action)
     {
-        Log.PeerDecided(log, Key.Value, act.ToString());
+        Log.PeerOperatorAction(log, Key.Value, action.ToString());
         await ConnectAsync();
         await FlushAsync();
-        TellChains(force: true);
-        return MakeReport();
+        NotifyChains(force: true);
+        return BuildReport();
     }
 
-    private async Task OnStandingAsync(Standing standing)
+    private async Task OnSanctionAsync(PeerSanction sanction)
     {
-        if (standing == Standing.Same) return;
-        bool banned = standing == Standing.Banned;
+        if (sanction == PeerSanction.None) return;
+        bool banned = sanction == PeerSanction.Banned;
         if (banned)
         {
-            Log.PeerBanned(log, Key.Value, MakeReport().BannedUntil);
+            Log.PeerBanned(log, Key.Value, BuildReport().BannedUntil);
             await ConnectAsync();
         }
 
-        TellChains(force: banned);
+        NotifyChains(force: banned);
         if (banned) await TryAsync(FlushAsync());
     }
 
@@ -334,53 +334,53 @@ internal sealed partial class PeerGrain(
     {
         DateTimeOffset wall = time.GetUtcNow();
         DateTimeOffset? until = _policy.Snapshot(Now, wall).BannedUntil;
-        bool wasAway = _away;
-        _away = until is not null;
+        bool wasBanned = _isBanned;
+        _isBanned = until is not null;
         if (until is { } end)
         {
-            (_link, _isDialled) = (Banned(_link), false);
-            if (!wasAway || end != _awayUntil)
+            (_link, _isDialed) = (Banned(_link), false);
+            if (!wasBanned || end != _bannedUntil)
             {
-                IReadOnlyList<string> from = links.KeepOut(Key, end == DateTimeOffset.MaxValue ? null : end, Document.KeptOutFrom);
+                IReadOnlyList<string> from = links.Block(Key, end == DateTimeOffset.MaxValue ? null : end, Document.KeptOutFrom);
                 _dirty |= !from.SequenceEqual(Document.KeptOutFrom);
                 Document.KeptOutFrom = [.. from];
             }
 
             // Nobody asks a banned peer for blocks, so nothing would wake its grain when the ban ends.
             TimeSpan left = end - wall;
-            DelayDeactivation(left < AwakeMax ? left + NoticePeriod : AwakeMax);
+            DelayDeactivation(left < KeepActiveMax ? left + UpdateInterval : KeepActiveMax);
         }
         else
         {
-            if (wasAway)
+            if (wasBanned)
             {
-                links.Readmit(Key);
+                links.Unblock(Key);
                 Document.KeptOutFrom = [];
                 _dirty = true;
             }
 
             bool isFirst = Epoch.Value == 0;   // the first write dials by itself
-            if (Document.Addresses.Count > 0 && await CommandsAsync() && !isFirst) Dial();
+            if (Document.Addresses.Count > 0 && await ConfirmEpochAsync() && !isFirst) Dial();
         }
 
-        _awayUntil = until;
+        _bannedUntil = until;
     }
 
     /// <summary>To be called before this activation commands the link. If a later one may have taken over, writes the state to
     /// find out.</summary>
     /// <returns>False if one has, or if that cannot be known now.</returns>
-    private async Task<bool> CommandsAsync() => Epoch.IsHeld || await TryAsync(FlushAsync());
+    private async Task<bool> ConfirmEpochAsync() => Epoch.IsHeld || await TryAsync(FlushAsync());
 
     private void Dial()
     {
-        _isDialled = !_away && !_leaving && Document.Addresses.Count > 0;
-        if (_isDialled) links.Connect(Key, Document.Addresses, Epoch.Value);
+        _isDialed = !_isBanned && !_isDeactivating && Document.Addresses.Count > 0;
+        if (_isDialed) links.Connect(Key, Document.Addresses, Epoch.Value);
     }
 
     /// <summary>A range as the policy knows it.</summary>
     private static string NameOf(in RangeKey range) => $"{range.ChainId}/{range.RangeId}";
 
-    private static FetchAnswer Refuse(RefusalReason reason, TimeSpan retryAfter) => new(0, retryAfter, reason);
+    private static FetchBatchResult Refuse(RefusalReason reason, TimeSpan retryAfter) => new(0, retryAfter, reason);
 
     private static LinkState Banned(LinkState link) => link with { Connected = false, Problem = BannedProblem };
 
@@ -397,45 +397,45 @@ internal sealed partial class PeerGrain(
     /// <summary>Takes one request of the peer's rate for somebody who is no range.</summary>
     private bool TryAdmit(ulong chainId) =>
         Serves(chainId)
-            && _policy.Admit(1, Now, time.GetUtcNow(), links.CountOpen(Key), new PeerClaim($"{chainId}/served", 0)).Granted == 1;
+            && _policy.Admit(1, Now, time.GetUtcNow(), links.CountOpen(Key), new PeerRequester($"{chainId}/served", 0)).Granted == 1;
 
     private bool Serves(ulong chainId) => !_link.Identified || Array.IndexOf(_link.Chains, chainId) >= 0;
 
-    private bool GivesHeaders(ulong chainId) => _link.HeaderChains is { } chains && Array.IndexOf(chains, chainId) >= 0;
+    private bool ServesHeaders(ulong chainId) => _link.HeaderChains is { } chains && Array.IndexOf(chains, chainId) >= 0;
 
     /// <summary>One-way: a chain that misses a notice hears the next one.</summary>
-    private void TellChains(bool force)
+    private void NotifyChains(bool force)
     {
         PeerSnapshot snapshot = _policy.Snapshot(Now, time.GetUtcNow());
-        ulong[] chains = _away && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
-        bool usable = _link.Connected && snapshot.BannedUntil is null && snapshot.RestingUntil is null;
+        ulong[] chains = _isBanned && Document.Chains.Count == 0 ? [.. stores.ChainIds] : [.. Document.Chains];
+        bool usable = _link.Connected && snapshot.BannedUntil is null && snapshot.CooldownUntil is null;
         ulong[] usableFor = usable ? [.. Document.Chains.Where(Serves)] : [];
-        if (!force && _usableTold is not null && usableFor.AsSpan().SequenceEqual(_usableTold)) return;
-        _usableTold = usableFor;
-        _toldAt = Now;
-        _notices++;
-        TellCluster(snapshot);
+        if (!force && _usableLastSent is not null && usableFor.AsSpan().SequenceEqual(_usableLastSent)) return;
+        _usableLastSent = usableFor;
+        _sentAt = Now;
+        _updateSequence++;
+        NotifyCluster(snapshot);
         foreach (ulong chain in chains)
         {
             _ = GrainFactory.GetChain(chain).PeerChanged(
-                new PeerNotice(
-                    Key.Value, usableFor.Contains(chain), _options.InFlightMax, snapshot.BannedUntil, GivesHeaders(chain),
-                    TroubleWith(chain, snapshot), _notices,
+                new PeerAvailabilityUpdate(
+                    Key.Value, usableFor.Contains(chain), _options.InFlightMax, snapshot.BannedUntil, ServesHeaders(chain),
+                    DescribeProblem(chain, snapshot), _updateSequence,
                     _link.Site, Document.Configured || snapshot.Protected, snapshot.Pardons, _link.Order));
         }
     }
 
     /// <summary>One-way. While the peer is kept out, repeated with each notice to the chains, and a few times
     /// afterwards.</summary>
-    private void TellCluster(PeerSnapshot snapshot)
+    private void NotifyCluster(PeerSnapshot snapshot)
     {
-        bool isAway = snapshot.BannedUntil is not null;
-        if (isAway) _readmittedNotices = ReadmittedNotices;
-        else if (_readmittedNotices == 0) return;
-        else _readmittedNotices--;
+        bool isBanned = snapshot.BannedUntil is not null;
+        if (isBanned) _unbanUpdatesLeft = UnbanUpdateCount;
+        else if (_unbanUpdatesLeft == 0) return;
+        else _unbanUpdatesLeft--;
         DateTimeOffset? until = snapshot.BannedUntil == DateTimeOffset.MaxValue ? null : snapshot.BannedUntil;
-        _ = GrainFactory.GetCluster().PeerStanding(
-            new PeerStandingNotice(Key.Value, isAway, until, [.. Document.KeptOutFrom], snapshot.Blocked, _notices));
+        _ = GrainFactory.GetCluster().ReportPeerBan(
+            new PeerBanUpdate(Key.Value, isBanned, until, [.. Document.KeptOutFrom], snapshot.Blocked, _updateSequence));
     }
 
     /// <summary>What slows down an endpoint that is asked all the same; empty if nothing does.</summary>
@@ -444,24 +444,24 @@ internal sealed partial class PeerGrain(
 
     /// <summary>Why the peer is not asked for blocks of a chain, or not asked for more, and what comes next. Empty if nothing
     /// holds it up.</summary>
-    private string TroubleWith(ulong chain, PeerSnapshot snapshot)
+    private string DescribeProblem(ulong chain, PeerSnapshot snapshot)
     {
         string text = snapshot.BannedUntil == DateTimeOffset.MaxValue ? "is blocked until an operator unblocks it"
-            : snapshot.BannedUntil is { } end ? $"is {(snapshot.Blocked ? "blocked" : "banned")} until {Clock(end)}{Why(snapshot)}"
-            : snapshot.RestingUntil is { } rest ? $"rests until {Clock(rest)}{Why(snapshot)}"
+            : snapshot.BannedUntil is { } end ? $"is {(snapshot.Blocked ? "blocked" : "banned")} until {FormatTime(end)}{FormatReason(snapshot)}"
+            : snapshot.CooldownUntil is { } cooldownEnd ? $"rests until {FormatTime(cooldownEnd)}{FormatReason(snapshot)}"
             : !_link.Connected ? $"{(_link.Problem.Length > 0 ? _link.Problem : "is not connected")}, is dialled again"
-            : !Serves(chain) ? PeerNotice.OtherChain
+            : !Serves(chain) ? PeerAvailabilityUpdate.OtherChain
             : Limits.Length > 0 ? $"is {Limits}"
             : "";
-        return text.Length <= TroubleMax ? text : text[..TroubleMax];
+        return text.Length <= ProblemLengthMax ? text : text[..ProblemLengthMax];
 
-        static string Why(PeerSnapshot snapshot) =>
-            snapshot.Blocked ? "" : snapshot.Offence.Length > 0 ? $": it {snapshot.Offence}" : ": it did not answer in time";
+        static string FormatReason(PeerSnapshot snapshot) =>
+            snapshot.Blocked ? "" : snapshot.Offense.Length > 0 ? $": it {snapshot.Offense}" : ": it did not answer in time";
 
-        static string Clock(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+        static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
     }
 
-    private PeerReport MakeReport()
+    private PeerReport BuildReport()
     {
         PeerSnapshot snapshot = _policy.Snapshot(Now, time.GetUtcNow());
         return new PeerReport
@@ -477,7 +477,7 @@ internal sealed partial class PeerGrain(
             Agent = _link.Agent,
             Score = snapshot.Score,
             BannedUntil = snapshot.BannedUntil,
-            RestingUntil = snapshot.RestingUntil,
+            RestingUntil = snapshot.CooldownUntil,
             InFlight = links.CountOpen(Key),
             Requests = snapshot.Requests,
             Ok = snapshot.Count(FetchOutcome.Good),
@@ -493,7 +493,7 @@ internal sealed partial class PeerGrain(
             Protected = snapshot.Protected,
             Rate = snapshot.Rate,
             InFlightMax = snapshot.InFlightLimit,
-            Ranges = _work.Of(Now),
+            Ranges = _work.GetRecent(Now),
         };
     }
 }

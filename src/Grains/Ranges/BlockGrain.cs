@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 using Orleans.Placement;
 
@@ -27,31 +27,31 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     /// from outside replaces none.</remarks>
     private const int CandidatesMax = 4;
 
-    private readonly List<(HeldPayload Payload, PaidBytes Paid)> _candidates = new(1);
+    private readonly List<(HeldPayload Payload, BudgetLease Paid)> _candidates = new(1);
 
     public Task<HoldVerdict> Hold(HeldPayload payload)
     {
         if (Find(payload.Hash) >= 0) return Task.FromResult(HoldVerdict.HeldBefore);
 
         // If the caller gave up waiting, it has the bytes again.
-        PaidBytes? paid = payload.Paid is PaidBytes sent
-            ? sent.TryMove() : PaidBytes.TryTake(budget, payload.Wire.Length, urgent: false);
-        if (paid is null) return Task.FromResult(HoldVerdict.Refused);
+        BudgetLease? lease = payload.Lease is BudgetLease sent
+            ? sent.TryMove() : BudgetLease.TryTake(budget, payload.Wire.Length, urgent: false);
+        if (lease is null) return Task.FromResult(HoldVerdict.Refused);
         if (_candidates.Count == CandidatesMax) DropAt(0);
-        _candidates.Add((payload, paid));
-        return Task.FromResult(payload.Paid is null ? HoldVerdict.KeptElsewhere : HoldVerdict.KeptHere);
+        _candidates.Add((payload, lease));
+        return Task.FromResult(payload.Lease is null ? HoldVerdict.KeptElsewhere : HoldVerdict.KeptHere);
     }
 
-    public async Task<PromoteVerdict> Promote(PromoteOrder order)
+    public async Task<PromoteVerdict> Promote(PromoteRequest request)
     {
         (ulong chainId, ulong number) = BlockGrainKey.Parse(this);
-        int index = Find(order.Hash);
-        if (index < 0) return await AnswerForAbsentAsync(chainId, new BlockId(number, order.Hash));
+        int index = Find(request.Hash);
+        if (index < 0) return await PromoteAbsentAsync(chainId, new BlockId(number, request.Hash));
 
-        (HeldPayload payload, PaidBytes paid) = _candidates[index];
+        (HeldPayload payload, BudgetLease lease) = _candidates[index];
         StoredBlock block = new(
             number, payload.Hash, payload.ParentHash, payload.Timestamp, payload.Wire, payload.Signature, payload.Header);
-        if (!writer.TryEnqueue(new StoreJob(chainId, new AppendItem(block, order.Rank), order.Range, paid)))
+        if (!writer.TryEnqueue(new StoreJob(chainId, new AppendItem(block, request.Rank), request.Range, lease)))
         {
             return PromoteVerdict.Busy;
         }
@@ -71,17 +71,17 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         return Task.CompletedTask;
     }
 
-    public async Task<PostAnswer> Post(PostedBlock block)
+    public async Task<BlockPostResult> Post(PostedBlock block)
     {
         (ulong chainId, ulong number) = BlockGrainKey.Parse(this);
-        if (stores.Find(chainId) is not { } store) return new PostAnswer(PostVerdict.NotServed, null);
-        if (writer.IsQueued(chainId, block.Hash)) return new PostAnswer(PostVerdict.Queued, null);
+        if (stores.Find(chainId) is not { } store) return new BlockPostResult(BlockPostOutcome.NotServed, null);
+        if (writer.IsQueued(chainId, block.Hash)) return new BlockPostResult(BlockPostOutcome.Queued, null);
 
         TrustRank rank = block.Rank;
         if (await store.GetCanonicalAsync(number, CancellationToken.None) is { Rank: >= TrustRank.Signed } own)
         {
-            if (own.Hash == block.Hash) return new PostAnswer(PostVerdict.Stored, null);
-            if (own.Rank >= rank) return new PostAnswer(PostVerdict.Contradicted, new BlockId(number, own.Hash));
+            if (own.Hash == block.Hash) return new BlockPostResult(BlockPostOutcome.Stored, null);
+            if (own.Rank >= rank) return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number, own.Hash));
         }
 
         StoredBlock? above = number == ulong.MaxValue ? null : await store.GetAsync(number + 1, TrustRank.Signed, CancellationToken.None);
@@ -89,29 +89,29 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         if (rankAbove >= rank && above is not null)
         {
             // Trust passes from child to parent, so the stored child decides: for this block or against it.
-            if (above.ParentHash != block.Hash) return new PostAnswer(PostVerdict.Contradicted, new BlockId(number, above.ParentHash));
+            if (above.ParentHash != block.Hash) return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number, above.ParentHash));
             rank = rankAbove;
         }
 
-        if (rank == TrustRank.None && block.IsPassing)
+        if (rank == TrustRank.None && block.SkipQuarantine)
         {
             if (_candidates.Count == 0) DeactivateOnIdle();
-            return new PostAnswer(PostVerdict.NoRoom, null);
+            return new BlockPostResult(BlockPostOutcome.NoRoom, null);
         }
 
         if (rank == TrustRank.None) return Quarantine(block);
         if (number > 0 && await store.GetCanonicalAsync(number - 1, CancellationToken.None) is { } below && below.Rank >= rank && below.Hash != block.ParentHash)
         {
-            return new PostAnswer(PostVerdict.Contradicted, new BlockId(number - 1, below.Hash));
+            return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number - 1, below.Hash));
         }
 
-        if (PaidBytes.TryTake(budget, block.Wire.Length, urgent: false) is not { } paid)
-            return new PostAnswer(PostVerdict.NoRoom, null);
+        if (BudgetLease.TryTake(budget, block.Wire.Length, urgent: false) is not { } lease)
+            return new BlockPostResult(BlockPostOutcome.NoRoom, null);
         StoredBlock stored = new(number, block.Hash, block.ParentHash, block.Timestamp, block.Wire);
-        if (writer.TryEnqueue(new StoreJob(chainId, new AppendItem(stored, rank), null, paid)))
-            return new PostAnswer(PostVerdict.Queued, null);
-        paid.Dispose();
-        return new PostAnswer(PostVerdict.NoRoom, null);
+        if (writer.TryEnqueue(new StoreJob(chainId, new AppendItem(stored, rank), null, lease)))
+            return new BlockPostResult(BlockPostOutcome.Queued, null);
+        lease.Dispose();
+        return new BlockPostResult(BlockPostOutcome.NoRoom, null);
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
@@ -122,7 +122,7 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
 
     /// <summary>Answers a promotion whose payload is not here. If the promotion is a repeated one, the payload may be with the
     /// store writer, or stored.</summary>
-    private async Task<PromoteVerdict> AnswerForAbsentAsync(ulong chainId, BlockId block)
+    private async Task<PromoteVerdict> PromoteAbsentAsync(ulong chainId, BlockId block)
     {
         if (_candidates.Count == 0) DeactivateOnIdle();
         if (writer.IsQueued(chainId, block.Hash)) return PromoteVerdict.Queued;
@@ -130,13 +130,13 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         return canonical?.Hash == block.Hash ? PromoteVerdict.Stored : PromoteVerdict.Missing;
     }
 
-    private PostAnswer Quarantine(PostedBlock block)
+    private BlockPostResult Quarantine(PostedBlock block)
     {
-        if (Find(block.Hash) >= 0) return new PostAnswer(PostVerdict.Quarantined, null);
-        if (_candidates.Count >= CandidatesMax || PaidBytes.TryTake(budget, block.Wire.Length, urgent: false) is not { } paid)
-            return new PostAnswer(PostVerdict.NoRoom, null);
-        _candidates.Add((new HeldPayload(block.Hash, block.ParentHash, block.Timestamp, block.Wire), paid));
-        return new PostAnswer(PostVerdict.Quarantined, null);
+        if (Find(block.Hash) >= 0) return new BlockPostResult(BlockPostOutcome.Quarantined, null);
+        if (_candidates.Count >= CandidatesMax || BudgetLease.TryTake(budget, block.Wire.Length, urgent: false) is not { } lease)
+            return new BlockPostResult(BlockPostOutcome.NoRoom, null);
+        _candidates.Add((new HeldPayload(block.Hash, block.ParentHash, block.Timestamp, block.Wire), lease));
+        return new BlockPostResult(BlockPostOutcome.Quarantined, null);
     }
 
     private static async Task<TrustRank> RankOfAsync(IBlockStore store, BlockId block) =>

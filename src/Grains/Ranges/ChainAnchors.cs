@@ -10,7 +10,7 @@ namespace OpSync.Grains.Ranges;
 /// <param name="store">Blocks of the chain, or null if this silo does not serve it.</param>
 internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
 {
-    private readonly AnchorBook _book = new(document.Anchors.Select(a => a.ToAnchor()));
+    private readonly AnchorSet _set = new(document.Anchors.Select(a => a.ToAnchor()));
     private ChainDocument.AnchorEntry? _raising;
     private Task _raised = Task.CompletedTask;
     private bool _hasRaised;   // the last anchor's block stands at its height, with that rank
@@ -18,39 +18,39 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     private bool _raiseAgain;
 
     /// <summary>All anchors, highest first.</summary>
-    public Anchor[] HighestFirst => [.. _book.Anchors.OrderByDescending(a => a.Number)];
+    public Anchor[] HighestFirst => [.. _set.Anchors.OrderByDescending(a => a.Number)];
 
     /// <summary>The anchor of a height, or null.</summary>
-    public Anchor? At(ulong number) => _book.At(number);
+    public Anchor? At(ulong number) => _set.At(number);
 
     /// <summary>Sets, confirms or contradicts an anchor. The caller writes the document.</summary>
     /// <param name="isHead">True for a head of the trusted source. It takes the place of the former one of its rank.</param>
-    /// <param name="contradiction">The evidence, if there was another hash.</param>
-    public AnchorPosted Post(Anchor anchor, string source, bool isHead, out Contradiction? contradiction)
+    /// <param name="conflict">The evidence, if there was another hash.</param>
+    public AnchorPostResult Post(Anchor anchor, string source, bool isHead, out HashConflict? conflict)
     {
         // L1 may take back what the source called safe, never what is final.
         if (isHead && anchor.Rank < TrustRank.Finalized && document.Anchors.Exists(
             a => a.IsHead && a.Number == anchor.Number && a.Rank == anchor.Rank && a.Hash != anchor.Hash))
-            _book.Remove(anchor.Number);
-        AnchorVerdict verdict = _book.Add(anchor, source, out contradiction);
-        if (verdict is AnchorVerdict.Contradicted or AnchorVerdict.Full) return new AnchorPosted(false, contradiction?.Expected);
+            _set.Remove(anchor.Number);
+        AnchorAddResult result = _set.Add(anchor, source, out conflict);
+        if (result is AnchorAddResult.Contradicted or AnchorAddResult.Full) return new AnchorPostResult(false, conflict?.Expected);
         if (isHead)
         {
             // One former head stays: below it nothing needs to be walked over again.
-            ChainDocument.AnchorEntry[] former = [.. document.Anchors.Where(
+            ChainDocument.AnchorEntry[] previous = [.. document.Anchors.Where(
                 a => a.IsHead && a.Rank == anchor.Rank && a.Number != anchor.Number)];
-            ulong kept = former.Where(static a => a.Raised).Select(static a => a.Number).DefaultIfEmpty().Max();
-            foreach (ChainDocument.AnchorEntry head in former.Where(a => a.Number != kept)) _book.Remove(head.Number);
+            ulong kept = previous.Where(static a => a.Raised).Select(static a => a.Number).DefaultIfEmpty().Max();
+            foreach (ChainDocument.AnchorEntry head in previous.Where(a => a.Number != kept)) _set.Remove(head.Number);
         }
 
         List<ChainDocument.AnchorEntry> before = document.Anchors;
         document.Anchors =
         [
-            .. _book.Anchors.Select(a => before.Find(b => b.ToAnchor() == a)
+            .. _set.Anchors.Select(a => before.Find(b => b.ToAnchor() == a)
                 ?? new ChainDocument.AnchorEntry { Number = a.Number, Hash = a.Hash, Rank = a.Rank,
                     IsHead = isHead && a == anchor }),
         ];
-        return new AnchorPosted(true, null);
+        return new AnchorPostResult(true, null);
     }
 
     /// <summary>The anchor of a posted range, or null. If the caller names a block that is an anchor of the chain too, the higher
@@ -60,16 +60,16 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (post.Anchor is { } given)
         {
             Anchor named = new(given, post.AnchorRank);
-            return Enum.IsDefined(named.Rank) && _book.At(given.Number) is { } own && own.Hash == given.Hash
+            return Enum.IsDefined(named.Rank) && _set.At(given.Number) is { } own && own.Hash == given.Hash
                 && own.Rank > named.Rank ? own : named;
         }
 
-        if (_book.Covering(new BlockRange(post.First, post.Last)) is { } covering) return covering;
+        if (_set.Covering(new BlockRange(post.First, post.Last)) is { } covering) return covering;
         if (store is null || post.Last >= long.MaxValue) return null;
         ulong above = Math.Min(post.Last + RangeTarget.AnchorDistanceMax, long.MaxValue);
-        IReadOnlyList<Island> islands = await store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
             new BlockRange(post.Last, above), TrustRank.Signed, CancellationToken.None);
-        if (islands is not [{ } nearest, ..]) return null;
+        if (runs is not [{ } nearest, ..]) return null;
         CanonicalEntry? lowest = await store.GetCanonicalAsync(nearest.Range.First, CancellationToken.None);
         if (lowest is not { Rank: >= TrustRank.Signed } entry) return null;
 
@@ -80,7 +80,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     }
 
     /// <summary>Whether the chain has a block; null while it has nothing at that height.</summary>
-    public async Task<bool?> HoldsAsync(BlockId block)
+    public async Task<bool?> IsCanonicalAsync(BlockId block)
     {
         if (store is null || block.Number >= long.MaxValue) return null;
         if (await store.GetCanonicalAsync(block.Number, CancellationToken.None) is { Rank: >= TrustRank.Signed } entry)
@@ -94,7 +94,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     public async Task<BlockId?> FindHeadAsync()
     {
         BlockId? stored = store is null ? null : await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);
-        return _book.Head(TrustRank.Signed)?.Block is { } anchor && !(stored?.Number >= anchor.Number) ? anchor : stored;
+        return _set.Head(TrustRank.Signed)?.Block is { } anchor && !(stored?.Number >= anchor.Number) ? anchor : stored;
     }
 
     /// <summary>A range has stored blocks on a caller's word. Anchors of the chain may confirm them: walk below those
@@ -111,10 +111,10 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     /// <summary>Takes rank away from stored blocks. What anchors of these heights gave them counts no more: heads of the source
     /// are forgotten, and so is every anchor that is refused with its block.</summary>
     /// <returns>True if the document is to be written.</returns>
-    public async Task<bool> LowerAsync(BlockRange range, TrustRank most)
+    public async Task<bool> LowerAsync(BlockRange range, TrustRank maxRank)
     {
         if (store is null) return false;
-        ulong first = most == TrustRank.Signed ? await FindFreeAsync(range) : range.First;
+        ulong first = maxRank == TrustRank.Signed ? await FindFirstUnpinnedAsync(range) : range.First;
         if (first > range.Last) return false;
         range = new BlockRange(first, range.Last);
 
@@ -122,34 +122,34 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         await _raiseStop.CancelAsync();
         await _raised.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         (_raising, _raised, _raiseStop) = (null, Task.CompletedTask, new CancellationTokenSource());
-        List<ChainDocument.AnchorEntry> gone = [];
+        List<ChainDocument.AnchorEntry> removed = [];
         foreach (ChainDocument.AnchorEntry anchor in document.Anchors)
         {
-            if (anchor.Rank == TrustRank.Finalized || anchor.Rank <= most || anchor.Number < range.First) continue;
+            if (anchor.Rank == TrustRank.Finalized || anchor.Rank <= maxRank || anchor.Number < range.First) continue;
             anchor.Raised = false;
             if (!range.Contains(anchor.Number)) continue;
 
             // A newer head of the source may be in the same place, and its block not stored yet: that one stays.
             bool isStored = await store.GetCanonicalAsync(anchor.Number, CancellationToken.None) is { } entry
                 && entry.Hash == anchor.Hash;
-            if (isStored && (anchor.IsHead || most == TrustRank.None)) gone.Add(anchor);
+            if (isStored && (anchor.IsHead || maxRank == TrustRank.None)) removed.Add(anchor);
         }
 
-        foreach (ChainDocument.AnchorEntry anchor in gone) _book.Remove(anchor.Number);
-        document.Anchors.RemoveAll(gone.Contains);
-        await store.LowerRankAsync(range, most, CancellationToken.None);
+        foreach (ChainDocument.AnchorEntry anchor in removed) _set.Remove(anchor.Number);
+        document.Anchors.RemoveAll(removed.Contains);
+        await store.LowerRankAsync(range, maxRank, CancellationToken.None);
         return true;
     }
 
     /// <summary>The lowest height above all blocks that an operator has named for good: nobody but the operator takes the rank of
     /// these, and of what lies below them.</summary>
-    private async Task<ulong> FindFreeAsync(BlockRange range)
+    private async Task<ulong> FindFirstUnpinnedAsync(BlockRange range)
     {
         foreach (Anchor anchor in HighestFirst.Where(a => a.Rank == TrustRank.Configured && a.Number >= range.First))
         {
-            bool isOrdered = document.Anchors.Exists(a => !a.IsHead && a.ToAnchor() == anchor);
-            if (isOrdered && await store!.GetCanonicalAsync(anchor.Number, CancellationToken.None) is { } stands
-                && stands.Hash == anchor.Hash && stands.Rank >= TrustRank.Signed) return anchor.Number + 1;
+            bool isOperatorAnchor = document.Anchors.Exists(a => !a.IsHead && a.ToAnchor() == anchor);
+            if (isOperatorAnchor && await store!.GetCanonicalAsync(anchor.Number, CancellationToken.None) is { } canonical
+                && canonical.Hash == anchor.Hash && canonical.Rank >= TrustRank.Signed) return anchor.Number + 1;
         }
 
         return range.First;

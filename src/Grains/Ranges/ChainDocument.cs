@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Ranges;
 

@@ -17,26 +17,26 @@ internal sealed partial class ChainGrain
     private async Task<string?> FollowAnchorAsync(ChainDocument.OpenRange range)
     {
         RangeTarget target = range.Target.ToTarget();
-        Anchor former = target.Anchor;
-        if (former.IsProof || await _anchors.HoldsAsync(former.Block) is not { } holds) return null;
-        if (holds)
+        Anchor previous = target.Anchor;
+        if (previous.IsProof || await _anchors.IsCanonicalAsync(previous.Block) is not { } isCanonical) return null;
+        if (isCanonical)
         {
             _onChain.Add(range.Id);
             return null;
         }
 
-        if (range.Wish is not null || former.Rank is not (TrustRank.Signed or TrustRank.Safe))
+        if (range.Wish is not null || previous.Rank is not (TrustRank.Signed or TrustRank.Safe))
         {
-            return !_onChain.Contains(range.Id) ? null : $"The chain has left the anchor {former.Number}, {former.Hash}: another "
+            return !_onChain.Contains(range.Id) ? null : $"The chain has left the anchor {previous.Number}, {previous.Hash}: another "
                 + "block stands there by now. Order the range again, without an anchor or with that one.";
         }
 
         RangePost post = new(target.Range.First, target.Range.Last, null, TrustRank.None, null, range.Priority);
-        if (await _anchors.ChooseAsync(post) is not { } next || next.Hash == former.Hash) return null;
-        Log.AnchorReplaced(log, range.Id, former.Block, next.Block);
+        if (await _anchors.ChooseAsync(post) is not { } next || next.Hash == previous.Hash) return null;
+        Log.AnchorReplaced(log, range.Id, previous.Block, next.Block);
         (range.Target.AnchorNumber, range.Target.AnchorHash, range.Target.AnchorRank) = (next.Number, next.Hash, next.Rank);
         await WriteAsync();
-        await TellRangesAsync();
+        await NotifyRangesAsync();
         return null;
     }
 
@@ -44,7 +44,7 @@ internal sealed partial class ChainGrain
     /// alone.</summary>
     /// <remarks>Of many ranges over the same heights, each may have an anchor that nobody knows. So all that waited for B try
     /// their anchors at once. Otherwise the next one would hold the others up for as long as B did.</remarks>
-    private bool LetPass(Dictionary<string, RangeReport> reports)
+    private bool ReorderStuckRanges(Dictionary<string, RangeReport> reports)
     {
         RangeReport[] waiting =
             [.. reports.Values.Where(r => r.Stall == StallReason.WaitingForOtherRange && FindStuck(r).Length > 0)];
@@ -55,26 +55,26 @@ internal sealed partial class ChainGrain
             foreach (string stuck in FindStuck(range))
             {
                 PutLast(Document.Ranges.Find(r => r.Id == stuck)!);
-                changed |= Shared.Before(stuck).Any(r => r.Id == range.RangeId);
+                changed |= Overlaps.Before(stuck).Any(r => r.Id == range.RangeId);
             }
         }
 
         return changed;
 
         string[] FindStuck(RangeReport range) => range.Cursor is not { } cursor ? []
-            : [.. Shared.Before(range.RangeId).Select(static r => r.Id).Where(
-                id => reports.GetValueOrDefault(id) is { } other && IsStuckAbove(other, cursor, IsOwn(range.RangeId)))];
+            : [.. Overlaps.Before(range.RangeId).Select(static r => r.Id).Where(
+                id => reports.GetValueOrDefault(id) is { } other && IsStuckAbove(other, cursor, IsInternal(range.RangeId)))];
 
         // With a wrong anchor, B is also stuck at a height whose block A may well get. If nobody is left to be asked for B, they
         // may all rest for B alone: what the chain needs itself does not wait for that.
-        bool IsStuckAbove(RangeReport other, ulong cursor, bool isOwn) => other.Stall switch
+        bool IsStuckAbove(RangeReport other, ulong cursor, bool isInternal) => other.Stall switch
         {
             StallReason.HashMismatch => other.Cursor >= cursor,
             StallReason.NobodyHasHeight or StallReason.RulesMismatch => other.Cursor > cursor,
-            StallReason.NoPeers => isOwn && !IsOwn(other.RangeId) && other.Cursor >= cursor,
+            StallReason.NoPeers => isInternal && !IsInternal(other.RangeId) && other.Cursor >= cursor,
             _ => false,
         };
 
-        bool IsOwn(string id) => Document.Ranges.Find(r => r.Id == id)?.Wish is not null;
+        bool IsInternal(string id) => Document.Ranges.Find(r => r.Id == id)?.Wish is not null;
     }
 }

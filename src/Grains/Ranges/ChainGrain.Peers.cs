@@ -1,6 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Ranges;
 
@@ -11,24 +11,24 @@ internal sealed partial class ChainGrain
     private const int PeersMax = 1_024;
 
     /// <summary>Most unusable peers that a range hears of by name.</summary>
-    private const int TroubleNamed = 8;
+    private const int ProblemsListedMax = 8;
 
     /// <summary>A notice whose number is behind the last one by less than this was overtaken. If it is further behind, the clock
     /// of the peer's silo was set back. In milliseconds.</summary>
-    private const long OvertakenMax = 30_000;
+    private const long ReorderWindowMs = 30_000;
 
     /// <summary>The grain of a peer tells how that stands every ten seconds. After this time without a word, its silo may have
     /// died. Nobody asks a peer that was away then, so nothing else would wake its grain.</summary>
-    private static readonly TimeSpan SilentMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan UpdateTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Grains of peers that are woken in one review, the longest silent first.</summary>
     private const int WokenMax = 16;
 
-    private readonly Dictionary<string, PeerOffer> _usable = [];
-    private readonly SortedDictionary<string, PeerTrouble> _trouble = new(StringComparer.Ordinal);   // by peer id
-    private readonly HashSet<string> _unheard = [];
-    private readonly Dictionary<string, long> _noticed = [];
-    private readonly Dictionary<string, long> _heardAt = [];   // by peer id: when it was heard of last, or woken
+    private readonly Dictionary<string, AvailablePeer> _usable = [];
+    private readonly SortedDictionary<string, PeerProblem> _problems = new(StringComparer.Ordinal);   // by peer id
+    private readonly HashSet<string> _unconfirmed = [];
+    private readonly Dictionary<string, long> _lastSequence = [];
+    private readonly Dictionary<string, long> _receivedAt = [];   // by peer id: when it was heard of last, or woken
     private readonly long _since = time.GetTimestamp();
 
     public async Task<PeerReport> AddPeer(string peerId, string[] addresses, bool configured)
@@ -36,7 +36,7 @@ internal sealed partial class ChainGrain
         PeerReport report = await GrainFactory.GetPeer(peerId).Configure(new PeerSetup(ChainId, addresses, configured));
 
         // The peer's own notice may be lost in a crash. Then nobody would ever wake its grain.
-        Remember(peerId);
+        Touch(peerId);
         await WriteAsync();
         return report;
     }
@@ -46,41 +46,41 @@ internal sealed partial class ChainGrain
         if (!Document.Peers.Contains(peerId)) return false;
         bool changed = Drop(peerId);
         await WriteAsync();
-        if (changed) await TellRangesAsync();
+        if (changed) await NotifyRangesAsync();
         return true;
     }
 
-    public async Task PeerChanged(PeerNotice notice)
+    public async Task PeerChanged(PeerAvailabilityUpdate update)
     {
         // An overtaken notice tells what is no longer true.
-        long last = _noticed.GetValueOrDefault(notice.PeerId);
-        if (notice.Sequence != 0 && notice.Sequence < last && last - notice.Sequence < OvertakenMax) return;
-        _noticed[notice.PeerId] = notice.Sequence;
-        bool known = Remember(notice.PeerId);
-        bool wasBanned = Document.BannedPeers.Remove(notice.PeerId);
-        if (notice.BannedUntil is not null) Document.BannedPeers.Add(notice.PeerId);
-        if (!known || wasBanned != notice.BannedUntil is not null) await WriteAsync();
+        long last = _lastSequence.GetValueOrDefault(update.PeerId);
+        if (update.Sequence != 0 && update.Sequence < last && last - update.Sequence < ReorderWindowMs) return;
+        _lastSequence[update.PeerId] = update.Sequence;
+        bool known = Touch(update.PeerId);
+        bool wasBanned = Document.BannedPeers.Remove(update.PeerId);
+        if (update.BannedUntil is not null) Document.BannedPeers.Add(update.PeerId);
+        if (!known || wasBanned != update.BannedUntil is not null) await WriteAsync();
 
-        PeerOffer offer = new(
-            new PeerKey(notice.PeerId), notice.InFlightMax, Origin: new PeerOrigin(notice.Site, notice.IsOperators),
-            Pardons: notice.Pardons, Headers: notice.Headers,
-            Order: notice.Order);
-        bool changed = _unheard.Remove(notice.PeerId);
-        if (!notice.Usable) changed |= _usable.Remove(notice.PeerId);
-        else if (!_usable.TryGetValue(notice.PeerId, out PeerOffer before) || before != offer) changed = true;
-        if (notice.Usable) _usable[notice.PeerId] = offer;
-        changed |= (_trouble.GetValueOrDefault(notice.PeerId).Problem ?? "") != notice.Problem;
-        if (notice.Problem.Length > 0)
-            _trouble[notice.PeerId] = new PeerTrouble(notice.PeerId, notice.Problem, notice.IsOperators);
-        else _trouble.Remove(notice.PeerId);
-        if (changed) await TellRangesAsync();
+        AvailablePeer available = new(
+            new PeerKey(update.PeerId), update.InFlightMax, Origin: new PeerOrigin(update.Site, update.IsOperators),
+            Pardons: update.Pardons, Headers: update.Headers,
+            Order: update.Order);
+        bool changed = _unconfirmed.Remove(update.PeerId);
+        if (!update.Usable) changed |= _usable.Remove(update.PeerId);
+        else if (!_usable.TryGetValue(update.PeerId, out AvailablePeer before) || before != available) changed = true;
+        if (update.Usable) _usable[update.PeerId] = available;
+        changed |= (_problems.GetValueOrDefault(update.PeerId).Problem ?? "") != update.Problem;
+        if (update.Problem.Length > 0)
+            _problems[update.PeerId] = new PeerProblem(update.PeerId, update.Problem, update.IsOperators);
+        else _problems.Remove(update.PeerId);
+        if (changed) await NotifyRangesAsync();
     }
 
     /// <summary>Notes a peer as the one that was heard of last.</summary>
     /// <returns>True if it was known before.</returns>
-    private bool Remember(string peerId)
+    private bool Touch(string peerId)
     {
-        _heardAt[peerId] = time.GetTimestamp();
+        _receivedAt[peerId] = time.GetTimestamp();
         bool known = Document.Peers.Remove(peerId);
         if (Document.Peers.Count >= PeersMax) Drop(Document.Peers[0]);
         Document.Peers.Add(peerId);
@@ -92,23 +92,23 @@ internal sealed partial class ChainGrain
     {
         Document.Peers.Remove(peerId);
         Document.BannedPeers.Remove(peerId);
-        _noticed.Remove(peerId);
-        _heardAt.Remove(peerId);
-        return _usable.Remove(peerId) | _unheard.Remove(peerId) | _trouble.Remove(peerId);
+        _lastSequence.Remove(peerId);
+        _receivedAt.Remove(peerId);
+        return _usable.Remove(peerId) | _unconfirmed.Remove(peerId) | _problems.Remove(peerId);
     }
 
     /// <summary>Wakes the grains of peers that were away when they were heard of last, and that is long ago.</summary>
     private async Task WakePeersAsync()
     {
         long now = time.GetTimestamp();
-        string[] silent =
+        string[] stale =
         [
-            .. AwayPeers.Where(id => time.GetElapsedTime(HeardAt(id), now) >= SilentMax).OrderBy(HeardAt).Take(WokenMax),
+            .. UnavailablePeers.Where(id => time.GetElapsedTime(ReceivedAt(id), now) >= UpdateTimeout).OrderBy(ReceivedAt).Take(WokenMax),
         ];
-        foreach (string id in silent) _heardAt[id] = now;
-        await Task.WhenAll(silent.Select(WakeAsync));
+        foreach (string id in stale) _receivedAt[id] = now;
+        await Task.WhenAll(stale.Select(WakeAsync));
 
-        long HeardAt(string id) => _heardAt.GetValueOrDefault(id, _since);
+        long ReceivedAt(string id) => _receivedAt.GetValueOrDefault(id, _since);
 
         async Task WakeAsync(string id)
         {
@@ -116,7 +116,7 @@ internal sealed partial class ChainGrain
             {
                 await GrainFactory.GetPeer(id).GetReport();
             }
-            catch (Exception e) when (Outage.Is(e))
+            catch (Exception e) when (TransientErrors.IsTransient(e))
             {
                 Log.CallFailed(log, "peer", e);
             }
@@ -124,19 +124,19 @@ internal sealed partial class ChainGrain
     }
 
     /// <summary>Known peers that cannot be asked now, and may be later.</summary>
-    private IEnumerable<string> AwayPeers =>
-        Document.Peers.Where(id => !_usable.ContainsKey(id) && !_unheard.Contains(id) && !Document.BannedPeers.Contains(id));
+    private IEnumerable<string> UnavailablePeers =>
+        Document.Peers.Where(id => !_usable.ContainsKey(id) && !_unconfirmed.Contains(id) && !Document.BannedPeers.Contains(id));
 
     /// <summary>Who may be asked. Of some nothing was heard since this activation began: asking wakes them.</summary>
-    private PeerOffer[] Offers =>
-        [.. _usable.Values.Concat(_unheard.Select(static id => new PeerOffer(new PeerKey(id), 1))).OrderBy(static o => o.Peer)];
+    private AvailablePeer[] AvailablePeers =>
+        [.. _usable.Values.Concat(_unconfirmed.Select(static id => new AvailablePeer(new PeerKey(id), 1))).OrderBy(static o => o.Peer)];
 
-    private string DescribeTrouble()
+    private string DescribePeerProblems()
     {
-        string named = string.Join("; ", _trouble.Values.Take(TroubleNamed).Select(static t => $"{t.PeerId} {t.Problem}"))
-            + (_trouble.Count > TroubleNamed ? $"; and {_trouble.Count - TroubleNamed} more" : "");
-        bool isOtherChain = _usable.Count + _unheard.Count == 0 && _trouble.Count > 0
-            && _trouble.Values.All(static t => t.Problem == PeerNotice.OtherChain);
+        string named = string.Join("; ", _problems.Values.Take(ProblemsListedMax).Select(static t => $"{t.PeerId} {t.Problem}"))
+            + (_problems.Count > ProblemsListedMax ? $"; and {_problems.Count - ProblemsListedMax} more" : "");
+        bool isOtherChain = _usable.Count + _unconfirmed.Count == 0 && _problems.Count > 0
+            && _problems.Values.All(static t => t.Problem == PeerAvailabilityUpdate.OtherChain);
         if (!isOtherChain) return named;
         return stores.SpecOf(ChainId)?.Network is { } network
             ? $"{named}; do they serve another chain than {network}?"

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Grains.Heads;
-using OpSync.Grains.Storing;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 
@@ -16,7 +16,7 @@ internal sealed partial class ChainGrain(
     IBlockStores stores,
     NextRangeId nextId,
     TimeProvider time,
-    ILogger<ChainGrain> log) : GrainWithDocument<ChainDocument>(state, new Epoch(time)), IChainGrain, IRemindable
+    ILogger<ChainGrain> log) : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IRemindable
 {
     /// <summary>Silos that are remembered; the one that joined longest ago is forgotten first.</summary>
     private const int SilosMax = 256;
@@ -31,7 +31,7 @@ internal sealed partial class ChainGrain(
     /// <summary>Low bits of a message's number, which count the messages of one epoch. The epoch is above them.</summary>
     private const int SequenceBits = 32;
 
-    private readonly Dictionary<string, (long Generation, long Sequence)> _heard = [];
+    private readonly Dictionary<string, (long Generation, long Sequence)> _lastStateChange = [];
     private readonly HashSet<string> _tryAnchor = [];   // ranges that ask for their anchor, whoever else fetches that height
     private ChainAnchors _anchors = null!;   // with the state, at activation
     private long _sequence;
@@ -46,12 +46,12 @@ internal sealed partial class ChainGrain(
 
         // The grain of a peer known from before may sleep, and only a request wakes it. So ranges may ask such a peer until its
         // first notice tells whether it is usable.
-        _unheard.UnionWith(Document.Peers);
+        _unconfirmed.UnionWith(Document.Peers);
         this.RegisterGrainTimer(ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
         return Task.CompletedTask;
     }
 
-    public async Task<RangePosted> PostRange(RangePost post)
+    public async Task<RangePostResult> PostRange(RangePost post)
     {
         if (stores.Find(ChainId) is null) return Refuse($"Chain {ChainId} is not followed here; add it to the configuration.");
         if (post.Last == RangePost.ToHead)
@@ -72,7 +72,7 @@ internal sealed partial class ChainGrain(
         }
 
         if (RangePostRules.CheckTarget(post, anchor) is { } problem) return Refuse(problem);
-        if (await ForkSwitcher.FindAboveAsync(stores.Find(ChainId)!, anchor) is { } above)
+        if (await ReorgExecutor.FindAboveAsync(stores.Find(ChainId)!, anchor) is { } above)
         {
             return Refuse($"Another block stands at height {anchor.Number}, and the chain's block {above}, which counts as much "
                 + $"as the anchor given, descends from it. "
@@ -80,25 +80,25 @@ internal sealed partial class ChainGrain(
         }
 
         // What the service wants itself was signed, or named by the trusted source.
-        if (post.Wish is null && stores.SpecOf(ChainId) is { } spec && RangePostRules.CheckTime(
+        if (post.Purpose is null && stores.SpecOf(ChainId) is { } spec && RangePostRules.CheckTime(
             anchor.Number, spec, (await _anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early) return Refuse(early);
 
         RangeTarget target = new(new BlockRange(post.First, post.Last), anchor, post.LowerLink);
-        if (Document.Ranges.Find(r => r.Wish == post.Wish && IsSame(r.Target, target, post.Deadline)) is { } same)
+        if (Document.Ranges.Find(r => r.Wish == post.Purpose && IsSame(r.Target, target, post.Deadline)) is { } same)
         {
             await AdjustAsync(same, post);
-            return new RangePosted(same.Id, true, null);
+            return new RangePostResult(same.Id, true, null);
         }
 
-        if (post.Wish is { } wish && Document.Ranges.Find(r => r.Wish == wish) is { } former) await CancelRange(former.Id);
-        if (RangePostRules.CheckRoom(post, Document.Ranges) is { } full) return Refuse(full);
+        if (post.Purpose is { } purpose && Document.Ranges.Find(r => r.Wish == purpose) is { } previous) await CancelRange(previous.Id);
+        if (RangePostRules.CheckCapacity(post, Document.Ranges) is { } full) return Refuse(full);
 
         ChainDocument.OpenRange range = new()
         {
             Id = nextId(),
             Priority = post.Priority,
-            Wish = post.Wish,
-            Target = RangeDocument.From(ToOrder(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
+            Wish = post.Purpose,
+            Target = RangeDocument.From(ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
 
         // Write first. Once the caller has its answer, no crash can lose the range.
@@ -115,27 +115,27 @@ internal sealed partial class ChainGrain(
         }
 
         await StartAsync(range);
-        await TellRangesAsync();
-        return new RangePosted(range.Id, false, null);
+        await NotifyRangesAsync();
+        return new RangePostResult(range.Id, false, null);
 
-        static RangePosted Refuse(string reason) => new(null, false, reason);
+        static RangePostResult Refuse(string reason) => new(null, false, reason);
     }
 
-    public Task<AnchorPosted> PostAnchor(Anchor anchor) => PostAsync(anchor, "administrator", isHead: false);
+    public Task<AnchorPostResult> PostAnchor(Anchor anchor) => PostAsync(anchor, "administrator", isHead: false);
 
-    public Task<AnchorPosted> MoveHead(Anchor head) => PostAsync(head, "trusted source", isHead: true);
+    public Task<AnchorPostResult> MoveHead(Anchor head) => PostAsync(head, "trusted source", isHead: true);
 
-    public async Task LowerRank(BlockRange range, TrustRank most)
+    public async Task LowerRank(BlockRange range, TrustRank maxRank)
     {
-        if (await _anchors.LowerAsync(range, most)) await WriteAsync();
+        if (await _anchors.LowerAsync(range, maxRank)) await WriteAsync();
         await RaiseAsync();
     }
 
-    private async Task<AnchorPosted> PostAsync(Anchor anchor, string source, bool isHead)
+    private async Task<AnchorPostResult> PostAsync(Anchor anchor, string source, bool isHead)
     {
-        if (!anchor.IsChainRank || !Enum.IsDefined(anchor.Rank)) return new AnchorPosted(false, null);
-        AnchorPosted posted = _anchors.Post(anchor, source, isHead, out Contradiction? contradiction);
-        if (contradiction is { } found) Log.Contradiction(log, "-", found.Number, found.Expected, found.Source, found.Found);
+        if (!anchor.IsChainRank || !Enum.IsDefined(anchor.Rank)) return new AnchorPostResult(false, null);
+        AnchorPostResult posted = _anchors.Post(anchor, source, isHead, out HashConflict? conflict);
+        if (conflict is { } found) Log.HashConflictFound(log, "-", found.Number, found.Expected, found.Source, found.Found);
         if (!posted.Accepted) return posted;
         await WriteAsync();
         await RaiseAsync();
@@ -145,19 +145,19 @@ internal sealed partial class ChainGrain(
     public async Task<bool> PauseRange(string rangeId, bool on)
     {
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return false;
-        await TakeCommandAsync();
+        await ConfirmEpochAsync();
         ISyncRangeGrain grain = GrainFactory.GetRange(ChainId, rangeId);
         if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post has failed halfway
-        await NotePauseAsync(range, on);
+        await PersistPauseAsync(range, on);
         await grain.Pause(on);
-        await TellRangesAsync();
+        await NotifyRangesAsync();
         return true;
     }
 
     public async Task<bool> CancelRange(string rangeId)
     {
         if (Document.Ranges.Find(r => r.Id == rangeId) is null) return false;
-        await TakeCommandAsync();
+        await ConfirmEpochAsync();
         await GrainFactory.GetRange(ChainId, rangeId).Cancel();
         await CloseAsync(rangeId);
         return true;
@@ -192,28 +192,28 @@ internal sealed partial class ChainGrain(
         [.. Document.BannedPeers],
         [.. Document.Ended],
         [.. Document.Silos],
-        Offers,
-        [.. _trouble.Values.OrderByDescending(static t => t.IsOperators).Take(TroubleNamed)],
+        AvailablePeers,
+        [.. _problems.Values.OrderByDescending(static t => t.IsOperators).Take(ProblemsListedMax)],
         [.. Document.Ranges.Where(static r => r.Wish is not null).Select(static r => r.Id)]));
 
-    public async Task RangeMoved(RangeMove move)
+    public async Task RangeStateChanged(RangeStateChange change)
     {
-        if (_heard.TryGetValue(move.RangeId, out (long Generation, long Sequence) last)
-            && (move.Generation, move.Sequence).CompareTo(last) <= 0)
+        if (_lastStateChange.TryGetValue(change.RangeId, out (long Generation, long Sequence) last)
+            && (change.Generation, change.Sequence).CompareTo(last) <= 0)
         {
             return;
         }
 
-        if (Document.Ranges.Find(r => r.Id == move.RangeId) is null) return;
-        _heard[move.RangeId] = (move.Generation, move.Sequence);
-        if (move.State.HasEnded()) await CloseAsync(move.RangeId);
+        if (Document.Ranges.Find(r => r.Id == change.RangeId) is null) return;
+        _lastStateChange[change.RangeId] = (change.Generation, change.Sequence);
+        if (change.State.HasEnded()) await CloseAsync(change.RangeId);
     }
 
     /// <summary>Asks every open range for its state. Starts the ones that never started, gives those a new anchor whose chain has
     /// left the former one, and closes the ones whose end was not heard.</summary>
     private async Task ReviewAsync()
     {
-        await TakeCommandAsync();
+        await ConfirmEpochAsync();
         Dictionary<string, RangeReport> reports = [];
         foreach (ChainDocument.OpenRange range in Document.Ranges.ToArray())
         {
@@ -221,17 +221,17 @@ internal sealed partial class ChainGrain(
             {
                 reports[range.Id] = await ReviewAsync(range);
             }
-            catch (Exception e) when (Outage.Is(e))
+            catch (Exception e) when (TransientErrors.IsTransient(e))
             {
                 // If one range cannot run, the others still must.
                 Log.CallFailed(log, "range", e);
             }
         }
 
-        if (LetPass(reports)) await TellRangesAsync();
+        if (ReorderStuckRanges(reports)) await NotifyRangesAsync();
         if (Document.Ranges.Count > 0) await WakePeersAsync();
         await RaiseAsync();
-        if (IsUnwritten) await TryAsync(WriteAsync());   // else a peer that is known by now is never written down
+        if (HasFailedWrite) await TryAsync(WriteAsync());   // else a peer that is known by now is never written down
     }
 
     private async Task<RangeReport> ReviewAsync(ChainDocument.OpenRange range)
@@ -239,12 +239,12 @@ internal sealed partial class ChainGrain(
         RangeReport report = await StartAsync(range, await FollowAnchorAsync(range));
         bool isPaused = report.State == RangeState.Paused;
         if (report.State.HasEnded()) await CloseAsync(range.Id);
-        else if (isPaused != range.Paused) await NotePauseAsync(range, isPaused);   // an order failed before the range had it
-        else if (Shared.Before(range.Id).Any()) await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
+        else if (isPaused != range.Paused) await PersistPauseAsync(range, isPaused);   // an order failed before the range had it
+        else if (Overlaps.Before(range.Id).Any()) await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
     }
 
-    private Task NotePauseAsync(ChainDocument.OpenRange range, bool on)
+    private Task PersistPauseAsync(ChainDocument.OpenRange range, bool on)
     {
         if (range.Paused && !on) PutLast(range);   // those that took over from it keep what they have begun
         range.Paused = on;
@@ -262,10 +262,10 @@ internal sealed partial class ChainGrain(
     /// wants.</remarks>
     private static bool IsSame(RangeDocument open, RangeTarget target, DateTimeOffset? deadline)
     {
-        RangeTarget its = open.ToTarget();
-        bool isEnough = its.Anchor.Rank == target.Anchor.Rank || (its.Anchor.IsChainRank && !target.Anchor.IsChainRank);
-        return isEnough && open.Deadline == deadline && (its with { Anchor = target.Anchor, PreferredPeer = null }) == target
-            && (its.Anchor.Number, its.Anchor.Hash) == (target.Anchor.Number, target.Anchor.Hash);
+        RangeTarget existing = open.ToTarget();
+        bool isEnough = existing.Anchor.Rank == target.Anchor.Rank || (existing.Anchor.IsChainRank && !target.Anchor.IsChainRank);
+        return isEnough && open.Deadline == deadline && (existing with { Anchor = target.Anchor, PreferredPeer = null }) == target
+            && (existing.Anchor.Number, existing.Anchor.Hash) == (target.Anchor.Number, target.Anchor.Hash);
     }
 
     /// <summary>If an open range is posted again, it takes the priority and the preferred peer that the new post names.</summary>
@@ -274,28 +274,28 @@ internal sealed partial class ChainGrain(
         int priority = post.AnyPriority ? range.Priority : post.Priority;
         string? preferred = post.PreferredPeer ?? range.Target.PreferredPeer;
         if ((priority, preferred) == (range.Priority, range.Target.PreferredPeer)) return;
-        await TakeCommandAsync();
+        await ConfirmEpochAsync();
         (range.Priority, range.Target.PreferredPeer) = (priority, preferred);
         await WriteAsync();
-        await TellRangesAsync();
+        await NotifyRangesAsync();
     }
 
     /// <summary>Makes sure that a range runs, under the anchor that it has here.</summary>
-    /// <param name="left">Why its anchor is of no use any more; null if it is.</param>
-    private Task<RangeReport> StartAsync(ChainDocument.OpenRange range, string? left = null) =>
+    /// <param name="anchorReorgReason">Why its anchor is of no use any more; null if it is.</param>
+    private Task<RangeReport> StartAsync(ChainDocument.OpenRange range, string? anchorReorgReason = null) =>
         GrainFactory.GetRange(ChainId, range.Id).Start(
-            ToOrder(range.Target.ToTarget(), range.Target.PreferredPeer, range.Target.Deadline, ContextOf(range))
+            ToStartRequest(range.Target.ToTarget(), range.Target.PreferredPeer, range.Target.Deadline, ContextOf(range))
                 with
-            { IsOwn = range.Wish is not null, AnchorLeft = left });
+            { IsInternal = range.Wish is not null, AnchorReorgReason = anchorReorgReason });
 
     private async Task CloseAsync(string rangeId)
     {
         // Those that wait for its blocks look for them in the store.
-        foreach (RangeWant waiting in Shared.Behind(rangeId))
+        foreach (RangeDemand waiting in Overlaps.Behind(rangeId))
             await GrainFactory.GetRange(ChainId, waiting.Id).OthersStored(ended: true);
         _tryAnchor.Remove(rangeId);
         _onChain.Remove(rangeId);
-        _heard.Remove(rangeId);
+        _lastStateChange.Remove(rangeId);
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return;
         Document.Ranges.Remove(range);
         if (range.Wish is null) Document.Ended.Add(rangeId);
@@ -303,21 +303,21 @@ internal sealed partial class ChainGrain(
 
         _anchors.OnStored(new BlockRange(range.Target.First, range.Target.AnchorNumber));
         await WriteAsync();
-        await TellRangesAsync();
+        await NotifyRangesAsync();
     }
 
     /// <summary>To be called before this activation commands ranges. If a later one may have taken over, writes the state to find
     /// out.</summary>
     /// <exception cref="OrleansException">Another activation has taken over, or that cannot be known now.</exception>
-    private async Task TakeCommandAsync()
+    private async Task ConfirmEpochAsync()
     {
-        Epoch.Awake();
+        Epoch.Renew();
         if (!Epoch.IsHeld && Document.Ranges.Count > 0) await WriteAsync();
     }
 
-    private async Task TellRangesAsync()
+    private async Task NotifyRangesAsync()
     {
-        await TakeCommandAsync();
+        await ConfirmEpochAsync();
         foreach (ChainDocument.OpenRange range in Document.Ranges.ToArray())
         {
             await GrainFactory.GetRange(ChainId, range.Id).SetContext(ContextOf(range));
@@ -325,9 +325,9 @@ internal sealed partial class ChainGrain(
     }
 
     /// <summary>The open ranges, the earliest first: who fetches what follows from their order.</summary>
-    private SharedHeights Shared => new(Document.Ranges.Select(WantOf));
+    private RangeOverlapAssignment Overlaps => new(Document.Ranges.Select(DemandOf));
 
-    private static RangeWant WantOf(ChainDocument.OpenRange range) =>
+    private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>
         new(range.Id, range.Target.ToTarget(), range.Priority, range.Paused);
 
     /// <summary>Puts a range behind all others, as if it had been opened last.</summary>
@@ -339,11 +339,11 @@ internal sealed partial class ChainGrain(
 
     private RangeContext ContextOf(ChainDocument.OpenRange range)
     {
-        SharedHeights shared = Shared;
-        RangeWant want = WantOf(range);
-        IEnumerable<BlockRange> withheld = shared.WithheldFrom(want);
-        if (_tryAnchor.Contains(range.Id)) withheld = withheld.SelectMany(s => s.Last == want.Heights.Last ? CutTop(s) : [s]);
-        return Context([.. withheld], shared.PriorityOf(want), range.Target.PreferredPeer);
+        RangeOverlapAssignment overlaps = Overlaps;
+        RangeDemand demand = DemandOf(range);
+        IEnumerable<BlockRange> withheld = overlaps.WithheldFrom(demand);
+        if (_tryAnchor.Contains(range.Id)) withheld = withheld.SelectMany(s => s.Last == demand.Heights.Last ? CutTop(s) : [s]);
+        return Context([.. withheld], overlaps.PriorityOf(demand), range.Target.PreferredPeer);
 
         static BlockRange[] CutTop(BlockRange span) => span.Count == 1 ? [] : [new BlockRange(span.First, span.Last - 1)];
     }
@@ -351,14 +351,14 @@ internal sealed partial class ChainGrain(
     /// <remarks>The epoch lifts the numbers above those of all former activations, whose messages may still arrive.</remarks>
     private RangeContext Context(IReadOnlyList<BlockRange> withheld, int priority, string? preferredPeer) => new(
         (Epoch.Value << SequenceBits) + ++_sequence,
-        Offers,
+        AvailablePeers,
         [.. withheld],
         priority,
-        DescribeTrouble(),
-        [.. AwayPeers],
+        DescribePeerProblems(),
+        [.. UnavailablePeers],
         preferredPeer);
 
-    private static RangeOrder ToOrder(RangeTarget target, string? preferredPeer, DateTimeOffset? deadline, RangeContext context) => new(
+    private static StartRangeRequest ToStartRequest(RangeTarget target, string? preferredPeer, DateTimeOffset? deadline, RangeContext context) => new(
         target.Range.First,
         target.Range.Last,
         target.Anchor.Block,

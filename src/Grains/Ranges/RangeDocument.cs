@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
@@ -58,7 +58,7 @@ internal sealed class RangeDocument : IDocument
     public List<ShareEntry> Shares { get; set; } = [];
 
     /// <summary>Evidence of disagreement when it ended, newest last: as much as a report shows.</summary>
-    public List<Contradiction> Contradictions { get; set; } = [];
+    public List<HashConflict> Contradictions { get; set; } = [];
 
     /// <summary>Epoch of the latest activation; raised by conditional write before its first request.</summary>
     public long Generation { get; set; }
@@ -71,18 +71,18 @@ internal sealed class RangeDocument : IDocument
         LowerNumber is { } number && LowerHash is { } hash ? new BlockId(number, hash) : null,
         PreferredPeer is { } peer ? new PeerKey(peer) : null);
 
-    public static RangeDocument From(RangeOrder order) => new()
+    public static RangeDocument From(StartRangeRequest request) => new()
     {
-        First = order.First,
-        Last = order.Last,
-        AnchorNumber = order.Anchor.Number,
-        AnchorHash = order.Anchor.Hash,
-        AnchorRank = order.AnchorRank,
-        LowerNumber = order.LowerLink?.Number,
-        LowerHash = order.LowerLink?.Hash,
-        PreferredPeer = order.PreferredPeer,
-        Deadline = order.Deadline,
-        IsOwn = order.IsOwn,
+        First = request.First,
+        Last = request.Last,
+        AnchorNumber = request.Anchor.Number,
+        AnchorHash = request.Anchor.Hash,
+        AnchorRank = request.AnchorRank,
+        LowerNumber = request.LowerLink?.Number,
+        LowerHash = request.LowerLink?.Hash,
+        PreferredPeer = request.PreferredPeer,
+        Deadline = request.Deadline,
+        IsOwn = request.IsInternal,
         State = RangeState.Running,
     };
 
@@ -95,8 +95,8 @@ internal sealed class RangeDocument : IDocument
 
         public long Bytes { get; set; }
 
-        public static ShareEntry From(PeerShare share) => new() { PeerId = share.Peer.Value, Blocks = share.Blocks, Bytes = share.Bytes };
+        public static ShareEntry From(PeerContribution share) => new() { PeerId = share.Peer.Value, Blocks = share.Blocks, Bytes = share.Bytes };
 
-        public PeerShare ToShare() => new(new PeerKey(PeerId), Blocks, Bytes);
+        public PeerContribution ToShare() => new(new PeerKey(PeerId), Blocks, Bytes);
     }
 }

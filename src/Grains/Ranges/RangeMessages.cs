@@ -8,7 +8,7 @@ internal static class RangeMessages
 {
     public static RangeEvent.PeersChanged ToPeers(this RangeContext context) => new(
         Array.ConvertAll(context.Peers, o => o with { InFlightMax = Math.Max(1, o.InFlightMax) }),
-        context.Trouble,
+        context.PeerProblems,
         Array.ConvertAll(context.Awaited ?? [], id => new PeerKey(id)));
 
     public static RangeState ToState(this RangeResult result) => result switch

@@ -11,13 +11,13 @@ internal static class RangePostRules
     private const int PeerIdLengthMax = 128;
 
     /// <summary>Most open ranges of a chain that people ordered, paused ones too. A further one is refused.</summary>
-    private const int OrderedMax = 256;
+    private const int UserRangesMax = 256;
 
     /// <summary>The same for what the service wants itself: a few ranges for each chain, and one for each node.</summary>
-    private const int OwnMax = 512;
+    private const int InternalRangesMax = 512;
 
     /// <summary>Our clock may be behind by so much.</summary>
-    private static readonly TimeSpan ClockOff = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ClockSkewTolerance = TimeSpan.FromMinutes(1);
 
     /// <summary>What is wrong with the heights, or null.</summary>
     public static string? Check(RangePost post)
@@ -47,7 +47,7 @@ internal static class RangePostRules
     /// clock says.</param>
     public static string? CheckTime(ulong height, ChainSpec chain, ulong? known, DateTimeOffset now)
     {
-        ulong seconds = (ulong)Math.Max(0, (now + ClockOff).ToUnixTimeSeconds());
+        ulong seconds = (ulong)Math.Max(0, (now + ClockSkewTolerance).ToUnixTimeSeconds());
         ulong highest = Math.Max(known ?? 0, chain.ExpectedNumberAt(seconds) ?? chain.Genesis.Number);
         if (height <= highest) return null;
         string advice = chain.Network is { } network
@@ -59,10 +59,10 @@ internal static class RangePostRules
 
     /// <summary>Why no further range has room, or null. What people order never takes the room of what the service
     /// needs.</summary>
-    public static string? CheckRoom(RangePost post, IEnumerable<ChainDocument.OpenRange> open)
+    public static string? CheckCapacity(RangePost post, IEnumerable<ChainDocument.OpenRange> open)
     {
-        int max = post.Wish is null ? OrderedMax : OwnMax;
-        return open.Count(r => r.Wish is null == post.Wish is null) < max
+        int max = post.Purpose is null ? UserRangesMax : InternalRangesMax;
+        return open.Count(r => r.Wish is null == post.Purpose is null) < max
             ? null : $"{max} ranges of this chain are open already; cancel one or wait.";
     }
 }

@@ -35,19 +35,19 @@ internal sealed class RangeTrace
     {
         if (_anyDurable) return;
         _anyDurable = true;
-        Note("first block durable");
+        AddEvent("first block durable");
     }
 
     /// <summary>Something happened to the range.</summary>
-    public void Note(string what)
+    public void AddEvent(string name)
     {
-        if (_activity is not null && _events++ < EventsMax) _activity.AddEvent(new ActivityEvent(what));
+        if (_activity is not null && _events++ < EventsMax) _activity.AddEvent(new ActivityEvent(name));
     }
 
     /// <summary>The range ended, or its activation did.</summary>
-    public void End(string how, ulong? stored)
+    public void End(string outcome, ulong? stored)
     {
-        _activity?.SetTag("opsync.end", how).SetTag("opsync.stored", stored is { } count ? (long)count : null);
+        _activity?.SetTag("opsync.end", outcome).SetTag("opsync.stored", stored is { } count ? (long)count : null);
         _activity?.Dispose();
         _activity = null;
     }

@@ -1,13 +1,13 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Asking;
-using OpSync.Grains.Storing;
-using OpSync.Sync.Asking;
+using OpSync.Grains.Documents;
+using OpSync.Grains.Fetching;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
@@ -27,9 +27,9 @@ namespace OpSync.Grains.Ranges;
 [GrainType("syncmanager")]
 internal sealed class SyncManagerGrain(
     [PersistentState("targets", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    IBlockStores stores, IStoreQueue writer, IByteBudget budget, Inquiries inquiries, TimeProvider time,
+    IBlockStores stores, IStoreQueue writer, IByteBudget budget, SourceFailoverClient failoverClient, TimeProvider time,
     ILogger<SyncManagerGrain> log)
-    : GrainWithDocument<TargetsDocument>(state, new Epoch(time)), ISyncManagerGrain, IRemindable
+    : GrainWithDocument<TargetsDocument>(state, new FencingEpoch(time)), ISyncManagerGrain, IRemindable
 {
     /// <summary>Most open targets. A further one is refused.</summary>
     private const int OpenMax = 64;
@@ -49,13 +49,13 @@ internal sealed class SyncManagerGrain(
     /// bytes.</summary>
     private const int HeldMax = 256, HeldBytesMax = 16 << 20;
 
-    private static readonly InquiryRules s_rules = new(TimeSpan.FromSeconds(1)) { DoublingsMax = 4, RoundsMore = 6 };
+    private static readonly SourceRetryOptions s_retryOptions = new(TimeSpan.FromSeconds(1)) { DoublingsMax = 4, RetryRoundsMax = 6 };
 
     /// <summary>Ticks that a change of the fork may take.</summary>
-    private const int ForkTicksMax = 20;
+    private const int ReorgTicksMax = 20;
 
     private Task _walking = Task.CompletedTask;
-    private Hash32[] _handedOver = [];   // blocks that the store writer got last
+    private Hash32[] _lastEnqueued = [];   // blocks that the store writer got last
     private long _walkAfter;
     private IGrainTimer? _timer;
 
@@ -67,18 +67,18 @@ internal sealed class SyncManagerGrain(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        Watch();
+        EnsureTimer();
         return Task.CompletedTask;
     }
 
-    public async Task<TargetPosted> Post(TargetPost post)
+    public async Task<TargetPostResult> Post(TargetPost post)
     {
         if (stores.Find(ChainId) is null)
-            return new TargetPosted(null, $"Chain {ChainId} is not served here; add it to the configuration.");
+            return new TargetPostResult(null, $"Chain {ChainId} is not served here; add it to the configuration.");
         if (Document.Targets.Find(t => t.Hash == post.Hash && t.State == TargetState.Running) is { } same)
-            return new TargetPosted(ReportOf(same));
+            return new TargetPostResult(ReportOf(same));
         if (Open.Count() >= OpenMax)
-            return new TargetPosted(null, $"{OpenMax} targets of this chain are open already: wait until one has ended.");
+            return new TargetPostResult(null, $"{OpenMax} targets of this chain are open already: wait until one has ended.");
         TargetsDocument.TargetEntry target = new()
         {
             Hash = post.Hash,
@@ -93,8 +93,8 @@ internal sealed class SyncManagerGrain(
         while (targets.Count(static t => t.State != TargetState.Running) > EndedMax)
             targets.Remove(targets.First(static t => t.State != TargetState.Running));
         await ReplaceAsync(new TargetsDocument { Targets = targets });
-        Watch();
-        return new TargetPosted(ReportOf(target));
+        EnsureTimer();
+        return new TargetPostResult(ReportOf(target));
     }
 
     public Task Poke() => Task.CompletedTask;   // the activation was what was needed
@@ -104,7 +104,7 @@ internal sealed class SyncManagerGrain(
     public Task<TargetReport[]> List() => Task.FromResult(Document.Targets.Select(ReportOf).Reverse().ToArray());
 
     /// <summary>Looks after open targets from now on.</summary>
-    private void Watch()
+    private void EnsureTimer()
     {
         if (Open.Any())
             _timer ??= this.RegisterGrainTimer(
@@ -123,7 +123,7 @@ internal sealed class SyncManagerGrain(
             _timer?.Dispose();
             _timer = null;
         }
-        catch (Exception e) when (Outage.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             Log.CallFailed(log, "target", e);   // the next tick does the same again
         }
@@ -162,18 +162,18 @@ internal sealed class SyncManagerGrain(
     private async Task<bool> TryReachAsync(IBlockStore store, TargetsDocument.TargetEntry target)
     {
         // While the store takes nothing, they wait in memory. To fetch them again would only fill it.
-        if (Array.Exists(_handedOver, b => writer.IsQueued(ChainId, b)))
+        if (Array.Exists(_lastEnqueued, b => writer.IsQueued(ChainId, b)))
             return target.Deadline <= time.GetUtcNow() && await EndAsync(target, TargetState.DeadlinePassed);
-        using PaidBytes paid = new(budget, urgent: false);
+        using BudgetLease lease = new(budget, urgent: false);
         List<StoredBlock> held = [];   // newest first
         (Hash32 hash, ulong? number) = (target.Hash, target.Number);
-        while (await StoredRuns.FindOnChainAsync(store, hash) is null)
+        while (await TargetStoreLookup.FindOnChainAsync(store, hash) is null)
         {
-            if (target is { First: { } first, Number: not null }) return await FillAsync(target, first);
-            ulong? below = await StoredRuns.FindBelowGapAsync(store, null, number);
+            if (target is { First: { } first, Number: not null }) return await BackfillAsync(target, first);
+            ulong? below = await TargetStoreLookup.FindBelowGapAsync(store, null, number);
             if (below is null && held.Count > 0) break;   // nothing is stored that it could attach to: it stands alone
-            if (number - below > NearMax || held.Count >= HeldMax || paid.Count > HeldBytesMax)
-                return await FillAsync(target, below + 1);
+            if (number - below > NearMax || held.Count >= HeldMax || lease.Count > HeldBytesMax)
+                return await BackfillAsync(target, below + 1);
 
             // On another fork nobody knows how deep it goes: ask for as many blocks as there are already.
             ulong count = Math.Min(NearMax, Math.Max(number - below ?? 1, (ulong)held.Count));
@@ -182,31 +182,31 @@ internal sealed class SyncManagerGrain(
             if (end == TargetState.DeadlinePassed || target.Number is null) return await EndAsync(target, end);
 
             // Most peers know blocks by number only, and a range waits for memory.
-            if (blocks.Count == 0 || !paid.TryGrow(blocks.Sum(static b => (long)b.Wire.Length)))
-                return await FillAsync(target, below + 1);
+            if (blocks.Count == 0 || !lease.TryGrow(blocks.Sum(static b => (long)b.Wire.Length)))
+                return await BackfillAsync(target, below + 1);
             held.AddRange(blocks);
             if (held[^1].Number == 0) break;
             (hash, number) = (held[^1].ParentHash, held[^1].Number - 1);
         }
 
-        if (!await TryStoreAsync(held, target.Rank, paid)) return false;
-        if (held.Count > 0) await TellReachedAsync(store, target.Hash);
-        if (await StoredRuns.FindOnChainAsync(store, target.Hash) is not { } top)
+        if (!await TryStoreAsync(held, target.Rank, lease)) return false;
+        if (held.Count > 0) await ReportReachedAsync(store, target.Hash);
+        if (await TargetStoreLookup.FindOnChainAsync(store, target.Hash) is not { } top)
             return await EndAsync(target, TargetState.Contradicted);
 
         // Gossip and ranges store the newest blocks first: there may be a gap below.
         target.Number = top.Number;
-        ulong? lowest = target.First ?? await StoredRuns.FindBelowGapAsync(store, top, null) + 1;
-        return lowest < top.Number ? await FillAsync(target, lowest) : await EndAsync(target, TargetState.Complete);
+        ulong? lowest = target.First ?? await TargetStoreLookup.FindBelowGapAsync(store, top, null) + 1;
+        return lowest < top.Number ? await BackfillAsync(target, lowest) : await EndAsync(target, TargetState.Complete);
     }
 
     /// <summary>Has a range fetch what is missing, like any other.</summary>
     /// <param name="first">Null for the target's block alone.</param>
-    private async Task<bool> FillAsync(TargetsDocument.TargetEntry target, ulong? first)
+    private async Task<bool> BackfillAsync(TargetsDocument.TargetEntry target, ulong? first)
     {
         BlockId top = new(target.Number!.Value, target.Hash);
         ulong lowest = Math.Min(first ?? top.Number, top.Number);
-        RangePosted posted = await GrainFactory.GetChain(ChainId).PostRange(
+        RangePostResult posted = await GrainFactory.GetChain(ChainId).PostRange(
             new RangePost(lowest, top.Number, top, target.Rank, null, 1, target.Source, target.Deadline));
         (target.RangeId, target.Text) = (posted.RangeId, posted.Refusal);
         if (posted.Refusal is not { } refusal)
@@ -215,7 +215,7 @@ internal sealed class SyncManagerGrain(
             return true;
         }
 
-        Log.GapRefused(log, ChainId, lowest, top.Number, refusal);
+        Log.BackfillRejected(log, ChainId, lowest, top.Number, refusal);
         return await EndAsync(target, TargetState.SourcesFailed);
     }
 
@@ -223,15 +223,15 @@ internal sealed class SyncManagerGrain(
     private async Task<(TargetState End, IReadOnlyList<StoredBlock> Blocks)> RetrieveAsync(
         IBlockStore store, TargetsDocument.TargetEntry target, Hash32 hash, ulong? number, int count)
     {
-        IReadOnlyList<StoredBlock> stored = await StoredRuns.ReadOffChainAsync(store, hash, count);
+        IReadOnlyList<StoredBlock> stored = await TargetStoreLookup.ReadOffChainAsync(store, hash, count);
         if (stored.Count > 0) return (TargetState.Running, stored);
         Random random = new(BitConverter.ToInt32(hash.Bytes));
-        InquiryRules rules = s_rules with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
-        await foreach ((PeerKey source, Answer answer) in inquiries.AskAsync(
-            ChainId, new AncestorsQuestion(hash, number, count), rules, FindSourcesAsync))
+        SourceRetryOptions retryOptions = s_retryOptions with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
+        await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(
+            ChainId, new GetAncestorsRequest(hash, number, count), retryOptions, FindSourcesAsync))
         {
             if (!target.Asked.Contains(source.Value)) target.Asked.Add(source.Value);
-            if (answer.Value is not (CheckedBlock[] and { Length: > 0 } blocks)) continue;
+            if (response.Value is not (CheckedBlock[] and { Length: > 0 } blocks)) continue;
             target.Source = source.Value;   // who had this block has its parents too
             return (TargetState.Running, Array.ConvertAll(
                 blocks, static b => new StoredBlock(b.Id.Number, b.Id.Hash, b.ParentHash, b.Timestamp, b.Wire)));
@@ -239,10 +239,10 @@ internal sealed class SyncManagerGrain(
 
         return (target.Deadline <= time.GetUtcNow() ? TargetState.DeadlinePassed : TargetState.SourcesFailed, []);
 
-        async Task<IEnumerable<PeerKey>> FindSourcesAsync(Inquiry inquiry)
+        async Task<IEnumerable<PeerKey>> FindSourcesAsync(SourceRetryPolicy retryPolicy)
         {
             ChainReport chain = await GrainFactory.GetChain(ChainId).GetReport();
-            if (chain.UsablePeerIds.Length < chain.PeerIds.Length) inquiry.Expect();   // the others connect, or rest
+            if (chain.UsablePeerIds.Length < chain.PeerIds.Length) retryPolicy.AllowRetry();   // the others connect, or rest
             string[] others = [.. chain.UsablePeerIds.Where(p => p != target.Source)];
             random.Shuffle(others);
             return (target.Source is { } named ? others.Prepend(named) : others).Select(static p => new PeerKey(p));
@@ -252,15 +252,15 @@ internal sealed class SyncManagerGrain(
     /// <summary>Has the store writer store blocks, and waits until all are durable.</summary>
     /// <param name="blocks">Newest first. The oldest is stored first.</param>
     /// <returns>False if the writer takes no more now.</returns>
-    private async Task<bool> TryStoreAsync(List<StoredBlock> blocks, TrustRank rank, PaidBytes paid)
+    private async Task<bool> TryStoreAsync(List<StoredBlock> blocks, TrustRank rank, BudgetLease lease)
     {
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
         int left = blocks.Count;
-        _handedOver = [.. blocks.Select(static b => b.Hash)];
+        _lastEnqueued = [.. blocks.Select(static b => b.Hash)];
         for (int i = blocks.Count - 1; i >= 0; i--)
         {
-            PaidBytes part = paid.Split(blocks[i].Wire.Length);
-            StoreJob job = new(ChainId, new AppendItem(blocks[i], rank), null, part, Tell);   // all in one queue: none overtakes
+            BudgetLease part = lease.Split(blocks[i].Wire.Length);
+            StoreJob job = new(ChainId, new AppendItem(blocks[i], rank), null, part, OnAppended);   // all in one queue: none overtakes
             if (writer.TryEnqueue(job)) continue;
             part.Dispose();
             return false;
@@ -269,7 +269,7 @@ internal sealed class SyncManagerGrain(
         if (blocks.Count > 0) await done.Task.WaitAsync(TimeSpan.FromSeconds(30), time);
         return true;
 
-        void Tell(AppendResult? result)
+        void OnAppended(AppendResult? result)
         {
             if (result is null) done.TrySetException(new IOException("The store refused the block."));
             else if (Interlocked.Decrement(ref left) == 0) done.TrySetResult();
@@ -278,30 +278,30 @@ internal sealed class SyncManagerGrain(
 
     /// <summary>Has the chain's head move to a stored block, and waits until the block is on the chain: a fork takes a
     /// moment.</summary>
-    private async Task TellReachedAsync(IBlockStore store, Hash32 hash)
+    private async Task ReportReachedAsync(IBlockStore store, Hash32 hash)
     {
         if (await store.GetAsync(hash, CancellationToken.None) is not { } block) return;
         await GrainFactory.GetHeads(ChainId).Reached(
             new L2BlockRef(new BlockId(block.Number, hash), block.ParentHash, block.Timestamp, null, 0));
-        for (int i = 0; i < ForkTicksMax && await StoredRuns.FindOnChainAsync(store, hash) is null; i++)
+        for (int i = 0; i < ReorgTicksMax && await TargetStoreLookup.FindOnChainAsync(store, hash) is null; i++)
             await Task.Delay(TickPeriod, time);
     }
 
     /// <returns>True: the next target need not wait.</returns>
-    private async Task<bool> EndAsync(TargetsDocument.TargetEntry target, TargetState how)
+    private async Task<bool> EndAsync(TargetsDocument.TargetEntry target, TargetState outcome)
     {
-        if (how == TargetState.Complete)
+        if (outcome == TargetState.Complete)
         {
             IBlockStore store = stores.Find(ChainId)!;
-            await TellReachedAsync(store, target.Hash);
-            StoredBlock? block = await StoredRuns.FindOnChainAsync(store, target.Hash);
+            await ReportReachedAsync(store, target.Hash);
+            StoredBlock? block = await TargetStoreLookup.FindOnChainAsync(store, target.Hash);
             target.Number = block?.Number ?? target.Number;
-            if (block is null) how = TargetState.Contradicted;
+            if (block is null) outcome = TargetState.Contradicted;
         }
 
-        (target.State, target.Ended) = (how, time.GetUtcNow());
+        (target.State, target.Ended) = (outcome, time.GetUtcNow());
         await WriteAsync();
-        Log.TargetEnded(log, target.Hash, ChainId, how, target.Asked.Count);
+        Log.TargetEnded(log, target.Hash, ChainId, outcome, target.Asked.Count);
         return true;
     }
 

@@ -11,12 +11,12 @@ internal sealed partial class SyncRangeGrain
     /// <summary>The chain has left the anchor: the range goes on under another one, with what is stored. What was fetched for the
     /// former one is given up.</summary>
     /// <remarks>The next activation begins with it. So no answer to a question of this one can be taken for another.</remarks>
-    private async Task MoveAsync(Anchor anchor)
+    private async Task ReplaceAnchorAsync(Anchor anchor)
     {
-        RangeRunner? former = _runner;
+        RangeRunner? previous = _runner;
         _runner = null;
         _timer?.Dispose();
-        former?.GiveUp();
+        previous?.Abandon();
         (Document.AnchorNumber, Document.AnchorHash, Document.AnchorRank) = anchor;
         DeactivateOnIdle();
         await WriteAsync();
@@ -26,16 +26,16 @@ internal sealed partial class SyncRangeGrain
     /// range has stored beside the chain takes over in one step. Where it was posted for the newest blocks, the head's grain
     /// decides.</summary>
     /// <returns>For a person: what stays as it was, and what can be done; empty if nothing does.</returns>
-    private async Task<string> SettleForkAsync(IBlockStore store, RangeStatus end)
+    private async Task<string> ResolveBranchConflictAsync(IBlockStore store, RangeStatus end)
     {
         if (end.HighestOther is not { } top) return end.StallText;
         TrustRank rank = Document.AnchorRank;
-        ForkSwitch outcome = new(top, ForkSwitchKind.Forbidden);
-        if (rank >= TrustRank.Configured) outcome = await ForkSwitcher.SettleAsync(store, new Anchor(top, rank), Document.First);
-        if (outcome.Kind is ForkSwitchKind.Done or ForkSwitchKind.Same) return "";
+        SetCanonicalResult outcome = new(top, SetCanonicalOutcome.Forbidden);
+        if (rank >= TrustRank.Configured) outcome = await ReorgExecutor.MakeCanonicalAsync(store, new Anchor(top, rank), Document.First);
+        if (outcome.Kind is SetCanonicalOutcome.Done or SetCanonicalOutcome.Same) return "";
 
-        CanonicalEntry? stands = await store.GetCanonicalAsync(top.Number, CancellationToken.None);
-        string advice = stands?.Rank switch
+        CanonicalEntry? canonical = await store.GetCanonicalAsync(top.Number, CancellationToken.None);
+        string advice = canonical?.Rank switch
         {
             TrustRank.Finalized => "Those are finalized, and nothing replaces them: is the anchor of this chain? If they are "
                 + "wrong, begin with a new data directory.",
@@ -44,6 +44,6 @@ internal sealed partial class SyncRangeGrain
             _ => "To replace them, post the range with an anchor as an administrator.",
         };
         return $"{end.NotCanonical} blocks are stored, but other blocks of their heights stay canonical: at height {top.Number} "
-            + $"{stands?.Hash}, not {top.Hash}. {advice}";
+            + $"{canonical?.Hash}, not {top.Hash}. {advice}";
     }
 }

@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Asking;
-using OpSync.Grains.Storing;
-using OpSync.Sync.Asking;
+using OpSync.Grains.Documents;
+using OpSync.Grains.Fetching;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Ranges;
 using OpSync.Sync.Storing;
 
@@ -25,25 +25,25 @@ internal sealed partial class SyncRangeGrain(
     [PersistentState("range", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores,
     WindowShares shares,
-    Inquiries inquiries,
+    SourceFailoverClient failoverClient,
     IOptions<RangeSyncOptions> options,
     TimeProvider time,
-    ILogger<SyncRangeGrain> log) : GrainWithDocument<RangeDocument>(state, new Epoch(time)), ISyncRangeGrain, IRangeWorld
+    ILogger<SyncRangeGrain> log) : GrainWithDocument<RangeDocument>(state, new FencingEpoch(time)), ISyncRangeGrain, IRangeRunnerHost
 {
     /// <summary>If a call got no answer, it is tried again after this time.</summary>
-    private static readonly TimeSpan CallRetry = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CallRetryDelay = TimeSpan.FromSeconds(1);
 
-    private const int ContradictionsKept = 16;
+    private const int ConflictsMax = 16;
 
     private readonly long _start = time.GetTimestamp();
-    private readonly List<Contradiction> _contradictions = [];
+    private readonly List<HashConflict> _conflicts = [];
     private RangeRunner? _runner;
-    private HeaderWalk? _headers;
+    private HeaderDownloader? _headers;
     private TimeSpan _confirmAt;
     private IGrainTimer? _timer;
     private RangeKey _key;
     private long _contextSequence = -1;
-    private long _moves;
+    private long _stateChanges;
     private long _bytes;
     private readonly RangeTrace _trace = new();
     private bool _raiseRank;
@@ -53,7 +53,7 @@ internal sealed partial class SyncRangeGrain(
     private TimeSpan Now => time.GetElapsedTime(_start);
 
     /// <summary>People hear of what they ordered. The service's own ranges come and go every few seconds.</summary>
-    private LogLevel Loudness => Document.IsOwn ? LogLevel.Debug : LogLevel.Information;
+    private LogLevel RangeLogLevel => Document.IsOwn ? LogLevel.Debug : LogLevel.Information;
 
     /// <summary>True once the range was ordered, until it has ended.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
@@ -66,42 +66,42 @@ internal sealed partial class SyncRangeGrain(
         bool isStop = reason.ReasonCode == DeactivationReasonCode.ShuttingDown;
         RangeStatus? status = _runner?.Status;
         if (isStop && status?.Result == RangeResult.None)
-            Log.RangeInterrupted(log, Loudness, _key.RangeId, _key.ChainId, status.Unlinked, status.InFlight);
+            Log.RangeInterrupted(log, RangeLogLevel, _key.RangeId, _key.ChainId, status.Unlinked, status.InFlight);
         _trace.End(isStop ? "Interrupted" : "Deactivated", status?.Stored);
 
         // Calls still under way will come back, but this activation must not act any more: without a runner it does not.
         _runner = null;
-        shares.Leave(_key);
+        shares.Release(_key);
 
         // The service orders ranges for itself all day: what became of one interests nobody after its end.
-        return Document.IsOwn && WrittenState.HasEnded() ? TryAsync(ForgetAsync()) : Task.CompletedTask;
+        return Document.IsOwn && WrittenState.HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
     }
 
-    public async Task<RangeReport> Start(RangeOrder order)
+    public async Task<RangeReport> Start(StartRangeRequest request)
     {
         if (Document.State == RangeState.Unknown)
         {
-            Document = RangeDocument.From(order);
+            Document = RangeDocument.From(request);
             Document.Began = time.GetUtcNow();
-            await BeginAsync(order.Context);
+            await BeginAsync(request.Context);
         }
-        else if (IsOpen && order.Anchor.Hash != Document.AnchorHash)
+        else if (IsOpen && request.Anchor.Hash != Document.AnchorHash)
         {
-            await MoveAsync(new Anchor(order.Anchor, order.AnchorRank));
+            await ReplaceAnchorAsync(new Anchor(request.Anchor, request.AnchorRank));
         }
         else
         {
-            await ContinueAsync(order.Context);
+            await ContinueAsync(request.Context);
         }
 
-        if (order.AnchorLeft is { } why) Step(new RangeEvent.AnchorLeft(why));
-        return MakeReport();
+        if (request.AnchorReorgReason is { } anchorReorgReason) Step(new RangeEvent.AnchorLeft(anchorReorgReason));
+        return BuildReport();
     }
 
     public async Task<RangeReport> Poke(RangeContext context)
     {
         await ContinueAsync(context);
-        return MakeReport();
+        return BuildReport();
     }
 
     public Task SetContext(RangeContext context)
@@ -155,10 +155,10 @@ internal sealed partial class SyncRangeGrain(
         // Cut islands at the cursor, since trust enters an island only at its top. Do not cut them at the heights that others
         // fetch: such a piece overlaps the island as it was known before, and its lower part would be fetched again.
         BlockRange reach = new(Document.First, cursor);
-        foreach (Island island in await store.GetIslandsAsync(reach, TrustRank.Caller, CancellationToken.None))
+        foreach (BlockRun run in await store.GetIslandsAsync(reach, TrustRank.Caller, CancellationToken.None))
         {
             _raiseRank = true;
-            Step(new RangeEvent.IslandStored(island));
+            Step(new RangeEvent.IslandStored(run));
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed partial class SyncRangeGrain(
     {
         if (!IsOpen) return;
         Document.State = on ? RangeState.Paused : RangeState.Running;
-        _trace.Note(on ? "paused" : "resumed");
+        _trace.AddEvent(on ? "paused" : "resumed");
         Step(new RangeEvent.Pause(on));
         await WriteAsync();
     }
@@ -180,13 +180,13 @@ internal sealed partial class SyncRangeGrain(
         await _endWrite;
     }
 
-    public Task<RangeReport> GetReport() => Task.FromResult(MakeReport());
+    public Task<RangeReport> GetReport() => Task.FromResult(BuildReport());
 
     private async Task ContinueAsync(RangeContext context)
     {
         if (!IsOpen) return;
         await (_runner is null ? BeginAsync(context) : SetContext(context));
-        if (IsOpen && IsUnwritten) await TryAsync(WriteAsync());   // else a restart takes back a pause or its end
+        if (IsOpen && HasFailedWrite) await TryAsync(WriteAsync());   // else a restart takes back a pause or its end
     }
 
     /// <summary>Starts the core. Before anything is asked, raises the generation by conditional write, so that only one of two
@@ -202,16 +202,16 @@ internal sealed partial class SyncRangeGrain(
 
         RangeTarget target = document.ToTarget();
         BlockRange wanted = new(target.Range.First, Math.Max(target.Range.Last, target.Anchor.Number));
-        IReadOnlyList<Island> islands = await store.GetIslandsAsync(wanted, TrustRank.Caller, CancellationToken.None);
-        _raiseRank |= islands.Count > 0;
+        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(wanted, TrustRank.Caller, CancellationToken.None);
+        _raiseRank |= runs.Count > 0;
 
         _trace.Begin(chainId, rangeId, document.First, document.Last, (int)document.Generation);
         Log.RangeStarts(
-            log, Loudness, rangeId, chainId, document.First, document.Last, target.Anchor.Block, document.Generation);
+            log, RangeLogLevel, rangeId, chainId, document.First, document.Last, target.Anchor.Block, document.Generation);
         int seed = unchecked((int)(this.GetGrainId().GetUniformHashCode() + document.Generation));
-        RangeSync core = new(target, options.Value, islands, seed, stores.SpecOf(chainId)?.Network);
+        RangeSync core = new(target, options.Value, runs, seed, stores.SpecOf(chainId)?.Network);
         _runner = new RangeRunner(core, this);
-        _headers = new HeaderWalk(_key, new HeaderTail(target.Anchor.Block, target.Range.First, islands), inquiries, time, Step);
+        _headers = new HeaderDownloader(_key, new HeaderSyncCursor(target.Anchor.Block, target.Range.First, runs), failoverClient, time, Step);
         _timer = this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions(RangeRunner.TickPeriod, RangeRunner.TickPeriod) { KeepAlive = true });
         if (document.Deadline is { } deadline) Step(new RangeEvent.Deadline(Now + (deadline - time.GetUtcNow())));
@@ -223,7 +223,7 @@ internal sealed partial class SyncRangeGrain(
     private async Task OnTick()
     {
         if (!Epoch.IsHeld && !await ConfirmAsync()) return;
-        Epoch.Awake();
+        Epoch.Renew();
         _runner?.Tick();
     }
 
@@ -233,7 +233,7 @@ internal sealed partial class SyncRangeGrain(
     {
         if (Now < _confirmAt) return false;
         if (await TryAsync(WriteAsync())) return true;
-        _confirmAt = Now + CallRetry;
+        _confirmAt = Now + CallRetryDelay;
         return false;
     }
 
@@ -242,9 +242,9 @@ internal sealed partial class SyncRangeGrain(
     private async Task FinishAsync(RangeResult result)
     {
         _timer?.Dispose();
-        shares.Leave(_key);
+        shares.Release(_key);
         RangeDocument document = Document;
-        Log.RangeEnded(log, Loudness, _key.RangeId, _key.ChainId, result.ToString());
+        Log.RangeEnded(log, RangeLogLevel, _key.RangeId, _key.ChainId, result.ToString());
         _trace.End(result.ToString(), _runner?.Status.Stored);
         try
         {
@@ -252,7 +252,7 @@ internal sealed partial class SyncRangeGrain(
             string text = end?.StallText ?? "";
             if (result == RangeResult.Complete && stores.Find(_key.ChainId) is { } store)
             {
-                if (end is not null) text = await SettleForkAsync(store, end);
+                if (end is not null) text = await ResolveBranchConflictAsync(store, end);
                 if (_raiseRank) await store.RaiseRankAsync(document.ToTarget().Anchor, document.First, CancellationToken.None);
             }
 
@@ -263,10 +263,10 @@ internal sealed partial class SyncRangeGrain(
             document.EndText = text;   // even if complete: other blocks may stay canonical at its heights
             document.Stored = end?.Stored ?? 0;
             document.Shares = [.. (end?.Shares ?? []).Select(RangeDocument.ShareEntry.From)];
-            document.Contradictions = [.. _contradictions];
+            document.Contradictions = [.. _conflicts];
             (document.Priority, document.Bytes) = (_runner?.Priority ?? 0, _bytes);
             await WriteEndAsync(result.ToState());
-            if (_runner is not null) Tell();   // an activation that ended meanwhile can call nobody; the chain will ask
+            if (_runner is not null) NotifyChain();   // an activation that ended meanwhile can call nobody; the chain will ask
         }
         catch (Exception e)
         {
@@ -285,41 +285,41 @@ internal sealed partial class SyncRangeGrain(
     }
 
     /// <summary>Tells the chain the range's state. One-way: if the chain misses it, it asks for a report by itself.</summary>
-    private void Tell() =>
-        _ = GrainFactory.GetChain(_key.ChainId).RangeMoved(new RangeMove(_key.RangeId, _key.Generation, ++_moves, Document.State));
+    private void NotifyChain() =>
+        _ = GrainFactory.GetChain(_key.ChainId).RangeStateChanged(new RangeStateChange(_key.RangeId, _key.Generation, ++_stateChanges, Document.State));
 
-    private void Remember(Contradiction found)
+    private void RecordConflict(HashConflict found)
     {
         // What the store has of another branch is one disagreement, at whatever heights it shows.
-        if (found.Source == "store" && _contradictions.Exists(static c => c.Source == "store")) return;
+        if (found.Source == "store" && _conflicts.Exists(static c => c.Source == "store")) return;
         // While the source disagrees, each new range of the service finds the same. The state of the chain tells it once.
-        if (!Document.IsOwn) Log.Contradiction(log, _key.RangeId, found.Number, found.Expected, found.Source, found.Found);
-        if (_contradictions.Count == ContradictionsKept) _contradictions.RemoveAt(0);
-        _contradictions.Add(found);
+        if (!Document.IsOwn) Log.HashConflictFound(log, _key.RangeId, found.Number, found.Expected, found.Source, found.Found);
+        if (_conflicts.Count == ConflictsMax) _conflicts.RemoveAt(0);
+        _conflicts.Add(found);
     }
 
-    private RangeReport MakeReport()
+    private RangeReport BuildReport()
     {
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
         RangeStatus? status = _runner?.Status;
-        RangeState where = WrittenState;
-        bool done = where == RangeState.Complete;
+        RangeState persistedState = WrittenState;
+        bool done = persistedState == RangeState.Complete;
         return new RangeReport
         {
             ChainId = chainId,
             RangeId = rangeId,
             First = Document.First,
             Last = Document.Last,
-            State = where,
+            State = persistedState,
             Stored = status?.Stored ?? (done ? Document.Last - Document.First + 1 : Document.Stored),
             Bytes = status is null ? Document.Bytes : _bytes,
             Cursor = status?.Cursor,
             InFlight = status?.InFlight ?? 0,
             Quarantined = status?.Quarantined ?? 0,
-            Stall = status?.Stall ?? (where == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None),
-            StallText = where.HasEnded() ? Document.EndText : status?.StallText ?? "",
+            Stall = status?.Stall ?? (persistedState == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None),
+            StallText = persistedState.HasEnded() ? Document.EndText : status?.StallText ?? "",
             Missing = status is null ? [] : [.. status.Missing],
-            Contradictions = status is null ? [.. Document.Contradictions] : [.. _contradictions],
+            Contradictions = status is null ? [.. Document.Contradictions] : [.. _conflicts],
             BlocksPerSecond = status?.BlocksPerSecond ?? 0,
             BytesPerSecond = status?.BytesPerSecond ?? 0,
             TimeLeftLow = status?.TimeLeft.Low,
@@ -327,7 +327,7 @@ internal sealed partial class SyncRangeGrain(
             TimeLeftUnknown = status?.TimeLeft.Unknown ?? "",
             Shares = status is null ? [.. Document.Shares.Select(static s => s.ToShare())] : [.. status.Shares],
             Requests = status?.Requests ?? 0,
-            Copies = status?.Copies ?? 0,
+            Copies = status?.Hedges ?? 0,
             Deadline = Document.Deadline,
             Began = Document.Began,
             Ended = Document.Ended,

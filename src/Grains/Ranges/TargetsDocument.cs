@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Ranges;
 

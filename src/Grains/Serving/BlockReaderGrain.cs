@@ -47,7 +47,7 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
     public async Task<StoredPayload?> GetByHash(Hash32 hash) =>
         await Store.GetAsync(hash, CancellationToken.None) is { } block ? ToPayload(block) : null;
 
-    public async Task<IslandList> GetIslands(BlockRange span) =>
+    public async Task<BlockRunList> GetRuns(BlockRange span) =>
         new([.. await Store.GetIslandsAsync(span, TrustRank.Signed, CancellationToken.None)]);
 
     public async Task<BlockId?> GetHead() => await Store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);

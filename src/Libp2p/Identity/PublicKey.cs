@@ -89,7 +89,7 @@ public sealed class PublicKey : IEquatable<PublicKey>
     public static PublicKey Create(KeyType type, byte[] data) => new(type, data);
 
     /// <summary>The key of a node of the execution network, which has the same name in both.</summary>
-    internal static PublicKey Of(NodePublicKey key)
+    internal static PublicKey From(NodePublicKey key)
     {
         byte[] data = new byte[NodePublicKey.CompressedSize];
         key.WriteCompressed(data);

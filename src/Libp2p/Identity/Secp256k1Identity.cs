@@ -9,7 +9,7 @@ internal sealed class Secp256k1Identity : PeerIdentity
     private readonly NodeKey _key;
 
     private Secp256k1Identity(NodeKey key, ReadOnlySpan<byte> privateKey)
-        : base(PublicKey.Of(key.PublicKey), privateKey) => _key = key;
+        : base(PublicKey.From(key.PublicKey), privateKey) => _key = key;
 
     public static Secp256k1Identity? TryOpen(ReadOnlySpan<byte> privateKey) =>
         NodeKey.TryCreate(privateKey, out NodeKey? key) ? new(key, privateKey) : null;

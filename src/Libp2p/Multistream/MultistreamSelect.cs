@@ -85,7 +85,7 @@ public static class MultistreamSelect
         byte[] input = ArrayPool<byte>.Shared.Rent(LineSizeMax);
         byte[] output = ArrayPool<byte>.Shared.Rent(OutputSize);
         int pending = MultistreamLine.Write(output, ProtocolId);
-        bool greeted = false;
+        bool hasHeader = false;
         int proposals = 0;
         MultistreamResult result;
         try
@@ -109,10 +109,10 @@ public static class MultistreamSelect
                     break;
                 }
 
-                if (!greeted)
+                if (!hasHeader)
                 {
-                    greeted = line.Text == ProtocolId;
-                    if (greeted) continue;
+                    hasHeader = line.Text == ProtocolId;
+                    if (hasHeader) continue;
                     result = new(MultistreamVerdict.Malformed, null);
                     break;
                 }
@@ -182,7 +182,7 @@ public static class MultistreamSelect
         MultistreamVerdict verdict = MultistreamVerdict.Closed;
         if (await stream.ReadAtLeastAsync(reply[..start], start, throwOnEndOfStream: false, cancellationToken) == start)
         {
-            verdict = JudgeStart(buffer, size, header);
+            verdict = CheckReplyPrefix(buffer, size, header);
             int rest = size - start;
             if (verdict == MultistreamVerdict.Selected && rest > 0)
             {
@@ -197,7 +197,7 @@ public static class MultistreamSelect
         return new(verdict, verdict == MultistreamVerdict.Selected ? protocol : null);
     }
 
-    private static MultistreamVerdict JudgeStart(byte[] buffer, int size, int header)
+    private static MultistreamVerdict CheckReplyPrefix(byte[] buffer, int size, int header)
     {
         ReadOnlySpan<byte> expected = buffer.AsSpan(0, header + MultistreamLine.NotAvailableSize);
         ReadOnlySpan<byte> reply = buffer.AsSpan(size, expected.Length);

@@ -24,7 +24,7 @@ internal sealed class NoiseStaticKey
     /// <summary>The identity's signature over <see cref="SignedText"/>.</summary>
     public byte[] Signature { get; }
 
-    public static NoiseStaticKey Of(PeerIdentity identity) => s_keys.GetValue(identity, static i => new NoiseStaticKey(i));
+    public static NoiseStaticKey For(PeerIdentity identity) => s_keys.GetValue(identity, static i => new NoiseStaticKey(i));
 
     /// <summary>What an identity signs: a prefix and the static key (libp2p noise spec, "The libp2p Handshake Payload").</summary>
     public static byte[] SignedText(ReadOnlySpan<byte> staticKey) => [.. "noise-libp2p-static-key:"u8, .. staticKey];

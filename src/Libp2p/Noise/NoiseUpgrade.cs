@@ -37,7 +37,7 @@ public static class NoiseUpgrade
         Stream transport, PeerIdentity local, bool initiator, PeerId? expected, IReadOnlyList<string> muxers,
         NoiseOptions options, CancellationToken cancellationToken)
     {
-        NoiseStaticKey key = NoiseStaticKey.Of(local);
+        NoiseStaticKey key = NoiseStaticKey.For(local);
         using XxHandshake handshake = new(initiator, key.Pair, DhKeyPair.Create());
         byte[] ownPayload = NoisePayload.Write(local, key.Signature, muxers);
         byte[] buffer = new byte[Math.Max(options.HandshakeMessageSizeMax, LengthSize + XxHandshake.OverheadMax + ownPayload.Length)];
@@ -63,7 +63,7 @@ public static class NoiseUpgrade
                 byte[] payload = ArrayPool<byte>.Shared.Rent(length);
                 verdict = NoiseVerdict.BadHandshake;
                 if (handshake.TryRead(buffer.AsSpan(0, length), payload, out int size))
-                    verdict = message == 0 ? NoiseVerdict.Ok : Judge(payload.AsSpan(0, size));
+                    verdict = message == 0 ? NoiseVerdict.Ok : VerifyPayload(payload.AsSpan(0, size));
                 ArrayPool<byte>.Shared.Return(payload);
                 if (verdict != NoiseVerdict.Ok) return Failed(verdict);
             }
@@ -76,7 +76,7 @@ public static class NoiseUpgrade
         (CipherState send, CipherState receive) = handshake.Split();
         return new(NoiseVerdict.Ok, new SecureChannel(transport, send, receive), remoteKey, remote, muxer);
 
-        NoiseVerdict Judge(ReadOnlySpan<byte> payload)
+        NoiseVerdict VerifyPayload(ReadOnlySpan<byte> payload)
         {
             NoiseVerdict verdict = NoisePayload.Verify(payload, handshake.RemoteStatic, options.MuxersMax, out remoteKey, out List<string> theirs);
             if (verdict != NoiseVerdict.Ok) return verdict;

@@ -116,7 +116,7 @@ public sealed class SecureChannel : ISecureChannel
     {
         while (true)
         {
-            MakeRoom();
+            EnsureCapacity();
             int read;
             try
             {
@@ -180,26 +180,26 @@ public sealed class SecureChannel : ISecureChannel
     }
 
     /// <summary>Makes the buffer able to take the rest of the frame at hand, and more while the traffic fills it.</summary>
-    private void MakeRoom()
+    private void EnsureCapacity()
     {
-        int held = _end - _start;
+        int buffered = _end - _start;
         int needed = LengthSize;
-        if (held >= LengthSize) needed += BinaryPrimitives.ReadUInt16BigEndian(_buffer.AsSpan(_start));
+        if (buffered >= LengthSize) needed += BinaryPrimitives.ReadUInt16BigEndian(_buffer.AsSpan(_start));
         bool wasFull = _end == _buffer.Length && _buffer.Length < ReceiveBufferMax;
         if (_buffer.Length < needed || wasFull)
         {
             int size = Math.Clamp(Math.Max(needed, 2 * _buffer.Length), ReceiveBufferMin, ReceiveBufferMax);
             byte[] larger = ArrayPool<byte>.Shared.Rent(size);
-            _buffer.AsSpan(_start, held).CopyTo(larger);
+            _buffer.AsSpan(_start, buffered).CopyTo(larger);
             ReleaseBuffer();
             _buffer = larger;
         }
         else if (_start > 0)
         {
-            _buffer.AsSpan(_start, held).CopyTo(_buffer);
+            _buffer.AsSpan(_start, buffered).CopyTo(_buffer);
         }
 
-        (_start, _end) = (0, held);
+        (_start, _end) = (0, buffered);
     }
 
     /// <summary>Encrypts head and body as one run of bytes into whole frames and returns their size.</summary>

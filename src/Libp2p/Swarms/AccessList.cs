@@ -23,7 +23,7 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     /// <summary>Rules kept where nothing else is said.</summary>
     public const int RulesMaxDefault = 16_384;
 
-    private static readonly TimeSpan ToldAgainAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly record struct RuleKey(AccessEffect Effect, PeerId? Peer, Prefix? Network);
 
@@ -36,7 +36,7 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     private readonly int[] _lengthsV6 = new int[129];
     private int _allowedPeers;
     private bool _allowOnly;
-    private long? _toldAt;
+    private long? _warnedAt;
 
     /// <summary>Something that was allowed may be so no more. Called on the changing thread, outside any lock.</summary>
     internal event Action? Narrowed;
@@ -71,14 +71,14 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
             DateTimeOffset now = time.GetUtcNow();
             if (peer is not null)
             {
-                if (Holds(new RuleKey(AccessEffect.Allow, peer, null), now))
+                if (IsActive(new RuleKey(AccessEffect.Allow, peer, null), now))
                     return true;
-                if (Holds(new RuleKey(AccessEffect.Block, peer, null), now))
+                if (IsActive(new RuleKey(AccessEffect.Block, peer, null), now))
                     return false;
             }
-            if (HoldsForAddress(AccessEffect.Allow, address, now))
+            if (IsActiveForAddress(AccessEffect.Allow, address, now))
                 return true;
-            if (HoldsForAddress(AccessEffect.Block, address, now))
+            if (IsActiveForAddress(AccessEffect.Block, address, now))
                 return false;
             return !_allowOnly || (peer is null && _allowedPeers > 0);
         }
@@ -118,7 +118,7 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     {
         lock (_gate)
         {
-            DropEnded(time.GetUtcNow());
+            RemoveExpired(time.GetUtcNow());
             return [.. _rules.Select(static rule => new AccessRule(
                 rule.Key.Effect, rule.Key.Peer, rule.Key.Network is { } prefix ? NetworkOf(prefix) : null, rule.Value))];
         }
@@ -128,7 +128,7 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     {
         lock (_gate)
         {
-            if (!_rules.ContainsKey(key) && _rules.Count >= rulesMax && !TryMakeRoom(until))
+            if (!_rules.ContainsKey(key) && _rules.Count >= rulesMax && !TryEvict(until))
                 return false;
             if (_rules.TryAdd(key, until))
                 Count(key, 1);
@@ -149,30 +149,30 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     private bool Has(RuleKey key)
     {
         lock (_gate)
-            return Holds(key, time.GetUtcNow());
+            return IsActive(key, time.GetUtcNow());
     }
 
-    private bool Holds(RuleKey key, DateTimeOffset now) =>
+    private bool IsActive(RuleKey key, DateTimeOffset now) =>
         _rules.TryGetValue(key, out DateTimeOffset? until) && (until is null || until > now);
 
-    private bool HoldsForAddress(AccessEffect effect, IPAddress address, DateTimeOffset now)
+    private bool IsActiveForAddress(AccessEffect effect, IPAddress address, DateTimeOffset now)
     {
-        Prefix whole = PrefixOf(address, int.MaxValue);
-        int[] lengths = whole.IsV4 ? _lengthsV4 : _lengthsV6;
+        Prefix fullAddress = PrefixOf(address, int.MaxValue);
+        int[] lengths = fullAddress.IsV4 ? _lengthsV4 : _lengthsV6;
         for (int length = 0; length < lengths.Length; length++)
         {
-            if (lengths[length] > 0 && Holds(new RuleKey(effect, null, Cut(whole, length)), now))
+            if (lengths[length] > 0 && IsActive(new RuleKey(effect, null, Cut(fullAddress, length)), now))
                 return true;
         }
         return false;
     }
 
-    private bool TryMakeRoom(DateTimeOffset? until)
+    private bool TryEvict(DateTimeOffset? until)
     {
-        DropEnded(time.GetUtcNow());
+        RemoveExpired(time.GetUtcNow());
         if (_rules.Count < rulesMax)
             return true;
-        TellFull();
+        ReportFull();
         RuleKey? first = null;
         DateTimeOffset end = until ?? DateTimeOffset.MaxValue;   // a rule does not give way to one that ends sooner
         foreach ((RuleKey key, DateTimeOffset? ruleEnd) in _rules)
@@ -180,22 +180,22 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
             if (ruleEnd is { } sooner && sooner <= end)
                 (first, end) = (key, sooner);
         }
-        if (first is not { } gone)
+        if (first is not { } evicted)
             return false;
-        RemoveCounted(gone);
+        RemoveCounted(evicted);
         return true;
     }
 
-    private void TellFull()
+    private void ReportFull()
     {
         LimitMetrics.Refused("AccessRulesMax");
-        if (log is null || (_toldAt is { } told && time.GetElapsedTime(told) < ToldAgainAfter))
+        if (log is null || (_warnedAt is { } warnedAt && time.GetElapsedTime(warnedAt) < WarningInterval))
             return;
-        _toldAt = time.GetTimestamp();
+        _warnedAt = time.GetTimestamp();
         Log.AccessListFull(log, rulesMax);
     }
 
-    private void DropEnded(DateTimeOffset now)
+    private void RemoveExpired(DateTimeOffset now)
     {
         foreach (RuleKey key in _rules.Where(rule => rule.Value <= now).Select(static rule => rule.Key).ToArray())
             RemoveCounted(key);

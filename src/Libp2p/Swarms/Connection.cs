@@ -9,13 +9,13 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
 {
     private readonly CancellationTokenSource _ended = new();
     private readonly Lock _gate = new();
-    private FrozenSet<string> _spoken = [];
-    private IdentifyInfo _told = new();
+    private FrozenSet<string> _supported = [];
+    private IdentifyInfo _identifyInfo = new();
     private string? _closeReason;
     private long _usedAt = time.GetTimestamp();
     private int _uses;
     private TokenMeter _pushes = new(burst: 8, perSecond: 1, time);
-    private TokenMeter _questions = new(burst: 8, perSecond: 1, time);
+    private TokenMeter _identifyRequests = new(burst: 8, perSecond: 1, time);
 
     public ConnectionInfo Info => info;
 
@@ -28,16 +28,16 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     public bool IsCounted { get; set; } = true;
 
     /// <summary>Protocols below these last as long as a connection, and do not show that anybody needs it.</summary>
-    private static readonly string[] LastingPrefixes = ["/ipfs/", "/meshsub/", "/floodsub/"];
+    private static readonly string[] LongLivedPrefixes = ["/ipfs/", "/meshsub/", "/floodsub/"];
 
     /// <summary>Time since it was last of use to one of the two sides; what only keeps it alive does not count.</summary>
     public TimeSpan IdleTime =>
-        Volatile.Read(ref _uses) > 0 || session.PassingCount > 0
+        Volatile.Read(ref _uses) > 0 || session.ShortLivedCount > 0
             ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _usedAt));
 
     /// <summary>Whether streams of a protocol last as long as a connection.</summary>
-    public static bool IsLasting(string protocol) =>
-        Array.Exists(LastingPrefixes, p => protocol.StartsWith(p, StringComparison.Ordinal));
+    public static bool IsLongLived(string protocol) =>
+        Array.Exists(LongLivedPrefixes, p => protocol.StartsWith(p, StringComparison.Ordinal));
 
     /// <summary>A protocol begins (1) or ends (-1) to be served, or the connection is of use otherwise (0).</summary>
     public void CountUse(int change)
@@ -50,12 +50,12 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     public string ReasonOf(YamuxEnd end) => Volatile.Read(ref _closeReason) ?? (end == YamuxEnd.RemoteGoAway ? $"closed by the peer: {YamuxGoAway.Explain(session.RemoteCode)}" : end.ToString());
 
     /// <summary>The first of the protocols that the peer is known to speak.</summary>
-    public string? FirstSpoken(IReadOnlyList<string> protocols)
+    public string? FirstSupported(IReadOnlyList<string> protocols)
     {
-        FrozenSet<string> spoken = Volatile.Read(ref _spoken);
+        FrozenSet<string> supported = Volatile.Read(ref _supported);
         for (int i = 0; i < protocols.Count; i++)
         {
-            if (spoken.Contains(protocols[i]))
+            if (supported.Contains(protocols[i]))
                 return protocols[i];
         }
         return null;
@@ -64,29 +64,29 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     /// <summary>Takes what the peer tells of itself.</summary>
     /// <param name="message">All parts of the message.</param>
     /// <param name="isPush">It may name a part of it: the rest stays as it was.</param>
-    /// <param name="told">All that the peer has told.</param>
-    public bool TryLearn(ReadOnlySpan<byte> message, bool isPush, out IdentifyInfo told)
+    /// <param name="identified">All that the peer has told.</param>
+    public bool TryApplyIdentify(ReadOnlySpan<byte> message, bool isPush, out IdentifyInfo identified)
     {
         lock (_gate)
         {
-            IdentifyInfo known = isPush ? _told : new IdentifyInfo();
-            if (IdentifyMessage.Decode(message, info.Peer, out told, known) != IdentifyVerdict.Ok)
+            IdentifyInfo known = isPush ? _identifyInfo : new IdentifyInfo();
+            if (IdentifyMessage.Decode(message, info.Peer, out identified, known) != IdentifyVerdict.Ok)
                 return false;
-            if (!isPush || !ReferenceEquals(told.Protocols, known.Protocols))
-                _spoken = told.Protocols.ToFrozenSet();
-            _told = told;
+            if (!isPush || !ReferenceEquals(identified.Protocols, known.Protocols))
+                _supported = identified.Protocols.ToFrozenSet();
+            _identifyInfo = identified;
             return true;
         }
     }
 
     /// <summary>The peer has agreed to a protocol, or refused one it was thought to speak.</summary>
-    public void Learn(string protocol, bool speaks)
+    public void SetSupported(string protocol, bool isSupported)
     {
         lock (_gate)
         {
-            if (_spoken.Contains(protocol) == speaks || (speaks && _spoken.Count >= IdentifyInfo.ProtocolsMax))
+            if (_supported.Contains(protocol) == isSupported || (isSupported && _supported.Count >= IdentifyInfo.ProtocolsMax))
                 return;
-            _spoken = speaks ? _spoken.Append(protocol).ToFrozenSet() : _spoken.Where(p => p != protocol).ToFrozenSet();
+            _supported = isSupported ? _supported.Append(protocol).ToFrozenSet() : _supported.Where(p => p != protocol).ToFrozenSet();
         }
     }
 
@@ -98,10 +98,10 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     }
 
     /// <summary>Whether one more identify request may be answered, in the same measure. Honest peers ask once.</summary>
-    public bool MayAsk()
+    public bool MayRequestIdentify()
     {
         lock (_gate)
-            return _questions.TryTake(1);
+            return _identifyRequests.TryTake(1);
     }
 
     /// <summary>Starts to close; the first reason counts.</summary>

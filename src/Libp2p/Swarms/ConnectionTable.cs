@@ -17,10 +17,10 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
     private readonly record struct Use(int Connections, int Handshakes);
 
     /// <summary>A subnet with so many times as many connections as the newcomer's,</summary>
-    private const int FarLarger = 4;
+    private const int DominantSubnetFactor = 4;
 
     /// <summary>and with more than this part of all places, gives up one even if all of them are used.</summary>
-    private const int LargePart = 16;
+    private const int DominantSubnetDivisor = 16;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<PeerId, List<Connection>> _byPeer = [];   // lists from oldest to newest, never empty
@@ -28,7 +28,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
     private readonly Dictionary<IPAddress, Use> _bySubnet = [];
     private readonly HashSet<PeerId> _protected = [];
     private readonly LinkedList<Handshake> _handshakes = [];              // from oldest to newest
-    private readonly HandshakeRates _rates = new(options, time);
+    private readonly HandshakeRateLimiter _rateLimiter = new(options, time);
     private int _inbound;    // established, as is the next
     private int _outbound;
 
@@ -50,9 +50,9 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
             IPAddress subnet = AddressScope.Subnet(address);
             if (Exceeded(_byHost.GetValueOrDefault(AddressScope.Host(address)), _bySubnet.GetValueOrDefault(subnet)) is { } limit)
                 return new Admission(limit, null, null);
-            if (_rates.TryTake(subnet) is { } rate)
+            if (_rateLimiter.TryTake(subnet) is { } rate)
                 return new Admission(rate, null, null);
-            if (IsFull && FindIdle(subnet, SubnetCrowd(subnet) + 1) is null)
+            if (IsFull && FindEvictable(subnet, SubnetConnections(subnet) + 1) is null)
                 return new Admission(nameof(options.InboundConnectionsMax), null, null);
 
             // Who is honest is done long before the grace is over: a crowd of half-open connections cannot keep the door.
@@ -65,7 +65,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
                 Uncount(displaced, succeeded: false);
             }
             Handshake handshake = new(socket, address, time.GetTimestamp());
-            handshake.Place = _handshakes.AddLast(handshake);
+            handshake.ListNode = _handshakes.AddLast(handshake);
             Change(address, 1, 1);
             return new Admission(null, handshake, displaced);
         }
@@ -105,7 +105,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
             else if (connection.Info.IsInbound && IsFull)
             {
                 IPAddress subnet = AddressScope.Subnet(connection.Info.RemoteIp);
-                replaced = FindIdle(subnet, SubnetCrowd(subnet));   // counted since it was admitted
+                replaced = FindEvictable(subnet, SubnetConnections(subnet));   // counted since it was admitted
                 if (replaced is null)
                     return false;
             }
@@ -214,17 +214,17 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
         return subnet.Handshakes >= options.HandshakesPerSubnetMax ? nameof(options.HandshakesPerSubnetMax) : null;
     }
 
-    private int SubnetCrowd(IPAddress subnet) => _bySubnet.GetValueOrDefault(subnet).Connections;
+    private int SubnetConnections(IPAddress subnet) => _bySubnet.GetValueOrDefault(subnet).Connections;
 
     /// <summary>The inbound connection that would be missed least: of the subnet that has most, and there the one unused longest.
     /// Whoever belongs to a smaller crowd than the newcomer stays: strangers of few subnets can neither keep others out nor, by
     /// coming again and again, put out those who were here before. Use alone keeps no place, since it costs a request now and then:
     /// where all are used, one of a far larger crowd has to go.</summary>
-    /// <param name="newcomers">Its connections, the newcomer's own included.</param>
-    private Connection? FindIdle(IPAddress newcomer, int newcomers)
+    /// <param name="candidateCount">Its connections, the newcomer's own included.</param>
+    private Connection? FindEvictable(IPAddress candidateSubnet, int candidateCount)
     {
         Connection? found = null, used = null;
-        int crowd = 0, usedCrowd = 0;
+        int foundSubnetCount = 0, usedSubnetCount = 0;
         foreach (List<Connection> list in _byPeer.Values)
         {
             foreach (Connection connection in list)
@@ -232,13 +232,13 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
                 if (!connection.Info.IsInbound || !connection.IsCounted || _protected.Contains(connection.Info.Peer))
                     continue;
                 IPAddress subnet = AddressScope.Subnet(connection.Info.RemoteIp);
-                int sameSubnet = subnet.Equals(newcomer) ? newcomers : SubnetCrowd(subnet);
-                if (sameSubnet >= FarLarger * newcomers && sameSubnet > options.InboundConnectionsMax / LargePart && (used is null || sameSubnet > usedCrowd))
-                    (used, usedCrowd) = (connection, sameSubnet);
-                if (sameSubnet < newcomers || connection.IdleTime < (sameSubnet > newcomers ? options.CrowdGrace : options.IdleGrace))
+                int sameSubnet = subnet.Equals(candidateSubnet) ? candidateCount : SubnetConnections(subnet);
+                if (sameSubnet >= DominantSubnetFactor * candidateCount && sameSubnet > options.InboundConnectionsMax / DominantSubnetDivisor && (used is null || sameSubnet > usedSubnetCount))
+                    (used, usedSubnetCount) = (connection, sameSubnet);
+                if (sameSubnet < candidateCount || connection.IdleTime < (sameSubnet > candidateCount ? options.CrowdGrace : options.IdleGrace))
                     continue;
-                if (found is null || sameSubnet > crowd || (sameSubnet == crowd && connection.IdleTime > found.IdleTime))
-                    (found, crowd) = (connection, sameSubnet);
+                if (found is null || sameSubnet > foundSubnetCount || (sameSubnet == foundSubnetCount && connection.IdleTime > found.IdleTime))
+                    (found, foundSubnetCount) = (connection, sameSubnet);
             }
         }
         return found ?? used;
@@ -246,10 +246,10 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
 
     private void Uncount(Handshake handshake, bool succeeded)
     {
-        if (handshake.Place is not { } place)
+        if (handshake.ListNode is not { } node)
             return;
-        handshake.Place = null;
-        _handshakes.Remove(place);
+        handshake.ListNode = null;
+        _handshakes.Remove(node);
         Change(handshake.Address, succeeded ? 0 : -1, -1);
     }
 

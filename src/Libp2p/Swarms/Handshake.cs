@@ -14,7 +14,7 @@ internal sealed class Handshake(Socket socket, IPAddress address, long startedAt
     public long StartedAt => startedAt;
 
     /// <summary>Its place among those under way; null once it is no more counted.</summary>
-    public LinkedListNode<Handshake>? Place { get; set; }
+    public LinkedListNode<Handshake>? ListNode { get; set; }
 
     /// <summary>Ends it with a TCP reset: nothing lingers on our side. Its reads fail.</summary>
     public void Abort() => socket.Close(timeout: 0);

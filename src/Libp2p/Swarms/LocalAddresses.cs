@@ -11,7 +11,7 @@ internal static class LocalAddresses
     private const int AddressesMax = 16;
 
     /// <summary>The socket's own address, or one for each interface address where it listens on all.</summary>
-    public static IEnumerable<Multiaddr> Of(IPEndPoint endPoint)
+    public static IEnumerable<Multiaddr> Enumerate(IPEndPoint endPoint)
     {
         if (!endPoint.Address.Equals(IPAddress.Any) && !endPoint.Address.Equals(IPAddress.IPv6Any))
             return [Multiaddr.FromEndPoint(endPoint)];

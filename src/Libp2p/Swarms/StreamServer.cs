@@ -17,7 +17,7 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
 
     private readonly Lock _gate = new();
     private readonly WorkTracker _running = new();
-    private readonly FairShares _shares = new(options.InboundStreamsTotalMax);
+    private readonly FairShareQuota _shares = new(options.InboundStreamsTotalMax);
     private Handlers _handlers = new(FrozenDictionary<string, ProtocolHandler>.Empty, []);
 
     /// <summary>Protocols served now.</summary>
@@ -40,7 +40,7 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
         if (!_shares.TryTake(connection.Info.RemoteIp, 1))
         {
             stream.Dispose();
-            connection.Session.ChargeFruitless();
+            connection.Session.PenalizeFailedStream();
             SwarmMetrics.Inbound("limit");
             LimitMetrics.Refused(nameof(options.InboundStreamsTotalMax));
             return;
@@ -67,7 +67,7 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
             }
             protocol = agreed.Protocol!;
             deadline.Restart(Timeout.InfiniteTimeSpan);
-            isUse = !Connection.IsLasting(protocol);
+            isUse = !Connection.IsLongLived(protocol);
             if (isUse)
                 connection.CountUse(1);
             ConnectionInfo from = connection.Info;
@@ -98,7 +98,7 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
             if (isUse)
                 connection.CountUse(-1);
             if (outcome is not ("served" or "failed"))
-                connection.Session.ChargeFruitless();
+                connection.Session.PenalizeFailedStream();
             SwarmMetrics.Inbound(outcome);
             _shares.Return(connection.Info.RemoteIp, 1);
             _running.Exit();

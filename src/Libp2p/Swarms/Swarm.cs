@@ -19,7 +19,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     private const string ForbiddenReason = "not allowed";
 
     /// <summary>Interfaces come and go, but rarely.</summary>
-    private static readonly TimeSpan AddressesGoodFor = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AddressCacheTtl = TimeSpan.FromSeconds(10);
 
     private sealed record SeenAddresses(IReadOnlyList<SwarmListener> Listeners, IReadOnlyList<Multiaddr> Addresses, long At);
 
@@ -87,9 +87,9 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         get
         {
             IReadOnlyList<SwarmListener> listeners = Volatile.Read(ref _listeners);
-            if (Volatile.Read(ref _seen) is { } seen && seen.Listeners == listeners && _time.GetElapsedTime(seen.At) < AddressesGoodFor)
+            if (Volatile.Read(ref _seen) is { } seen && seen.Listeners == listeners && _time.GetElapsedTime(seen.At) < AddressCacheTtl)
                 return seen.Addresses;
-            Multiaddr[] addresses = [.. listeners.SelectMany(static l => LocalAddresses.Of(l.EndPoint)).Select(a => a.WithPeerId(LocalPeer))];
+            Multiaddr[] addresses = [.. listeners.SelectMany(static l => LocalAddresses.Enumerate(l.EndPoint)).Select(a => a.WithPeerId(LocalPeer))];
             Volatile.Write(ref _seen, new SeenAddresses(listeners, addresses, _time.GetTimestamp()));
             return addresses;
         }
@@ -107,23 +107,23 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
 
     /// <summary>Another protocol that shares our ports; null where there is none. Its connections are admitted like ours, and
     /// then are its own.</summary>
-    public SwarmGuest? Guest { get; set; }
+    public SharedPortProtocol? SharedProtocol { get; set; }
 
     /// <summary>Where others find the guest; null if it is served nowhere.</summary>
-    public IPEndPoint? GuestAddress =>
-        Guest is not null && Volatile.Read(ref _listeners).FirstOrDefault(static l => l.TakesGuests) is { } listener
-            && LocalAddresses.Of(listener.EndPoint).FirstOrDefault() is { IpAddress: { } ip, TcpPort: { } port }
+    public IPEndPoint? SharedProtocolAddress =>
+        SharedProtocol is not null && Volatile.Read(ref _listeners).FirstOrDefault(static l => l.IsPortShared) is { } listener
+            && LocalAddresses.Enumerate(listener.EndPoint).FirstOrDefault() is { IpAddress: { } ip, TcpPort: { } port }
             ? new IPEndPoint(ip, port) : null;
 
     /// <summary>Listens on an ip4 or ip6 address with a TCP port; port 0 lets the system choose.</summary>
     /// <exception cref="ArgumentException">The address names no IP address and port.</exception>
     /// <exception cref="IOException">The address is in use or not ours; the message names it.</exception>
     public ValueTask ListenAsync(Multiaddr address, CancellationToken cancellationToken) =>
-        ListenAsync(address, takesGuests: true, cancellationToken);
+        ListenAsync(address, isPortShared: true, cancellationToken);
 
     /// <summary>As <see cref="ListenAsync(Multiaddr, CancellationToken)"/>.</summary>
-    /// <param name="takesGuests">Whether <see cref="Guest"/> is served there, too.</param>
-    public ValueTask ListenAsync(Multiaddr address, bool takesGuests, CancellationToken cancellationToken)
+    /// <param name="isPortShared">Whether <see cref="SharedProtocol"/> is served there, too.</param>
+    public ValueTask ListenAsync(Multiaddr address, bool isPortShared, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         if (address is not { IpAddress: { } ip, TcpPort: { } port })
@@ -140,7 +140,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
             throw new IOException($"Cannot listen on {address}: {e.Message}.", e);
         }
 
-        var listener = new SwarmListener(this, acceptor, takesGuests, _table, _upgrader, _options, _logger, _time);
+        var listener = new SwarmListener(this, acceptor, isPortShared, _table, _upgrader, _options, _logger, _time);
         lock (_gate)
             _listeners = [.. _listeners, listener];
         _ = TrackAsync(listener.RunAsync(_work, _stop.Token));
@@ -200,7 +200,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     }
 
     /// <summary>Takes an upgraded connection in and runs it, or closes its session.</summary>
-    internal async ValueTask<DialResult> AttachAsync(Upgraded upgraded, Multiaddr address, IPAddress ip, bool isInbound)
+    internal async ValueTask<DialResult> AttachAsync(UpgradeResult upgraded, Multiaddr address, IPAddress ip, bool isInbound)
     {
         (YamuxSession session, PeerId remote) = (upgraded.Session!, upgraded.Remote!);
         DialOutcome outcome = DialOutcome.Connected;
@@ -250,24 +250,24 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     internal ValueTask<OpenResult> OpenStreamAsync(
         Connection connection, IReadOnlyList<string> protocols, bool optimistic, CancellationToken cancellationToken)
     {
-        if (connection.Session.TryOpen(Connection.IsLasting(protocols[0])) is not { } stream)
+        if (connection.Session.TryOpen(Connection.IsLongLived(protocols[0])) is not { } stream)
         {
             return ValueTask.FromResult(new OpenResult(
                 connection.Session.IsClosing ? OpenOutcome.NotConnected : OpenOutcome.LimitReached, null, null));
         }
-        return optimistic && connection.FirstSpoken(protocols) is { } known
+        return optimistic && connection.FirstSupported(protocols) is { } known
             ? ValueTask.FromResult(new OpenResult(OpenOutcome.Opened, new OptimisticStream(stream, known), known))
             : NegotiateAsync(connection, stream, protocols, cancellationToken);
     }
 
     /// <summary>A peer is of use now, though no stream shows it.</summary>
-    internal void NoteUse(PeerId peer) => _table.Newest(peer)?.CountUse(0);
+    internal void MarkUsed(PeerId peer) => _table.Newest(peer)?.CountUse(0);
 
     /// <summary>The peer refused a protocol it was thought to speak.</summary>
-    internal void Forget(PeerId peer, string protocol)
+    internal void MarkUnsupported(PeerId peer, string protocol)
     {
         foreach (Connection connection in _table.Snapshot(peer))
-            connection.Learn(protocol, speaks: false);
+            connection.SetSupported(protocol, isSupported: false);
     }
 
     internal Connection? Find(PeerId peer, long id) => _table.Snapshot(peer).Find(c => c.Info.Id == id);
@@ -282,7 +282,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
             MultistreamResult result = await MultistreamSelect.DialAsync(stream, protocols, deadline.Token);
             if (result.IsSelected)
             {
-                connection.Learn(result.Protocol!, speaks: true);
+                connection.SetSupported(result.Protocol!, isSupported: true);
                 outcome = OpenOutcome.Opened;
                 return new OpenResult(outcome, stream, result.Protocol);
             }
@@ -306,7 +306,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         SwarmMetrics.Opened(info.IsInbound);
         Log.Connected(_logger, info.Peer, info.Address, info.IsInbound);
         await _events.PostAsync(observer => observer.Connected(info));
-        Task identify = _identify.AskAsync(connection);
+        Task identify = _identify.RequestAsync(connection);
         YamuxEnd end = YamuxEnd.None;
         try
         {

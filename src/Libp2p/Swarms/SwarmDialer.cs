@@ -43,21 +43,21 @@ internal sealed class SwarmDialer(
     private async Task<DialResult> RunAsync(PeerId? expected, IReadOnlyList<Multiaddr> addresses)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);   // out of the caller's lock
-        using Deadline whole = new(options.DialTimeout, time, stop);
+        using Deadline overall = new(options.DialTimeout, time, stop);
         DialResult result = new(DialOutcome.Unreachable, null, "no address to dial");
         try
         {
             // A name server that is silent must leave time for the addresses that are known.
-            using Deadline lookups = new(options.DialTimeout / 3, time, whole.Token);
+            using Deadline lookups = new(options.DialTimeout / 3, time, overall.Token);
             IReadOnlyList<Multiaddr> known = await names.ExpandAsync(addresses, expected, lookups.Token);
-            whole.Token.ThrowIfCancellationRequested();
-            result = await TryAllAsync(expected, known, whole);
+            overall.Token.ThrowIfCancellationRequested();
+            result = await TryAllAsync(expected, known, overall);
         }
         catch (OperationCanceledException)
         {
-            if (whole.HasPassed)
+            if (overall.HasPassed)
                 LimitMetrics.Refused(nameof(options.DialTimeout));
-            result = new DialResult(DialOutcome.Timeout, null, whole.HasPassed ? "deadline passed" : "shutting down");
+            result = new DialResult(DialOutcome.Timeout, null, overall.HasPassed ? "deadline passed" : "shutting down");
         }
         finally
         {
@@ -73,7 +73,7 @@ internal sealed class SwarmDialer(
         return result;
     }
 
-    private async ValueTask<DialResult> TryAllAsync(PeerId? expected, IReadOnlyList<Multiaddr> addresses, Deadline whole)
+    private async ValueTask<DialResult> TryAllAsync(PeerId? expected, IReadOnlyList<Multiaddr> addresses, Deadline overall)
     {
         long started = time.GetTimestamp();
         Multiaddr[] own = [.. addresses.Where(IsOwn).Take(options.DialAddressesMax)];
@@ -81,22 +81,22 @@ internal sealed class SwarmDialer(
             ? new DialResult(DialOutcome.WrongPeer, null, $"{other} names another peer")
             : new DialResult(DialOutcome.Unreachable, null, "no address to dial");
         var leftOut = new DialResult?[own.Length];   // each lookup writes its own
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(whole.Token);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(overall.Token);
         TcpRace race = new([.. own.Select(LookUpAsync)], options.DialAddressesMax, time);
         try
         {
-            while (await race.ConnectAsync(whole.Token) is { } won)
+            while (await race.ConnectAsync(overall.Token) is { } won)
             {
                 // An address that takes the connection and says nothing must leave time for the others.
                 TimeSpan share = (options.DialTimeout - time.GetElapsedTime(started)) / (race.Left + 1);
-                using Deadline attempt = new(share > TimeSpan.Zero ? share : TimeSpan.Zero, time, whole.Token);
+                using Deadline attempt = new(share > TimeSpan.Zero ? share : TimeSpan.Zero, time, overall.Token);
                 DialResult result = await UpgradeAsync(expected, own[won.Lookup], won, attempt);
                 if (result.Outcome is DialOutcome.Connected or DialOutcome.LimitReached or DialOutcome.SelfDial)
                     return result;
                 worst = Worse(worst, result);
             }
         }
-        catch (OperationCanceledException) when (whole.HasPassed)
+        catch (OperationCanceledException) when (overall.HasPassed)
         {
             LimitMetrics.Refused(nameof(options.DialTimeout));
             worst = Worse(new DialResult(DialOutcome.Timeout, null, $"{string.Join(", ", own)}: no answer in time"), worst);
@@ -128,7 +128,7 @@ internal sealed class SwarmDialer(
         try
         {
             NetworkStream transport = new(won.Socket, ownsSocket: true);
-            Upgraded upgraded = await upgrader.RunAsync(transport, isDialer: true, expected ?? address.PeerId, attempt.Token);
+            UpgradeResult upgraded = await upgrader.RunAsync(transport, isDialer: true, expected ?? address.PeerId, attempt.Token);
             if (upgraded.Session is null)
                 return new DialResult(upgraded.Outcome, null, $"{won.Address}: {upgraded.Detail}");
             return await swarm.AttachAsync(upgraded, address.WithoutPeerId(), won.Address.Address, isInbound: false);

@@ -21,7 +21,7 @@ internal sealed class SwarmEvents
         _pump = observer is null ? Task.CompletedTask : PumpAsync(observer, logger);
     }
 
-    public ValueTask PostAsync(Action<ISwarmObserver> news) => _observer is null ? default : _pending.Writer.WriteAsync(news);
+    public ValueTask PostAsync(Action<ISwarmObserver> notify) => _observer is null ? default : _pending.Writer.WriteAsync(notify);
 
     /// <summary>Delivers what waits, then ends.</summary>
     public async ValueTask CompleteAsync()
@@ -32,11 +32,11 @@ internal sealed class SwarmEvents
 
     private async Task PumpAsync(ISwarmObserver observer, ILogger logger)
     {
-        await foreach (Action<ISwarmObserver> news in _pending.Reader.ReadAllAsync())
+        await foreach (Action<ISwarmObserver> notify in _pending.Reader.ReadAllAsync())
         {
             try
             {
-                news(observer);
+                notify(observer);
             }
 #pragma warning disable CA1031 // the observer is foreign code: one failed delivery must not end the next
             catch (Exception e)

@@ -8,15 +8,15 @@ namespace OpSync.Libp2p.Swarms;
 
 /// <summary>Accepts connections on one socket: the cheap refusals first, then the handshake.</summary>
 internal sealed class SwarmListener(
-    Swarm swarm, TcpAcceptor acceptor, bool takesGuests, ConnectionTable table, Upgrader upgrader, SwarmOptions options,
+    Swarm swarm, TcpAcceptor acceptor, bool isPortShared, ConnectionTable table, Upgrader upgrader, SwarmOptions options,
     ILogger logger, TimeProvider time)
 {
     /// <summary>Wait after a failed accept, as when file descriptors ran out.</summary>
-    private static readonly TimeSpan s_acceptPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_acceptBackoff = TimeSpan.FromMilliseconds(250);
 
     public IPEndPoint EndPoint => acceptor.EndPoint;
 
-    public bool TakesGuests => takesGuests;
+    public bool IsPortShared => isPortShared;
 
     /// <summary>Accepts until cancelled; handshakes under way are counted by <paramref name="work"/>.</summary>
     public async Task RunAsync(WorkTracker work, CancellationToken stop)
@@ -53,7 +53,7 @@ internal sealed class SwarmListener(
                 // Whatever it was: a listener that ends would keep everybody out for good.
                 string reason = e is SocketException socket ? socket.SocketErrorCode.ToString() : e.Message;
                 Log.AcceptFailed(logger, Multiaddr.FromEndPoint(acceptor.EndPoint), reason);
-                await Task.Delay(s_acceptPause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(s_acceptBackoff, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -68,15 +68,15 @@ internal sealed class SwarmListener(
         {
             var address = Multiaddr.FromEndPoint((IPEndPoint)socket.RemoteEndPoint!);
             using Deadline deadline = new(options.UpgradeTimeout, time, stop);
-            if (takesGuests && swarm.Guest is { } guest && await guest.IsMeantAsync(socket, deadline.Token))
+            if (isPortShared && swarm.SharedProtocol is { } shared && await shared.MatchesAsync(socket, deadline.Token))
             {
                 isOpen = true;   // it stays counted for its address until it ends
-                guest.Take(new GuestStream(socket, () => table.Leave(ip)), ip);
+                shared.Accept(new SharedPortStream(socket, () => table.Leave(ip)), ip);
                 return;
             }
 
             var transport = new NetworkStream(socket, ownsSocket: true);
-            Upgraded upgraded = await upgrader.RunAsync(transport, isDialer: false, expected: null, deadline.Token);
+            UpgradeResult upgraded = await upgrader.RunAsync(transport, isDialer: false, expected: null, deadline.Token);
             detail = upgraded.Detail ?? "";
             if (upgraded.Session is null)
                 return;

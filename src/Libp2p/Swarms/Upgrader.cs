@@ -9,7 +9,7 @@ using OpSync.Libp2p.Yamux;
 namespace OpSync.Libp2p.Swarms;
 
 /// <summary>Outcome of an upgrade: a session and its proven peer, or which step failed and how.</summary>
-internal readonly record struct Upgraded(DialOutcome Outcome, YamuxSession? Session, PeerId? Remote, string? Detail);
+internal readonly record struct UpgradeResult(DialOutcome Outcome, YamuxSession? Session, PeerId? Remote, string? Detail);
 
 /// <summary>Turns a raw connection into a session of streams: multistream-select, noise, muxer.</summary>
 internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, TimeProvider time)
@@ -26,9 +26,9 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
     public (long Own, long Inbound) Buffered => (_buffered.Used, _inboundBuffered.Used);
 
     /// <summary>Runs the upgrade. On success the session owns the transport, otherwise it is closed.</summary>
-    public async ValueTask<Upgraded> RunAsync(Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
+    public async ValueTask<UpgradeResult> RunAsync(Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
     {
-        Upgraded result = default;
+        UpgradeResult result = default;
         try
         {
             result = await SecureAsync(transport, isDialer, expected, cancellationToken);
@@ -41,7 +41,7 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
         }
     }
 
-    private async ValueTask<Upgraded> SecureAsync(Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
+    private async ValueTask<UpgradeResult> SecureAsync(Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
     {
         MultistreamResult security = isDialer
             ? await MultistreamSelect.DialAsync(transport, s_security, cancellationToken)
@@ -66,7 +66,7 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
             if (channel is null)
                 return Failed(DialOutcome.MuxerFailed, $"no agreement on yamux: {verdict}");
             var session = YamuxSession.Start(channel, isDialer, options.Muxer, _buffered, time, _inboundBuffered);
-            return new Upgraded(DialOutcome.Connected, session, noise.Remote, null);
+            return new UpgradeResult(DialOutcome.Connected, session, noise.Remote, null);
         }
         finally
         {
@@ -87,5 +87,5 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
         return (muxer.IsSelected ? stream : null, muxer.Verdict);
     }
 
-    private static Upgraded Failed(DialOutcome outcome, string detail) => new(outcome, null, null, detail);
+    private static UpgradeResult Failed(DialOutcome outcome, string detail) => new(outcome, null, null, detail);
 }

@@ -7,7 +7,7 @@ namespace OpSync.Libp2p.Transport;
 /// <param name="server">The name server to ask in place of them.</param>
 public sealed class DnsTxtLookup(IPEndPoint? server = null) : ITxtLookup
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
 
     public async ValueTask<IReadOnlyList<string>> FindAsync(string name, CancellationToken cancellationToken)
     {
@@ -16,9 +16,9 @@ public sealed class DnsTxtLookup(IPEndPoint? server = null) : ITxtLookup
             // Read anew each time: a machine may get its name servers after this process, or other ones.
             NameServer[] servers = server is null ? [.. NameServer.ResolveNameServers(skipIPv6SiteLocal: true, fallbackToGooglePublicDns: false)] : [server];
             if (servers.Length == 0) return [];
-            LookupClient client = new(new LookupClientOptions(servers) { Timeout = AnswerTimeout, Retries = 1, UseCache = false });
-            IDnsQueryResponse answer = await client.QueryAsync(name, QueryType.TXT, cancellationToken: cancellationToken);
-            return [.. answer.Answers.TxtRecords().Select(static r => string.Concat(r.Text))];
+            LookupClient client = new(new LookupClientOptions(servers) { Timeout = QueryTimeout, Retries = 1, UseCache = false });
+            IDnsQueryResponse response = await client.QueryAsync(name, QueryType.TXT, cancellationToken: cancellationToken);
+            return [.. response.Answers.TxtRecords().Select(static r => string.Concat(r.Text))];
         }
         catch (Exception e) when (e is DnsResponseException or ArgumentException or InvalidOperationException)   // nobody answers, a name too long, no network
         {

@@ -11,10 +11,10 @@ namespace OpSync.Libp2p.Transport;
 /// <param name="addressesMax">Addresses that are taken; the rest is ignored.</param>
 public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> lookups, int addressesMax, TimeProvider time)
 {
-    public static readonly TimeSpan NextAfter = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Each attempt is an open file. Beyond so many, the oldest gives way.</summary>
-    private const int AtOnceMax = 4;
+    private const int ConcurrentAttemptsMax = 4;
 
     private readonly List<int> _awaited = [.. Enumerable.Range(0, lookups.Count)];
     private readonly List<Candidate> _next = [];
@@ -39,7 +39,7 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         List<Attempt> open = [];
-        Task pause = Task.CompletedTask;
+        Task attemptDelay = Task.CompletedTask;
         try
         {
             while (true)
@@ -49,27 +49,27 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
                 {
                     open.Remove(done);
                     if (await done.EndAsync() is { } socket) return new TcpWinner(socket, done.Of.Address, done.Of.Lookup);
-                    Note(done);
-                    pause = Task.CompletedTask;
+                    RecordFailure(done);
+                    attemptDelay = Task.CompletedTask;
                     continue;
                 }
 
                 await TakeLookupsAsync();
                 if (Left + open.Count == 0) return null;
-                if (pause.IsCompleted && _next.Count > 0)
+                if (attemptDelay.IsCompleted && _next.Count > 0)
                 {
-                    if (open.Count == AtOnceMax)
+                    if (open.Count == ConcurrentAttemptsMax)
                     {
                         await open[0].GiveUpAsync();
                         open.RemoveAt(0);
                     }
 
                     open.Add(new Attempt(TakeNext()));
-                    pause = Left > 0 ? Task.Delay(NextAfter, time, end.Token) : Task.CompletedTask;
+                    attemptDelay = Left > 0 ? Task.Delay(AttemptDelay, time, end.Token) : Task.CompletedTask;
                 }
 
-                Task[] news = [.. open.Select(static a => a.Socket), .. _awaited.Select(i => lookups[i])];
-                await Task.WhenAny(_next.Count > 0 ? [.. news, pause] : news).WaitAsync(cancellationToken);
+                Task[] pending = [.. open.Select(static a => a.Socket), .. _awaited.Select(i => lookups[i])];
+                await Task.WhenAny(_next.Count > 0 ? [.. pending, attemptDelay] : pending).WaitAsync(cancellationToken);
             }
         }
         finally
@@ -103,9 +103,9 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
     }
 
     /// <summary>A machine without IPv6 says "no way" to such an address, which tells nothing of the other end.</summary>
-    private void Note(Attempt failed)
+    private void RecordFailure(Attempt failed)
     {
-        if (Fault?.Why.SocketErrorCode != SocketError.ConnectionRefused) Fault = (failed.Of.Address, failed.Why!);
+        if (Fault?.Why.SocketErrorCode != SocketError.ConnectionRefused) Fault = (failed.Of.Address, failed.Error!);
     }
 
     private readonly record struct Candidate(IPEndPoint Address, int Lookup);
@@ -121,7 +121,7 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
         /// <summary>Ends with null if no connection comes about.</summary>
         public Task<Socket?> Socket { get; }
 
-        public SocketException? Why { get; private set; }
+        public SocketException? Error { get; private set; }
 
         public async Task<Socket?> EndAsync()
         {
@@ -146,7 +146,7 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
             catch (Exception e) when (e is SocketException or OperationCanceledException)
             {
                 socket?.Dispose();
-                Why = e as SocketException;
+                Error = e as SocketException;
                 return null;
             }
         }

@@ -152,8 +152,8 @@ internal sealed class YamuxOutput(ISecureChannel channel, TimeProvider time) : I
 
     /// <summary>Ends the sending half for good.</summary>
     /// <param name="reason">What a waiting or later writer is told.</param>
-    /// <param name="tell">Send a reset, unless the remote never heard of the stream.</param>
-    public void Reset(StreamSender sender, string reason, bool tell)
+    /// <param name="sendReset">Send a reset, unless the remote never heard of the stream.</param>
+    public void Reset(StreamSender sender, string reason, bool sendReset)
     {
         lock (_gate)
         {
@@ -163,7 +163,7 @@ internal sealed class YamuxOutput(ISecureChannel channel, TimeProvider time) : I
             sender.Failure = reason;
             if (sender.IsWriting)
                 sender.Complete(new StreamResetException(reason));
-            if (tell && !sender.FirstFlags.HasFlag(YamuxFlags.Syn))
+            if (sendReset && !sender.FirstFlags.HasFlag(YamuxFlags.Syn))
                 StreamControl(sender, YamuxFlags.Rst, 0);
         }
     }
@@ -238,10 +238,10 @@ internal sealed class YamuxOutput(ISecureChannel channel, TimeProvider time) : I
 
     private int Append(StreamSender sender, ReadOnlySpan<byte> data, int max)
     {
-        int room = Math.Min(max, DataLimit - _filled - YamuxHeader.Size);
-        if (_closed || room < Math.Min(data.Length, FragmentMin))
+        int capacity = Math.Min(max, DataLimit - _filled - YamuxHeader.Size);
+        if (_closed || capacity < Math.Min(data.Length, FragmentMin))
             return 0;
-        int n = sender.Window.Take(Math.Min(data.Length, room));
+        int n = sender.Window.Take(Math.Min(data.Length, capacity));
         if (n == 0)
             return 0;
         Put(new YamuxHeader(YamuxType.Data, TakeFirstFlags(sender), sender.Id, (uint)n));

@@ -31,10 +31,10 @@ public sealed class YamuxSession : IAsyncDisposable
     private TokenMeter _nuisance;
     private uint _nextId;
     private int _outboundCount;
-    private int _lastingCount;
+    private int _longLivedCount;
     private int _inboundCount;
     private int _end;
-    private int _charged;
+    private int _pendingPenalty;
     private volatile bool _remoteIsLeaving;
     private volatile bool _refusesStreams;
     private long _receivedAt;
@@ -74,7 +74,7 @@ public sealed class YamuxSession : IAsyncDisposable
     public int OutboundCount => Volatile.Read(ref _outboundCount);
 
     /// <summary>Those of them that are not meant to last as long as the session.</summary>
-    public int PassingCount => Volatile.Read(ref _outboundCount) - Volatile.Read(ref _lastingCount);
+    public int ShortLivedCount => Volatile.Read(ref _outboundCount) - Volatile.Read(ref _longLivedCount);
 
     /// <summary>Streams opened by the remote and not yet disposed.</summary>
     public int InboundCount => Volatile.Read(ref _inboundCount);
@@ -97,8 +97,8 @@ public sealed class YamuxSession : IAsyncDisposable
 
     /// <summary>Opens a stream; null when <see cref="CanOpen"/> is false. The remote hears of it with the first write, so opening
     /// costs no round trip and no frame.</summary>
-    /// <param name="isLasting">True if it is meant to last as long as the session.</param>
-    public Libp2pStream? TryOpen(bool isLasting = false)
+    /// <param name="isLongLived">True if it is meant to last as long as the session.</param>
+    public Libp2pStream? TryOpen(bool isLongLived = false)
     {
         lock (_streams)
         {
@@ -106,10 +106,10 @@ public sealed class YamuxSession : IAsyncDisposable
                 LimitMetrics.Refused(nameof(_options.OutboundStreamsMax));
             if (!CanOpen || _nextId > uint.MaxValue - 2)
                 return null;
-            var stream = new YamuxStream(this, _output, _limits, _nextId, isInbound: false) { IsLasting = isLasting };
+            var stream = new YamuxStream(this, _output, _limits, _nextId, isInbound: false) { IsLongLived = isLongLived };
             _nextId += 2;
             _outboundCount++;
-            _lastingCount += isLasting ? 1 : 0;
+            _longLivedCount += isLongLived ? 1 : 0;
             _streams.Add(stream.Id, stream);
             return stream;
         }
@@ -164,7 +164,7 @@ public sealed class YamuxSession : IAsyncDisposable
     }
 
     /// <summary>A stream of the remote was work and came to nothing: it counts as a refused one does. Any thread.</summary>
-    internal void ChargeFruitless() => Interlocked.Add(ref _charged, RefusedStreamPoints);
+    internal void PenalizeFailedStream() => Interlocked.Add(ref _pendingPenalty, RefusedStreamPoints);
 
     /// <summary>Both sides are done with the stream: its id is unknown from now on.</summary>
     internal void Remove(YamuxStream stream)
@@ -182,7 +182,7 @@ public sealed class YamuxSession : IAsyncDisposable
                 _inboundCount--;
             else
                 _outboundCount--;
-            _lastingCount -= stream.IsLasting ? 1 : 0;
+            _longLivedCount -= stream.IsLongLived ? 1 : 0;
         }
     }
 
@@ -190,7 +190,7 @@ public sealed class YamuxSession : IAsyncDisposable
     internal YamuxEnd OnFrame(YamuxHeader header, out YamuxStream? stream)
     {
         stream = null;
-        if (Volatile.Read(ref _charged) != 0 && Nuisance(Interlocked.Exchange(ref _charged, 0)) is var end && end != YamuxEnd.None)
+        if (Volatile.Read(ref _pendingPenalty) != 0 && Nuisance(Interlocked.Exchange(ref _pendingPenalty, 0)) is var end && end != YamuxEnd.None)
             return end;
         switch (header.Type)
         {
@@ -233,7 +233,7 @@ public sealed class YamuxSession : IAsyncDisposable
             return YamuxEnd.None;
         }
         if (header.Length == 0)
-            return stream.IsNews(header.Flags) ? YamuxEnd.None : Nuisance(1);
+            return stream.HasNewFlags(header.Flags) ? YamuxEnd.None : Nuisance(1);
         if (header.Type == YamuxType.Data)
             return stream.BeginData(header.Length);
         if (!stream.TryGrow(header.Length, out bool isDue))

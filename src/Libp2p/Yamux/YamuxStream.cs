@@ -11,14 +11,14 @@ internal sealed class YamuxStream : Libp2pStream
     private const int Gone = SendDone | ReceiveDone;
 
     /// <summary>Whether it is meant to last as long as the session.</summary>
-    public bool IsLasting { get; init; }
+    public bool IsLongLived { get; init; }
 
     private readonly YamuxSession _session;
     private readonly YamuxOutput _output;
     private readonly StreamReceiver _receiver;
     private readonly StreamSender _sender;
     private int _done;
-    private YamuxFlags _told;   // the reader loop's
+    private YamuxFlags _seenFlags;   // the reader loop's
 
     public YamuxStream(YamuxSession session, YamuxOutput output, YamuxLimits limits, uint id, bool isInbound)
     {
@@ -65,11 +65,11 @@ internal sealed class YamuxStream : Libp2pStream
     public bool TryGrow(uint increment, out bool isDue) => _output.TryGrow(_sender, increment, out isDue);
 
     /// <summary>Whether a frame without content says anything: a flag that was not there before.</summary>
-    public bool IsNews(YamuxFlags flags)
+    public bool HasNewFlags(YamuxFlags flags)
     {
-        bool isNews = (flags & ~_told) != 0;
-        _told |= flags;
-        return isNews;
+        bool hasNewFlags = (flags & ~_seenFlags) != 0;
+        _seenFlags |= flags;
+        return hasNewFlags;
     }
 
     public void RemoteFinish()
@@ -93,8 +93,8 @@ internal sealed class YamuxStream : Libp2pStream
 
     private void End(string reason, bool byUs)
     {
-        bool tell = byUs && (Volatile.Read(ref _done) & Gone) != Gone;
-        _output.Reset(_sender, reason, tell);
+        bool sendReset = byUs && (Volatile.Read(ref _done) & Gone) != Gone;
+        _output.Reset(_sender, reason, sendReset);
         _receiver.Fail(reason, drop: byUs);
         Mark(Gone);
     }

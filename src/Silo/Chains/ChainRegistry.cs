@@ -2,7 +2,7 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Chains;
@@ -24,20 +24,20 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
     /// <exception cref="KeyNotFoundException">It is not served here: callers check with <see cref="Find"/> first.</exception>
     public ServedChain Get(ulong chainId) => _chains[chainId];
 
-    public KeepRule? KeepOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Keep;
+    public RetentionPolicy? RetentionOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Retention;
 
-    public KeepRule? ReceiptsOf(ulong chainId) =>
-        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Receipts : KeepRule.Nothing;
+    public RetentionPolicy? ReceiptRetentionOf(ulong chainId) =>
+        _chains.TryGetValue(chainId, out ServedChain? chain) ? chain.Receipts : RetentionPolicy.Nothing;
 
     public ChainSpec? SpecOf(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Spec;
 
     public IBlockStore? Find(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Store;
 
     public ValueTask<ITrieStore?> FindAsync(ulong chainId, CancellationToken cancellationToken) =>
-        _chains.GetValueOrDefault(chainId)?.Tries?.FindAsync(make: false, cancellationToken) ?? default;
+        _chains.GetValueOrDefault(chainId)?.Tries?.FindAsync(create: false, cancellationToken) ?? default;
 
-    public ValueTask<ITrieStore?> MakeAsync(ulong chainId, CancellationToken cancellationToken) =>
-        _chains.GetValueOrDefault(chainId)?.Tries?.FindAsync(make: true, cancellationToken) ?? default;
+    public ValueTask<ITrieStore?> GetOrCreateAsync(ulong chainId, CancellationToken cancellationToken) =>
+        _chains.GetValueOrDefault(chainId)?.Tries?.FindAsync(create: true, cancellationToken) ?? default;
 
     public bool IsFollowed(ulong chainId) =>
         _chains.GetValueOrDefault(chainId) is { Tries: not null, Following.KeepsStates: true };

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using OpSync.Codec.OpStack;
-using OpSync.Silo.Accounts;
+using OpSync.Silo.StateSync;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Storing;
@@ -11,7 +11,7 @@ namespace OpSync.Silo.Chains;
 /// <summary>A chain, its rules and its store.</summary>
 public sealed record ServedChain
 {
-    private volatile ServedChain? _now;   // what was taken since
+    private volatile ServedChain? _reloaded;   // what was taken since
 
     /// <summary>Binds a chain to its store.</summary>
     public ServedChain(ChainSpec spec, IBlockStore store)
@@ -38,7 +38,7 @@ public sealed record ServedChain
     public ChainSpec Spec { get; }
 
     /// <summary>Fingerprint of <see cref="Spec"/>. If it differs from an earlier one, the configuration has changed.</summary>
-    public string Rules { get => _now?.Rules ?? field; private init; }
+    public string Rules { get => _reloaded?.Rules ?? field; private init; }
 
     public IBlockStore Store { get; }
 
@@ -46,22 +46,22 @@ public sealed record ServedChain
     public StateTries? Tries { get; init; }
 
     /// <summary>How it is to be followed; not at all unless said.</summary>
-    public ChainFollowing Following { get => _now?.Following ?? field; init; } = new() { IsOn = false };
+    public FollowOptions Following { get => _reloaded?.Following ?? field; init; } = new() { IsOn = false };
 
     /// <summary>How much of it is kept; null for all.</summary>
-    public KeepRule? Keep { get => _now is { } now ? now.Keep : field; init; }
+    public RetentionPolicy? Retention { get => _reloaded is { } updated ? updated.Retention : field; init; }
 
     /// <summary>For how long its receipts are kept; null for as long as its blocks.</summary>
-    public KeepRule? Receipts { get => _now is { } now ? now.Receipts : field; init; } = KeepRule.Day;
+    public RetentionPolicy? Receipts { get => _reloaded is { } updated ? updated.Receipts : field; init; } = RetentionPolicy.Day;
 
     /// <summary>RPC endpoints that are asked for its blocks.</summary>
-    public IReadOnlyList<BlockEndpoint> Endpoints { get => _now?.Endpoints ?? field; init; } = [];
+    public IReadOnlyList<BlockEndpoint> Endpoints { get => _reloaded?.Endpoints ?? field; init; } = [];
 
     /// <summary>Peers and execution clients that the configuration names for it.</summary>
-    public IReadOnlyList<string> Peers { get => _now?.Peers ?? field; init; } = [];
+    public IReadOnlyList<string> Peers { get => _reloaded?.Peers ?? field; init; } = [];
 
     /// <summary>Whom the configuration has asked for its blocks, by their names among the peers.</summary>
-    public IEnumerable<string> Asked => Peers.Concat(Endpoints.Select(static e => e.Key.Value));
+    public IEnumerable<string> ConfiguredSourceIds => Peers.Concat(Endpoints.Select(static e => e.Key.Value));
 
     /// <summary>True while signed blocks of it are refused: one that is not canonical counts only where its parent is.</summary>
     public bool IsOnlyLinked { get; set; }
@@ -70,9 +70,9 @@ public sealed record ServedChain
     public IReadOnlyList<string> Protocols { get; }
 
     /// <summary>Goes on with other fork times, and other settings of how it is followed and kept and of whom is asked.</summary>
-    public void Take(ServedChain now)
+    public void Reload(ServedChain updated)
     {
-        Spec.Take(now.Spec);
-        _now = now;
+        Spec.AdoptForkTimes(updated.Spec);
+        _reloaded = updated;
     }
 }

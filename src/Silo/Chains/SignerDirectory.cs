@@ -11,7 +11,7 @@ internal sealed class SignerDirectory
     private readonly ConcurrentDictionary<ulong, BlockSigners> _signers = new();
 
     /// <summary>The signers of a chain; none if they are not known here yet.</summary>
-    public BlockSigners Of(ulong chainId) => _signers.GetValueOrDefault(chainId);
+    public BlockSigners Get(ulong chainId) => _signers.GetValueOrDefault(chainId);
 
     /// <summary>Takes what a head grain said.</summary>
     public void Set(ulong chainId, SignerSet signers) =>
@@ -22,7 +22,7 @@ internal sealed class SignerDirectory
     /// <param name="signature">65 bytes, or null.</param>
     public byte[]? Check(ulong chainId, ReadOnlySpan<byte> ssz, byte[]? signature)
     {
-        if (signature is null || Of(chainId) is not { Current: not null } signers) return null;
+        if (signature is null || Get(chainId) is not { Current: not null } signers) return null;
         return BlockSignature.TryRecover(chainId, ssz, signature, out Address signer)
             && signers.Contains(signer) ? signature : null;
     }

@@ -9,10 +9,10 @@ using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Libp2p.Swarms;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
+using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
-using OpSync.Silo.Watching;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Heads;
@@ -21,38 +21,38 @@ namespace OpSync.Silo.Heads;
 internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
 {
     /// <summary>A silo tells its head grains this often that it is there, also if it heard nothing.</summary>
-    private static readonly TimeSpan TellPeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>While no block is heard, others are asked this often for their newest one.</summary>
-    private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(30);
 
     private readonly SiloSettings _settings;
     private readonly SignerDirectory _signers;
     private readonly IGrainFactory _grains;
-    private readonly SwarmNews _news;
-    private readonly SignedBlocks _signed;
-    private readonly MachineClock _clock;
+    private readonly SwarmEventDispatcher _events;
+    private readonly SignedBlockFetcher _signed;
+    private readonly ClockSkewMonitor _clock;
     private readonly TimeProvider _time;
     private readonly ILogger<BlockGossip> _log;
     private readonly FrozenDictionary<ulong, ChainGossip> _chains;
     private readonly FrozenDictionary<string, ChainGossip> _byTopic;
-    private readonly ConcurrentDictionary<PeerId, bool> _blamed = new();   // calls under way
+    private readonly ConcurrentDictionary<PeerId, bool> _pendingPenalties = new();   // calls under way
     private readonly CancellationTokenSource _stopping = new();
     private Gossipsub? _gossipsub;
     private bool _isDisposed;
-    private Task _telling = Task.CompletedTask;
+    private Task _loops = Task.CompletedTask;
 
     public BlockGossip(
         SiloSettings settings, ChainRegistry chains, SignerDirectory signers, IGrainFactory grains, IByteBudget budget,
-        IStoreQueue writer, NewestBlocks newest,
-        SwarmNews news, SignedBlocks signed, MachineClock clock, TimeProvider time, ILogger<BlockGossip> log)
+        IStoreQueue writer, RecentPayloadCache payloads,
+        SwarmEventDispatcher signal, SignedBlockFetcher signed, ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
     {
-        (_settings, _signers, _grains, _news, _signed, _time, _log) = (settings, signers, grains, news, signed, time, log);
+        (_settings, _signers, _grains, _events, _signed, _time, _log) = (settings, signers, grains, signal, signed, time, log);
         _clock = clock;
         _chains = chains.Chains.Where(static c => c.Following.IsOn)
-            .Select(c => new ChainGossip(c, signers, budget, writer, newest, Blame, time))
+            .Select(c => new ChainGossip(c, signers, budget, writer, payloads, Penalize, time))
             .ToFrozenDictionary(static c => c.ChainId);
         _byTopic = _chains.Values.SelectMany(static c => c.Topics.Select(t => (t, c))).ToFrozenDictionary(
             static p => p.t, static p => p.c);
@@ -64,9 +64,9 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         if (_chains.Count == 0) return;
         _gossipsub = new Gossipsub(swarm, _settings.Gossip, this, _time, _log);
         _gossipsub.Start();
-        _news.Add(_gossipsub);
-        _telling = Task.WhenAll(_chains.Values.SelectMany<ChainGossip, Task>(
-            c => [Task.Run(() => KeepAsync(() => TellAsync(c, _gossipsub))), Task.Run(() => KeepAsync(() => AskAsync(c)))]));
+        _events.Add(_gossipsub);
+        _loops = Task.WhenAll(_chains.Values.SelectMany<ChainGossip, Task>(
+            c => [Task.Run(() => RunWithRetryAsync(() => ReportLoopAsync(c, _gossipsub))), Task.Run(() => RunWithRetryAsync(() => PollLoopAsync(c)))]));
     }
 
     public GossipId IdOf(string topic, ReadOnlySpan<byte> data) =>
@@ -75,14 +75,14 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     public async ValueTask<GossipVerdict> ValidateAsync(GossipMessage message, CancellationToken cancellationToken)
     {
         if (!_byTopic.TryGetValue(message.Topic, out ChainGossip? chain)) return GossipVerdict.Ignore;
-        GossipRule rule = await chain.JudgeAsync(message).ConfigureAwait(false);
-        SiloGossipMetrics.Judged(rule);
+        GossipRule rule = await chain.ValidateAsync(message).ConfigureAwait(false);
+        SiloGossipMetrics.Validated(rule);
         if (rule == GossipRule.None) return GossipVerdict.Accept;
-        Log.GossipRefused(_log, message.From.ToString(), chain.ChainId, rule);
+        Log.GossipRejected(_log, message.From.ToString(), chain.ChainId, rule);
         return rule.IsRejected() ? GossipVerdict.Reject : GossipVerdict.Ignore;
     }
 
-    public void Misbehaved(PeerId peer, GossipFault fault) => Blame(peer, 0);
+    public void Misbehaved(PeerId peer, GossipFault fault) => Penalize(peer, 0);
 
     public async ValueTask DisposeAsync()
     {
@@ -90,37 +90,37 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_gossipsub is { } gossipsub)
         {
-            _news.Remove(gossipsub);
+            _events.Remove(gossipsub);
             await gossipsub.DisposeAsync().ConfigureAwait(false);
         }
 
-        await _telling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _loops.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Dispose();
     }
 
-    private Task KeepAsync(Func<Task> work) =>
-        Loop.EveryAsync(RetryAfter, _time, _ => work(), e => Log.Failed(_log, nameof(BlockGossip), e), _stopping.Token);
+    private Task RunWithRetryAsync(Func<Task> work) =>
+        Loop.RunPeriodicAsync(RetryAfter, _time, _ => work(), e => Log.Failed(_log, nameof(BlockGossip), e), _stopping.Token);
 
     /// <summary>Tells a head grain what was heard, and learns whose signatures count. Without a signer, nothing could be judged,
     /// so the topics are left.</summary>
-    private async Task TellAsync(ChainGossip chain, Gossipsub gossipsub)
+    private async Task ReportLoopAsync(ChainGossip chain, Gossipsub gossipsub)
     {
         bool isSubscribed = false;
         while (true)
         {
-            HeardBlocks heard = chain.TakeHeard(
+            GossipedBlocks received = chain.DrainReceived(
                 isSubscribed ? CountMesh(chain, gossipsub) : 0,
                 _settings.Cluster?.SiloName ?? _settings.Identity.Id.ToString());
-            heard = heard with { ClockAhead = heard.ClockAhead ?? _clock.Ahead };
-            TimeSpan pause = TellPeriod;
+            received = received with { ClockAhead = received.ClockAhead ?? _clock.Ahead };
+            TimeSpan delay = ReportInterval;
             try
             {
                 // The grain may be on a silo that has just died. At the stop, nobody waits for it.
-                SignerSet signers = await _grains.GetHeads(chain.ChainId).Heard(heard)
+                SignerSet signers = await _grains.GetHeads(chain.ChainId).ReportGossip(received)
                     .WaitAsync(_stopping.Token).ConfigureAwait(false);
                 _signers.Set(chain.ChainId, signers);
                 chain.Served.IsOnlyLinked = signers.OnlyLinked;
-                bool isSigned = _signers.Of(chain.ChainId).Current is not null;
+                bool isSigned = _signers.Get(chain.ChainId).Current is not null;
                 foreach (string topic in isSigned == isSubscribed ? [] : chain.Topics)
                 {
                     if (isSigned) gossipsub.Subscribe(topic);
@@ -132,29 +132,29 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
             catch (Exception e) when (!_stopping.IsCancellationRequested)
             {
                 Log.DeliveryFailed(_log, nameof(IHeadGrain), 1, e);
-                chain.PutBack(heard);
-                pause = RetryAfter;
+                chain.Requeue(received);
+                delay = RetryAfter;
             }
 
-            Task wait = pause == TellPeriod ? chain.News : Task.Delay(pause, _time, _stopping.Token);
-            await Task.WhenAny(wait, Task.Delay(pause, _time, _stopping.Token)).ConfigureAwait(false);
+            Task wait = delay == ReportInterval ? chain.BlockReceived : Task.Delay(delay, _time, _stopping.Token);
+            await Task.WhenAny(wait, Task.Delay(delay, _time, _stopping.Token)).ConfigureAwait(false);
         }
     }
 
     /// <summary>Asks others for their newest block as long as none is heard.</summary>
-    private async Task AskAsync(ChainGossip chain)
+    private async Task PollLoopAsync(ChainGossip chain)
     {
-        for (TimeSpan pause = TellPeriod; ; pause = AskPeriod)
+        for (TimeSpan delay = ReportInterval; ; delay = PollInterval)
         {
-            Task news = chain.News;
-            await Task.Delay(pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task signal = chain.BlockReceived;
+            await Task.Delay(delay, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_stopping.IsCancellationRequested) return;
-            if (news.IsCompleted) continue;
+            if (signal.IsCompleted) continue;
             try
             {
-                if (_signers.Of(chain.ChainId).Current is not null
-                    && await _signed.FindNewestAsync(chain.Served, _stopping.Token).ConfigureAwait(false) is { } found)
-                    await chain.TakeAsync(found.Block, found.Stored, _time.GetTimestamp()).ConfigureAwait(false);
+                if (_signers.Get(chain.ChainId).Current is not null
+                    && await _signed.FindLatestAsync(chain.Served, _stopping.Token).ConfigureAwait(false) is { } found)
+                    await chain.ImportAsync(found.Block, found.Stored, _time.GetTimestamp()).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
@@ -168,16 +168,16 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
 
     /// <summary>Charges a peer with something that is proven. One call a peer is under way at a time: more of the same proves
     /// nothing more.</summary>
-    private void Blame(PeerId peer, ulong chainId)
+    private void Penalize(PeerId peer, ulong chainId)
     {
-        if (_blamed.TryAdd(peer, true)) _ = BlameAsync(peer, chainId);
+        if (_pendingPenalties.TryAdd(peer, true)) _ = PenalizeAsync(peer, chainId);
     }
 
-    private async Task BlameAsync(PeerId peer, ulong chainId)
+    private async Task PenalizeAsync(PeerId peer, ulong chainId)
     {
         try
         {
-            await _grains.GetPeer(peer.ToString()).Misbehaved(chainId).ConfigureAwait(false);
+            await _grains.GetPeer(peer.ToString()).ReportMisbehavior(chainId).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -185,7 +185,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         }
         finally
         {
-            _blamed.TryRemove(peer, out _);
+            _pendingPenalties.TryRemove(peer, out _);
         }
     }
 }

@@ -7,7 +7,7 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Nodes;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
 
@@ -22,12 +22,12 @@ namespace OpSync.Silo.Heads;
 /// </code>
 /// </remarks>
 internal sealed class ChainGossip(
-    ServedChain chain, SignerDirectory signers, IByteBudget budget, IStoreQueue writer, NewestBlocks newest,
-    Action<PeerId, ulong> blame, TimeProvider time)
+    ServedChain chain, SignerDirectory signers, IByteBudget budget, IStoreQueue writer, RecentPayloadCache payloads,
+    Action<PeerId, ulong> penalize, TimeProvider time)
 {
     /// <summary>Blocks that wait to be told. If there are more, the head grain cannot be reached, and the newest ones
     /// matter.</summary>
-    private const int HeardMax = 64;
+    private const int ReceivedMax = 64;
 
     private readonly FrozenDictionary<string, PayloadVersion> _topics =
         BlockTopic.Versions.ToFrozenDictionary(v => BlockTopic.Name(chain.Spec.ChainId, v));
@@ -36,11 +36,11 @@ internal sealed class ChainGossip(
         static v => v, _ => SeenBlocks.Of(chain.Spec));
     private readonly ConcurrentBag<GossipedBlockReader> _readers = [];   // as many as threads that judge at a time
     private readonly Lock _lock = new();
-    private readonly Queue<HeardBlock> _heard = new();
-    private readonly Strangers _strangers = new();
-    private readonly ClockDoubts _clock = new();
-    private Hash32 _taken;   // the block that was taken last
-    private TaskCompletionSource _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Queue<GossipedBlock> _received = new();
+    private readonly UnknownSignerTracker _unknownSigners = new();
+    private readonly ClockSkewDetector _clock = new();
+    private Hash32 _lastAccepted;   // the block that was taken last
+    private TaskCompletionSource _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ulong ChainId => chain.Spec.ChainId;
 
@@ -50,11 +50,11 @@ internal sealed class ChainGossip(
     public IReadOnlyCollection<string> Topics => _topics.Keys;
 
     /// <summary>Ends when a block was heard.</summary>
-    public Task News
+    public Task BlockReceived
     {
         get
         {
-            lock (_lock) return _heard.Count > 0 ? Task.CompletedTask : _news.Task;
+            lock (_lock) return _received.Count > 0 ? Task.CompletedTask : _signal.Task;
         }
     }
 
@@ -69,14 +69,14 @@ internal sealed class ChainGossip(
     }
 
     /// <summary>Judges a message by all rules, and has it stored if it breaks none.</summary>
-    public async ValueTask<GossipRule> JudgeAsync(GossipMessage message)
+    public async ValueTask<GossipRule> ValidateAsync(GossipMessage message)
     {
-        GossipRule rule = Judge(message, out L2BlockRef block, out StoredBlock? stored);
-        return stored is null || await TakeAsync(block, stored, message.ReceivedAt, message.From).ConfigureAwait(false)
+        GossipRule rule = Validate(message, out L2BlockRef block, out StoredBlock? stored);
+        return stored is null || await ImportAsync(block, stored, message.ReceivedAt, message.From).ConfigureAwait(false)
             ? rule : GossipRule.Unlinked;
     }
 
-    private GossipRule Judge(GossipMessage message, out L2BlockRef block, out StoredBlock? stored)
+    private GossipRule Validate(GossipMessage message, out L2BlockRef block, out StoredBlock? stored)
     {
         stored = null;
         PayloadVersion version = _topics[message.Topic];
@@ -85,21 +85,21 @@ internal sealed class ChainGossip(
         {
             long now = time.GetUtcNow().ToUnixTimeSeconds();
             GossipRule rule = reader.Read(
-                message.Data.Span, version, signers.Of(ChainId), now, out block, out Address signer);
+                message.Data.Span, version, signers.Get(ChainId), now, out block, out Address signer);
             if (rule == GossipRule.None)
             {
-                lock (_lock) rule = _seen[version].Take(block.Id);
+                lock (_lock) rule = _seen[version].Validate(block.Id);
             }
 
             if (rule == GossipRule.None) stored = Accept(block, reader);
-            else if (rule.IsProof()) blame(message.From, ChainId);
+            else if (rule.ProvesMisbehavior()) penalize(message.From, ChainId);
             else if (rule is GossipRule.TooEarly or GossipRule.TooOld)
             {
-                lock (_lock) _clock.Refused(reader.Timestamp, now);
+                lock (_lock) _clock.OnRejected(reader.Timestamp, now);
             }
             else if (rule == GossipRule.WrongSigner && signer != default)
             {
-                lock (_lock) _strangers.Add(message.From, signer, now);
+                lock (_lock) _unknownSigners.Add(message.From, signer, now);
             }
 
             return rule;
@@ -115,60 +115,60 @@ internal sealed class ChainGossip(
     /// <param name="receivedAt">Timestamp at which it had come.</param>
     /// <param name="from">Who sent it, if it came by gossip.</param>
     /// <returns>False if it is not known whether it is on the chain: then it is only told of.</returns>
-    public async ValueTask<bool> TakeAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
+    public async ValueTask<bool> ImportAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
     {
         if (chain.IsOnlyLinked && !await IsLinkedAsync(block).ConfigureAwait(false))
         {
-            Add(new HeardBlock(block, IsStored: false, IsCanonical: false, from?.ToString()));
+            Add(new GossipedBlock(block, IsStored: false, IsCanonical: false, from?.ToString()));
             return false;
         }
 
-        Take(block, stored, receivedAt, from);
+        Import(block, stored, receivedAt, from);
         return true;
     }
 
     /// <summary>True if the parent is a block that readers have, or is on its way to the store.</summary>
     private async ValueTask<bool> IsLinkedAsync(L2BlockRef block)
     {
-        if (block.Id.Number == 0 || block.ParentHash == _taken) return true;
+        if (block.Id.Number == 0 || block.ParentHash == _lastAccepted) return true;
         CanonicalEntry? below = await chain.Store.GetCanonicalAsync(
             block.Id.Number - 1, CancellationToken.None).ConfigureAwait(false);
         return below is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.ParentHash;
     }
 
-    private void Take(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from)
+    private void Import(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from)
     {
-        _taken = block.Id.Hash;
-        newest.Hear(chain.Spec, stored);
-        PaidBytes? paid = PaidBytes.TryTake(budget, stored.Wire.Length, urgent: true);
-        if (paid is not null && writer.TryEnqueue(
-            new StoreJob(ChainId, new AppendItem(stored, TrustRank.Signed), null, paid, r => Heard(block, r, receivedAt, from))))
+        _lastAccepted = block.Id.Hash;
+        payloads.OnSignedBlock(chain.Spec, stored);
+        BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
+        if (lease is not null && writer.TryEnqueue(
+            new StoreJob(ChainId, new AppendItem(stored, TrustRank.Signed), null, lease, r => OnStored(block, r, receivedAt, from))))
             return;
-        paid?.Dispose();
-        Heard(block, null, receivedAt, from);
+        lease?.Dispose();
+        OnStored(block, null, receivedAt, from);
     }
 
     /// <summary>What is to be told to the chain's head grain.</summary>
     /// <param name="meshPeers">Peers that pass blocks of the chain on.</param>
-    public HeardBlocks TakeHeard(int meshPeers, string silo)
+    public GossipedBlocks DrainReceived(int meshPeers, string silo)
     {
         lock (_lock)
         {
-            HeardBlock[] heard = [.. _heard];
-            _heard.Clear();
-            return new HeardBlocks(
-                heard, meshPeers, silo, _strangers.Common?.ToString(), _clock.Ahead, IsSignerInDoubt: _strangers.Any);
+            GossipedBlock[] received = [.. _received];
+            _received.Clear();
+            return new GossipedBlocks(
+                received, meshPeers, silo, _unknownSigners.Common?.ToString(), _clock.Ahead, HasUnknownSigner: _unknownSigners.Any);
         }
     }
 
     /// <summary>They could not be told: they are told again, unless newer ones need the room.</summary>
-    public void PutBack(HeardBlocks heard)
+    public void Requeue(GossipedBlocks received)
     {
         lock (_lock)
         {
-            HeardBlock[] newer = [.. _heard];
-            _heard.Clear();
-            foreach (HeardBlock block in heard.Blocks.Concat(newer).TakeLast(HeardMax)) _heard.Enqueue(block);
+            GossipedBlock[] newer = [.. _received];
+            _received.Clear();
+            foreach (GossipedBlock block in received.Blocks.Concat(newer).TakeLast(ReceivedMax)) _received.Enqueue(block);
         }
     }
 
@@ -177,37 +177,37 @@ internal sealed class ChainGossip(
 
     private StoredBlock Accept(L2BlockRef block, GossipedBlockReader reader)
     {
-        IReadOnlyList<PeerId> liars;
+        IReadOnlyList<PeerId> offenders;
         lock (_lock)
         {
-            liars = _strangers.Judge(block.Timestamp, signers.Of(ChainId));
-            _clock.Accepted();
+            offenders = _unknownSigners.TakeOffenders(block.Timestamp, signers.Get(ChainId));
+            _clock.OnAccepted();
         }
 
-        foreach (PeerId liar in liars) blame(liar, ChainId);
+        foreach (PeerId offender in offenders) penalize(offender, ChainId);
         return new StoredBlock(
             block.Id.Number, block.Id.Hash, block.ParentHash, block.Timestamp, reader.ToWire(), reader.Signature.ToArray());
     }
 
     /// <param name="result">Null if the store did not take the block. The head is known all the same, and its block is fetched
     /// later like any other.</param>
-    private void Heard(L2BlockRef block, AppendResult? result, long receivedAt, PeerId? from)
+    private void OnStored(L2BlockRef block, AppendResult? result, long receivedAt, PeerId? from)
     {
         if (result is not null) SiloGossipMetrics.Stored(time.GetElapsedTime(receivedAt));
-        Add(new HeardBlock(
+        Add(new GossipedBlock(
             block, IsStored: result is not null, IsCanonical: result is { Conflict: null }, from?.ToString()));
     }
 
-    private void Add(HeardBlock block)
+    private void Add(GossipedBlock block)
     {
-        TaskCompletionSource news;
+        TaskCompletionSource signal;
         lock (_lock)
         {
-            if (_heard.Count == HeardMax) _heard.Dequeue();
-            _heard.Enqueue(block);
-            (news, _news) = (_news, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            if (_received.Count == ReceivedMax) _received.Dequeue();
+            _received.Enqueue(block);
+            (signal, _signal) = (_signal, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
 
-        news.TrySetResult();
+        signal.TrySetResult();
     }
 }

@@ -24,7 +24,7 @@ internal static class SiloGossipMetrics
 
     public static void Stored(TimeSpan duration) => Storing.Record(duration.TotalSeconds);
 
-    public static void Judged(GossipRule rule) =>
+    public static void Validated(GossipRule rule) =>
         Blocks.Add(
             1, new KeyValuePair<string, object?>(
                 "rule", rule == GossipRule.None ? "accepted" : char.ToLowerInvariant(rule.ToString()[0]) + rule.ToString()[1..]));

@@ -17,7 +17,7 @@ namespace OpSync.Silo.Hosting;
 internal static class FailureDetection
 {
     /// <summary>Pause between two signs of life that a silo leaves in the database. Each is a small update.</summary>
-    private static readonly TimeSpan SignOfLife = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>A silent silo counts as dead after 5 to 7 s. A busy machine is late too, but not with every answer for so
     /// long.</summary>
@@ -28,7 +28,7 @@ internal static class FailureDetection
         options.NumMissedProbesLimit = 3;
         options.NumVotesForDeathDeclaration = 2;
         options.EnableIndirectProbes = false;
-        options.IAmAliveTablePublishTimeout = SignOfLife;
+        options.IAmAliveTablePublishTimeout = HeartbeatInterval;
     }
 
     /// <summary>Shorter times, for <see cref="SiloCluster.FastFailover"/>. On a busy machine, a killed silo was declared dead
@@ -40,6 +40,6 @@ internal static class FailureDetection
         options.NumMissedProbesLimit = 2;
         options.NumVotesForDeathDeclaration = 1;
         options.TableRefreshTimeout = TimeSpan.FromSeconds(2);
-        options.IAmAliveTablePublishTimeout = SignOfLife;
+        options.IAmAliveTablePublishTimeout = HeartbeatInterval;
     }
 }

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Serving;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Peers;
 
@@ -42,37 +42,37 @@ public sealed class SiloHealth
 
     /// <summary>Reasons to give this silo no work. There are none if it is not stopping, is a member of its cluster, its swarm
     /// listens, and every store answers and takes changes.</summary>
-    public Task<IReadOnlyList<string>> CheckReadyAsync() => CheckAsync(mustTakeChanges: true);
+    public Task<IReadOnlyList<string>> CheckReadyAsync() => CheckAsync(mustBeWritable: true);
 
     /// <summary>The same, except that a store which is full or read-only is no reason: peers are served from it. Nor is
     /// a store that is silent or broken, while another one answers: that would take the silo from all chains.</summary>
-    public Task<IReadOnlyList<string>> CheckReadsAsync() => CheckAsync(mustTakeChanges: false);
+    public Task<IReadOnlyList<string>> CheckReadsAsync() => CheckAsync(mustBeWritable: false);
 
-    private async Task<IReadOnlyList<string>> CheckAsync(bool mustTakeChanges)
+    private async Task<IReadOnlyList<string>> CheckAsync(bool mustBeWritable)
     {
         List<string> problems = [];
         if (_lifetime.ApplicationStopping.IsCancellationRequested) problems.Add("stopping");
         if (SiloOrleans.MembershipProblem(_services) is { } outside) problems.Add(outside);
         if (!_swarm.IsReady) problems.Add("the swarm has not started");
         else if (_swarm.Value.ListenAddresses.Count() < _settings.Listen.Count) problems.Add("the swarm does not listen");
-        Task<string?>[] stores = [.. _chains.Chains.Select(c => CheckStoreAsync(c, mustTakeChanges))];
+        Task<string?>[] stores = [.. _chains.Chains.Select(c => CheckStoreAsync(c, mustBeWritable))];
         await foreach (Task<string?> store in Task.WhenEach(stores).ConfigureAwait(false))
         {
             // Without waiting for the others: whoever probes may give up before they do.
-            if (await store.ConfigureAwait(false) is null && !mustTakeChanges) return problems;
+            if (await store.ConfigureAwait(false) is null && !mustBeWritable) return problems;
         }
 
         return [.. problems, .. (await Task.WhenAll(stores).ConfigureAwait(false)).OfType<string>()];
     }
 
-    private async Task<string?> CheckStoreAsync(ServedChain chain, bool mustTakeChanges)
+    private async Task<string?> CheckStoreAsync(ServedChain chain, bool mustBeWritable)
     {
         string? full = null;
         string? problem = await ProbeAsync(
-            async () => full = (await chain.Store.GetRoomAsync(CancellationToken.None).ConfigureAwait(false)).Problem,
+            async () => full = (await chain.Store.GetUsageAsync(CancellationToken.None).ConfigureAwait(false)).Problem,
                 StoreTimeout)
             .ConfigureAwait(false);
-        return (problem ?? (mustTakeChanges ? full : null)) is { } reason ? $"store of chain {chain.Spec.ChainId}: {reason}"
+        return (problem ?? (mustBeWritable ? full : null)) is { } reason ? $"store of chain {chain.Spec.ChainId}: {reason}"
             : null;
     }
 
@@ -88,7 +88,7 @@ public sealed class SiloHealth
         {
             return $"no answer within {timeout.TotalSeconds:F0} s";
         }
-        catch (Exception e) when (Outage.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             return "fails; see the log";
         }

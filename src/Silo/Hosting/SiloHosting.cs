@@ -4,27 +4,28 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Receipts;
-using OpSync.Grains.Asking;
+using OpSync.Grains.Documents;
+using OpSync.Grains.Fetching;
+using OpSync.Grains.Monitoring;
 using OpSync.Grains.Nodes;
 using OpSync.Grains.Peers;
 using OpSync.Grains.Ranges;
-using OpSync.Grains.Serving;
-using OpSync.Grains.Storing;
-using OpSync.Grains.Watching;
+using OpSync.Grains.Receipts;
 using OpSync.Libp2p.Swarms;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Heads;
+using OpSync.Silo.Http;
+using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
 using OpSync.Silo.Storing;
-using OpSync.Silo.Watching;
-using OpSync.Sync.Accounts;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Peers;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Hosting;
@@ -48,9 +49,9 @@ public static class SiloHosting
         IServiceCollection services = builder.Services;
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(settings);
-        services.AddSingleton<IOptions<PeerPolicyOptions>>(new PresentOptions<PeerPolicyOptions>(() => settings.Peers));
-        services.AddSingleton<IOptions<EndpointPolicyOptions>>(
-            new PresentOptions<EndpointPolicyOptions>(() => settings.Endpoints));
+        services.AddSingleton<IOptions<PeerPolicyOptions>>(new LiveOptions<PeerPolicyOptions>(() => settings.Peers));
+        services.AddSingleton<IOptions<RpcEndpointLimits>>(
+            new LiveOptions<RpcEndpointLimits>(() => settings.Endpoints));
         services.AddSingleton(Options.Create(settings.Ranges));
         services.AddSingleton(Options.Create(settings.Writer));
         services.AddSingleton(Options.Create(settings.Serve));
@@ -62,89 +63,89 @@ public static class SiloHosting
         services.AddSingleton<IBlockStores>(chains);
         services.AddSingleton<DiskForecast>();
         services.AddSingleton<ITrieStores>(chains);
-        services.AddSingleton(new ReceiptMemory(ReceiptBytes));
-        services.AddSingleton<ReceiptDesk>();
+        services.AddSingleton(new ReceiptCache(ReceiptBytes));
+        services.AddSingleton<ReceiptProvider>();
         services.AddSingleton(new SecretBox(settings.SecretKeys));
         services.AddSingleton<IByteBudget>(new ByteBudget(settings.MemoryBudget));
-        services.AddSingleton(MakeAccessList);
-        services.AddSingleton<Exclusions>();
-        services.AddSingleton<SiloSelf>();
-        services.AddSingleton<ClusterAccess>();
+        services.AddSingleton(CreateAccessList);
+        services.AddSingleton<SwarmBlocklist>();
+        services.AddSingleton<LocalPeerInfo>();
+        services.AddSingleton<BlocklistSync>();
         services.AddSingleton(new WindowShares(
             settings.MemoryBudget - ByteBudget.Reserve, settings.WindowBlocksMax, settings.Chains.Count));
         services.AddSingleton<SwarmHolder>();
-        services.AddSingleton<SwarmNews>();
+        services.AddSingleton<SwarmEventDispatcher>();
         services.AddSingleton(s => new ExecutionNetwork(
             chains, settings.Identity, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<ExecutionNetwork>>()));
         services.AddSingleton<PeerFinder>();
         services.AddSingleton<SignerDirectory>();
-        services.AddSingleton<SignedBlocks>();
+        services.AddSingleton<SignedBlockFetcher>();
         services.AddSingleton<BlockGossip>();
         services.AddSingleton(settings.Sources);
-        services.AddSingleton<SourceWatch>();
-        services.AddSingleton<IHeadWatch>(s => s.GetRequiredService<SourceWatch>());
-        services.AddSingleton<OwnPeers>();
-        services.AddSingleton<ChainPokes>();
-        services.AddSingleton<Asker>();
-        services.AddSingleton<Inquiries>();
+        services.AddSingleton<HeadSourcePoller>();
+        services.AddSingleton<IHeadSourcePoller>(s => s.GetRequiredService<HeadSourcePoller>());
+        services.AddSingleton<ClusterPeerIds>();
+        services.AddSingleton<ChainWakeUpService>();
+        services.AddSingleton<PeerRequestSender>();
+        services.AddSingleton<SourceFailoverClient>();
         services.AddSingleton<NextRangeId>(
             static s => () => $"{Guid.CreateVersion7(s.GetRequiredService<TimeProvider>().GetUtcNow()):N}");
         services.AddSingleton(s => new SiloAddresses(
             s.GetRequiredService<SwarmHolder>(), s.GetRequiredService<PeerFinder>(), s.GetRequiredService<ExecutionNetwork>(),
             settings.Network.Advertise));
         services.AddSingleton(static s => new SiloHealth(s));
-        services.AddSingleton<FetchReports>();
-        services.AddSingleton<VerifierFigures>();
+        services.AddSingleton<FetchReporter>();
+        services.AddSingleton<VerifierStats>();
         services.AddSingleton<Verifier>();
-        services.AddSingleton<StoreWriterFigures>();
+        services.AddSingleton<StoreWriterStats>();
         services.AddSingleton<StoreWriter>();
         services.AddSingleton<IStoreQueue>(s => s.GetRequiredService<StoreWriter>());
         services.AddSingleton<PeerEpochs>();
-        services.AddSingleton<MachineClock>();
-        services.AddSingleton<CertificateBook>();
-        services.AddSingleton(static s => new HttpOutlet(
-            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<CertificateBook>()));
+        services.AddSingleton<ClockSkewMonitor>();
+        services.AddSingleton<CertificateExpiryTracker>();
+        services.AddSingleton(static s => new OutboundHttpHandler(
+            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<CertificateExpiryTracker>()));
         services.AddSingleton(s => new JsonRpcClient(
             s.GetRequiredService<TimeProvider>(), settings.Keys,
-            new DatedAnswers(s.GetRequiredService<MachineClock>(), s.GetRequiredService<HttpOutlet>())));
-        services.AddSingleton<ITransport, Endpoints>();
+            new DateHeaderHandler(s.GetRequiredService<ClockSkewMonitor>(), s.GetRequiredService<OutboundHttpHandler>())));
+        services.AddSingleton<ITransport, RpcEndpointTransport>();
         services.AddSingleton<ITransport>(s => s.GetRequiredService<ExecutionNetwork>());
         services.AddSingleton<PeerLinks>();
         services.AddSingleton<IPeerLinks>(s => s.GetRequiredService<PeerLinks>());
-        services.AddSingleton<IAsker>(s => s.GetRequiredService<PeerLinks>());
-        services.AddSingleton<NewestBlocks>();
+        services.AddSingleton<IPeerRequestSender>(s => s.GetRequiredService<PeerLinks>());
+        services.AddSingleton<RecentPayloadCache>();
         services.AddSingleton<INodeLinks, NodeLinks>();
-        services.AddSingleton<ChainNews>();
-        services.AddSingleton<INodeHomes, NodeHomes>();
+        services.AddSingleton<SyncTargetWatcher>();
+        services.AddSingleton<INodePlacement, NodePlacement>();
         services.AddSingleton(s => new ServeProtocol(
             chains, s.GetRequiredService<IOptions<ServeOptions>>(), s.GetRequiredService<TimeProvider>(),
             settings.SharesServeRates ? ActivatorUtilities.CreateInstance<ServeLeases>(s, settings.Serve) : null,
-            ActivatorUtilities.CreateInstance<MissingBlocks>(s)));
-        services.AddSingleton(s => new Webhooks(
-            settings.Webhooks, settings.Keys, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<Webhooks>>(),
-            s.GetRequiredService<HttpOutlet>()));
-        services.AddSingleton<IIncidentOutlet>(s => s.GetRequiredService<Webhooks>());
+            ActivatorUtilities.CreateInstance<OnDemandBlockFetcher>(s)));
+        services.AddSingleton(s => new WebhookNotifier(
+            settings.Webhooks, settings.Keys, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<WebhookNotifier>>(),
+            s.GetRequiredService<OutboundHttpHandler>()));
+        services.AddSingleton<IIncidentNotifier>(s => s.GetRequiredService<WebhookNotifier>());
         services.AddSingleton<IPairLink>(s => new PairLink(
-            () => settings.Pair, s.GetRequiredService<HttpOutlet>(), s.GetRequiredService<TimeProvider>()));
+            () => settings.Pair, s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
 
         // Hosted services stop in reverse: first the swarm, then the grains. What they handed over becomes durable last.
         services.AddHostedService(s => s.GetRequiredService<StoreWriter>());
         services.AddHostedService(s => s.GetRequiredService<Verifier>());
         if (settings.Cluster is not null) services.AddHostedService<WarmUp>();
         if (settings is { Cluster: not null, Database: { } database })
-            services.AddHostedService(s => ActivatorUtilities.CreateInstance<DatabaseClock>(s, database));
-        services.AddHostedService(s => s.GetRequiredService<Webhooks>());
+            services.AddHostedService(s => ActivatorUtilities.CreateInstance<DatabaseClockPoller>(s, database));
+        services.AddHostedService(s => s.GetRequiredService<WebhookNotifier>());
         addOrleans(builder, settings);
-        services.AddHostedService(s => s.GetRequiredService<SourceWatch>());
+        services.AddHostedService(s => s.GetRequiredService<HeadSourcePoller>());
         services.AddHostedService<SwarmService>();
-        services.AddSingleton<StoreWatch>();
-        services.AddHostedService(s => s.GetRequiredService<StoreWatch>());
-        services.AddHostedService<FleetWatch>();
+        services.AddSingleton<StoreMonitor>();
+        services.AddHostedService(s => s.GetRequiredService<StoreMonitor>());
+        services.AddHostedService<HealthMonitorService>();
         services.AddHostedService<SiloMetrics>();
         return builder;
     }
 
-    private static AccessList MakeAccessList(IServiceProvider services)
+    private static AccessList CreateAccessList(IServiceProvider services)
     {
         SiloSettings settings = services.GetRequiredService<SiloSettings>();
         AccessList access = new(services.GetRequiredService<TimeProvider>(), log: services.GetRequiredService<ILogger<AccessList>>());

@@ -1,10 +1,10 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Hosting;
 using OpSync.Contracts.Storing;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Serving;
 using OpSync.Silo.Storing;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Hosting;
 
@@ -13,8 +13,8 @@ internal sealed class SiloMetrics : IHostedService, IDisposable
 {
     private readonly Meter _meter = new("OpSync.Silo");
 
-    public SiloMetrics(IByteBudget budget, StoreWriterFigures writer, ServeProtocol serve, FetchReports reports,
-        StoreWatch stores)
+    public SiloMetrics(IByteBudget budget, StoreWriterStats writer, ServeProtocol serve, FetchReporter reports,
+        StoreMonitor stores)
     {
         _meter.CreateObservableGauge("opsync.silo.budget.used", () => budget.Used, "By", "Payloads in memory: read, in quarantine, or waiting for the store.");
         _meter.CreateObservableGauge("opsync.silo.budget.capacity", () => budget.Capacity, "By", "Most bytes of payloads in memory.");

@@ -32,7 +32,7 @@ internal static class SiloOrleans
         Add(builder, settings, silo =>
         {
             if (settings.Cluster is { } cluster) Join(silo, cluster, DatabaseOf(settings).Source);
-            else BeAlone(silo);
+            else UseStandalone(silo);
             AddReminders(silo, settings);
         });
     }
@@ -57,7 +57,7 @@ internal static class SiloOrleans
             // Otherwise these exceptions lose their type between silos, and our catch clauses miss them.
             silo.Configure<ExceptionSerializationOptions>(static o => o.SupportedNamespacePrefixes.UnionWith(["OpSync.", "Npgsql"]));
         });
-        builder.Services.AddHostedService<MembershipWatch>();
+        builder.Services.AddHostedService<MembershipMonitor>();
 
         // Orleans plans by the time of day when to end idle grains. After that was set back, it would refuse to activate any.
         foreach (string area in (string[])[TimeProviderNames.ActivationManagement, TimeProviderNames.Messaging])
@@ -81,9 +81,9 @@ internal static class SiloOrleans
     }
 
     /// <summary>A cluster of one that opens no port: its address is only a name.</summary>
-    private static void BeAlone(ISiloBuilder silo)
+    private static void UseStandalone(ISiloBuilder silo)
     {
         silo.UseLocalhostClustering(siloPort: 1, gatewayPort: 0, serviceId: "opsync", clusterId: "opsync");
-        DeafListener.Replace(silo.Services);
+        NullConnectionListener.Replace(silo.Services);
     }
 }

@@ -1,17 +1,18 @@
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Heads;
+using OpSync.Silo.Http;
+using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
 using OpSync.Silo.Storing;
-using OpSync.Silo.Watching;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
 
@@ -20,7 +21,7 @@ namespace OpSync.Silo.Hosting;
 /// <summary>Everything a silo needs to know. The composition root of the process fills it; nothing below reads configuration.</summary>
 public sealed record SiloSettings
 {
-    private volatile SiloSettings? _now;   // what was taken since
+    private volatile SiloSettings? _reloaded;   // what was taken since
 
     /// <summary>Chains with their open stores. The caller closes the stores after the silo has stopped.</summary>
     public required IReadOnlyList<ServedChain> Chains { get; init; }
@@ -52,10 +53,10 @@ public sealed record SiloSettings
     public int WindowBlocksMax { get; init; } = WindowShares.BlocksDefault;
 
     /// <summary>Limits for each peer that is asked.</summary>
-    public PeerPolicyOptions Peers { get => _now?.Peers ?? field; init; } = new();
+    public PeerPolicyOptions Peers { get => _reloaded?.Peers ?? field; init; } = new();
 
     /// <summary>Limits for each RPC endpoint that is asked.</summary>
-    public EndpointPolicyOptions Endpoints { get => _now?.Endpoints ?? field; init; } = new();
+    public RpcEndpointLimits Endpoints { get => _reloaded?.Endpoints ?? field; init; } = new();
 
     /// <summary>Headers for endpoints, sources, L1 and nodes that want a key there.</summary>
     public ServerHeaders Keys { get; init; } = ServerHeaders.None;
@@ -83,7 +84,7 @@ public sealed record SiloSettings
     public bool AllowOnly { get; init; }
 
     /// <summary>Limits for what all silos keep out together.</summary>
-    public AccessOptions Access { get; init; } = new();
+    public BlocklistOptions Access { get; init; } = new();
 
     /// <summary>True if other silos serve the same peers, as in a cluster. Then each peer has one bucket for all silos, and not
     /// one at each.</summary>
@@ -93,21 +94,21 @@ public sealed record SiloSettings
     public GossipsubOptions Gossip { get; init; } = new();
 
     /// <summary>How often trusted sources and L1 endpoints are asked.</summary>
-    public SourceWatchOptions Sources { get; init; } = new();
+    public HeadSourcePollerOptions Sources { get; init; } = new();
 
     /// <summary>Who hears of incidents over HTTP.</summary>
     public WebhookSettings Webhooks { get; init; } = new();
 
     /// <summary>The second service for the same fleet; null for none.</summary>
-    public PairSettings? Pair { get => _now?.Pair ?? field; init; }
+    public PairSettings? Pair { get => _reloaded?.Pair ?? field; init; }
 
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
 
     /// <summary>Goes on with other rates towards peers and endpoints, and with another way to the second service.</summary>
-    public void Take(SiloSettings now)
+    public void Reload(SiloSettings updated)
     {
-        _now = now;
-        Serve.Take(now.Serve);
+        _reloaded = updated;
+        Serve.Reload(updated.Serve);
     }
 }

@@ -2,15 +2,15 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Hosting;
 
@@ -26,10 +26,10 @@ namespace OpSync.Silo.Hosting;
 /// </code>
 /// </remarks>
 internal sealed class SwarmService(
-    SiloSettings settings, SwarmHolder holder, AccessList access, ClusterAccess clusterAccess, PeerLinks links, Asker asker,
-    Verifier verifier, FetchReports reports, IByteBudget budget,
-    ServeProtocol serve, ChainRegistry chains, SwarmNews news, BlockGossip gossip, ExecutionNetwork executionNetwork,
-    PeerFinder finder, ChainPokes pokes, IGrainFactory grains,
+    SiloSettings settings, SwarmHolder holder, AccessList access, BlocklistSync blocklistSync, PeerLinks links, PeerRequestSender sender,
+    Verifier verifier, FetchReporter reports, IByteBudget budget,
+    ServeProtocol serve, ChainRegistry chains, SwarmEventDispatcher events, BlockGossip gossip, ExecutionNetwork executionNetwork,
+    PeerFinder finder, ChainWakeUpService wakeUp, IGrainFactory grains,
     TimeProvider time, ILogger<SwarmService> log) : IHostedService
 {
     /// <summary>Banned peers whose grains are woken at the same time.</summary>
@@ -39,11 +39,11 @@ internal sealed class SwarmService(
     private static readonly TimeSpan StartWait = TimeSpan.FromSeconds(10);
 
     /// <summary>Longest wait for answers at the stop, also for those of another peer if the first gave nothing.</summary>
-    private static readonly TimeSpan ArrivalMax = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The wait for answers is over when no request has been open for this long. It is longer than the half second for
     /// which a range rests a peer that could not be asked: that peer may be the only one to ask.</summary>
-    private static readonly TimeSpan ArrivedAfter = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan DrainQuietPeriod = TimeSpan.FromMilliseconds(700);
 
     /// <summary>Longest wait at the stop for the delivery of reports.</summary>
     private static readonly TimeSpan StopWait = TimeSpan.FromSeconds(2);
@@ -56,24 +56,24 @@ internal sealed class SwarmService(
     private static readonly TimeSpan SettledAfter = TimeSpan.FromMilliseconds(150);
 
     /// <summary>Pause between two looks at the open requests and the accounted bytes.</summary>
-    private static readonly TimeSpan SettleStep = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await JoinAsync(cancellationToken).ConfigureAwait(false);
-        news.Add(links);
-        Swarm swarm = new(new SwarmOptions(), settings.Identity, log, time, news, access);
+        events.Add(links);
+        Swarm swarm = new(new SwarmOptions(), settings.Identity, log, time, events, access);
         serve.Register(swarm);
         gossip.Begin(swarm);
         if (settings.Network.ServesClients) executionNetwork.Open(swarm);
         Multiaddr? own = settings.Network.ClientListen;
         foreach (Multiaddr address in settings.Listen)
-            await swarm.ListenAsync(address, takesGuests: own is null, cancellationToken).ConfigureAwait(false);
+            await swarm.ListenAsync(address, isPortShared: own is null, cancellationToken).ConfigureAwait(false);
         if (own is not null) await swarm.ListenAsync(own, cancellationToken).ConfigureAwait(false);
-        else executionNetwork.Tell(swarm.GuestAddress?.Port ?? 0);
+        else executionNetwork.AdvertisePort(swarm.SharedProtocolAddress?.Port ?? 0);
         holder.Set(swarm);
-        clusterAccess.Begin();
-        pokes.Begin();
+        blocklistSync.Begin();
+        wakeUp.Begin();
         finder.Begin(swarm);
     }
 
@@ -82,12 +82,12 @@ internal sealed class SwarmService(
     /// before anybody can connect.</summary>
     private async Task JoinAsync(CancellationToken cancellationToken)
     {
-        await clusterAccess.TryRefreshAsync(cancellationToken).ConfigureAwait(false);
+        await blocklistSync.TryRefreshAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             foreach (ulong chain in chains.ChainIds)
             {
-                await pokes.JoinAsync(chain).WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
+                await wakeUp.JoinAsync(chain).WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
                 ChainReport report = await grains.GetChain(chain).GetReport().WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
                 foreach (string[] some in report.BannedPeerIds.Chunk(RestoredAtOnce))
                 {
@@ -96,7 +96,7 @@ internal sealed class SwarmService(
                 }
             }
         }
-        catch (Exception e) when (Outage.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             // If a ban cannot be read now, the silo starts all the same. The ban is in force as soon as its peer is asked.
             Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);
@@ -109,36 +109,36 @@ internal sealed class SwarmService(
         await finder.DisposeAsync().ConfigureAwait(false);
         await gossip.DisposeAsync().ConfigureAwait(false);
         links.Close();
-        await ArriveAsync(cancellationToken).ConfigureAwait(false);
+        await DrainRequestsAsync(cancellationToken).ConfigureAwait(false);
         links.Stop();
 
         // The requests end now. Tell the grains how each of them ended.
-        await WithinAsync(TellAsync(), StopWait, cancellationToken).ConfigureAwait(false);
+        await WithinAsync(FlushReportsAsync(), StopWait, cancellationToken).ConfigureAwait(false);
         await SettleAsync(cancellationToken).ConfigureAwait(false);
         await executionNetwork.DisposeAsync().ConfigureAwait(false);
-        await clusterAccess.StopAsync().ConfigureAwait(false);
+        await blocklistSync.StopAsync().ConfigureAwait(false);
         if (holder.IsReady) await holder.Value.DisposeAsync().AsTask().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Waits for the open requests, and for those that go to another peer because the first failed. Without their
     /// blocks, nothing below them can be linked.</summary>
-    private async Task ArriveAsync(CancellationToken cancellationToken)
+    private async Task DrainRequestsAsync(CancellationToken cancellationToken)
     {
-        long begun = time.GetTimestamp(), moved = begun;
-        (int Open, long Used) last = (asker.Open, budget.Used);
-        while (last != (0, 0) && (last.Open > 0 || time.GetElapsedTime(moved) < ArrivedAfter) && time.GetElapsedTime(begun) < ArrivalMax
+        long started = time.GetTimestamp(), changedAt = started;
+        (int Open, long Used) last = (sender.Open, budget.Used);
+        while (last != (0, 0) && (last.Open > 0 || time.GetElapsedTime(changedAt) < DrainQuietPeriod) && time.GetElapsedTime(started) < DrainTimeout
             && !cancellationToken.IsCancellationRequested)
         {
-            await Task.Delay(SettleStep, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if ((asker.Open, budget.Used) is var now && now == last) continue;
+            await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if ((sender.Open, budget.Used) is var now && now == last) continue;
             last = now;
-            moved = time.GetTimestamp();
+            changedAt = time.GetTimestamp();
         }
     }
 
-    private async Task TellAsync()
+    private async Task FlushReportsAsync()
     {
-        await asker.StopAsync().ConfigureAwait(false);
+        await sender.StopAsync().ConfigureAwait(false);
         await verifier.DrainAsync().ConfigureAwait(false);
         await reports.DrainAsync().ConfigureAwait(false);
     }
@@ -147,13 +147,13 @@ internal sealed class SwarmService(
     /// and with the store writer. Blocks that remain cannot be linked.</summary>
     private async Task SettleAsync(CancellationToken cancellationToken)
     {
-        long begun = time.GetTimestamp(), moved = begun, used = budget.Used;
-        while (used > 0 && time.GetElapsedTime(moved) < SettledAfter && time.GetElapsedTime(begun) < SettleMax && !cancellationToken.IsCancellationRequested)
+        long started = time.GetTimestamp(), changedAt = started, used = budget.Used;
+        while (used > 0 && time.GetElapsedTime(changedAt) < SettledAfter && time.GetElapsedTime(started) < SettleMax && !cancellationToken.IsCancellationRequested)
         {
-            await Task.Delay(SettleStep, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (budget.Used == used) continue;
             used = budget.Used;
-            moved = time.GetTimestamp();
+            changedAt = time.GetTimestamp();
         }
     }
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using OpSync.Codec.OpStack;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Silo.Chains;
 using OpSync.Sync.Storing;
 
@@ -27,18 +27,18 @@ internal sealed class WarmUp(ChainRegistry chains, TimeProvider time) : IHostedS
     {
         ThreadPool.GetMinThreads(out int workers, out int ports);
         ThreadPool.SetMinThreads(Math.Max(workers, ThreadsMin), ports);
-        using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using CancellationTokenSource cancel = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            await Task.WhenAll(chains.Chains.Select(c => Task.Run(() => ReadAsync(c, enough.Token), enough.Token)))
+            await Task.WhenAll(chains.Chains.Select(c => Task.Run(() => ReadAsync(c, cancel.Token), cancel.Token)))
                 .WaitAsync(TimeMax, time, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (Outage.Is(e))
+        catch (Exception e) when (TransientErrors.IsTransient(e))
         {
             // It joins cold. Whether the store answers is for the probes to tell.
         }
 
-        await enough.CancelAsync().ConfigureAwait(false);
+        await cancel.CancelAsync().ConfigureAwait(false);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -47,9 +47,9 @@ internal sealed class WarmUp(ChainRegistry chains, TimeProvider time) : IHostedS
     {
         if (await chain.Store.GetHeadAsync(TrustRank.Signed, cancellationToken).ConfigureAwait(false) is not { } head) return;
         PayloadResponseReader reader = new(chain.Spec);
-        BlockRange newest = new(head.Number - Math.Min(head.Number, BlocksMax - 1), head.Number);
+        BlockRange latest = new(head.Number - Math.Min(head.Number, BlocksMax - 1), head.Number);
         foreach (StoredBlock block in await chain.Store.ReadAsync(
-            newest, TrustRank.Signed, BlocksMax, BytesMax, cancellationToken).ConfigureAwait(false))
+            latest, TrustRank.Signed, BlocksMax, BytesMax, cancellationToken).ConfigureAwait(false))
         {
             reader.Read(block.Wire.Span, block.Number, out _);
         }

@@ -2,7 +2,7 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Http;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 
@@ -11,41 +11,41 @@ namespace OpSync.Silo.Nodes;
 /// <summary>Calls the Engine API of an execution client.</summary>
 internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc, chain)
 {
-    public override async Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync(string client)
+    public override async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client)
     {
-        (BlockId? newest, NodeAnswer? trouble) = await BlockAsync("latest").ConfigureAwait(false);
-        if (newest is not { } head) return (null, trouble);
+        (BlockId? latest, NodeRpcResponse? failure) = await BlockAsync("latest").ConfigureAwait(false);
+        if (latest is not { } head) return (null, failure);
 
         // Before a client was told these, it answers with an error, or with nothing.
         (BlockId? safe, _) = await BlockAsync("safe").ConfigureAwait(false);
         (BlockId? finalized, _) = await BlockAsync("finalized").ConfigureAwait(false);
-        (JsonElement syncing, trouble) = await Rpc.CallAsync("eth_syncing", "[]").ConfigureAwait(false);
-        if (trouble?.Status is NodeStatusCode.Late or NodeStatusCode.Unreachable) return (null, trouble);
+        (JsonElement syncing, failure) = await Rpc.CallAsync("eth_syncing", "[]").ConfigureAwait(false);
+        if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable) return (null, failure);
         return (new NodeHeads(head, Known(safe), Known(finalized), ProgressOf(syncing), client), null);
     }
 
-    public override PayloadForm FormOf(StoredBlock block) => PayloadForm.Engine;
+    public override PayloadForm FormatFor(StoredBlock block) => PayloadForm.Engine;
 
-    public override async Task<NodeAnswer> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
+    public override async Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
     {
         long began = Rpc.Time.GetTimestamp();
-        (JsonElement result, NodeAnswer? trouble) = await Rpc.WorkAsync(body, JsonValueKind.Object).ConfigureAwait(false);
-        return trouble ?? ReadStatus(result) with { Worked = Rpc.Time.GetElapsedTime(began) };
+        (JsonElement result, NodeRpcResponse? failure) = await Rpc.WorkAsync(body, JsonValueKind.Object).ConfigureAwait(false);
+        return failure ?? ReadStatus(result) with { ExecutionTime = Rpc.Time.GetElapsedTime(began) };
     }
 
     /// <summary>Names its heads.</summary>
-    public async Task<NodeReply> ChooseAsync(NodeStep.Choose heads)
+    public async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose heads)
     {
         string parameters = $"[{{\"headBlockHash\":\"{heads.Head.Hash}\",\"safeBlockHash\":\"{heads.Safe?.Hash ?? default}\","
             + $"\"finalizedBlockHash\":\"{heads.Finalized?.Hash ?? default}\"}},null]";
-        (JsonElement result, NodeAnswer? trouble) = await Rpc.WorkAsync(
+        (JsonElement result, NodeRpcResponse? failure) = await Rpc.WorkAsync(
             "engine_forkchoiceUpdatedV3", parameters, JsonValueKind.Object).ConfigureAwait(false);
-        if (trouble is not null)
-            return trouble.Status is NodeStatusCode.BadHeads or NodeStatusCode.TooDeep
-                ? new NodeReply.Chosen(trouble) : new NodeReply.Failed(trouble);
-        return new NodeReply.Chosen(
+        if (failure is not null)
+            return failure.Status is NodeStatusCode.BadHeads or NodeStatusCode.TooDeep
+                ? new NodeStepResult.Chosen(failure) : new NodeStepResult.Failed(failure);
+        return new NodeStepResult.Chosen(
             result.TryGetProperty("payloadStatus", out JsonElement status) ? ReadStatus(status)
-                : new NodeAnswer(NodeStatusCode.Failed, "its answer has no payloadStatus"));
+                : new NodeRpcResponse(NodeStatusCode.Failed, "its answer has no payloadStatus"));
     }
 
     /// <summary>How far a client is that fetches blocks by itself, by its answer to <c>eth_syncing</c>; null if it does
@@ -67,26 +67,26 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
 
     private static BlockId? Known(BlockId? block) => block is { Hash: var hash } && hash != default ? block : null;
 
-    protected override async Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which)
+    protected override async Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which)
     {
-        (JsonElement block, NodeAnswer? trouble) = await Rpc.CallAsync(
+        (JsonElement block, NodeRpcResponse? failure) = await Rpc.CallAsync(
             "eth_getBlockByNumber", $"[\"{which}\",false]").ConfigureAwait(false);
-        if (trouble is not null) return (null, trouble);
+        if (failure is not null) return (null, failure);
         return HexJson.TryReadBlockId(block, out BlockId id)
-            ? (id, null) : (null, new NodeAnswer(NodeStatusCode.Failed, "its block has no number or no hash"));
+            ? (id, null) : (null, new NodeRpcResponse(NodeStatusCode.Failed, "its block has no number or no hash"));
     }
 
-    private static NodeAnswer ReadStatus(JsonElement status)
+    private static NodeRpcResponse ReadStatus(JsonElement status)
     {
-        string why = status.Member("validationError").Text() is { } error
-            ? new CallProblem("", error).ShortWords : "it gives no reason";
+        string reason = status.Member("validationError").Text() is { } error
+            ? new CallProblem("", error).ShortRemoteMessage : "it gives no reason";
         return status.Member("status").Text() switch
         {
-            "VALID" => new NodeAnswer(NodeStatusCode.Valid),
-            "SYNCING" => new NodeAnswer(NodeStatusCode.Syncing),
-            "ACCEPTED" => new NodeAnswer(NodeStatusCode.Accepted),
-            "INVALID" or "INVALID_BLOCK_HASH" => new NodeAnswer(NodeStatusCode.Invalid, why),
-            _ => new NodeAnswer(NodeStatusCode.Failed, "its answer has no status that is known"),
+            "VALID" => new NodeRpcResponse(NodeStatusCode.Valid),
+            "SYNCING" => new NodeRpcResponse(NodeStatusCode.Syncing),
+            "ACCEPTED" => new NodeRpcResponse(NodeStatusCode.Accepted),
+            "INVALID" or "INVALID_BLOCK_HASH" => new NodeRpcResponse(NodeStatusCode.Invalid, reason),
+            _ => new NodeRpcResponse(NodeStatusCode.Failed, "its answer has no status that is known"),
         };
     }
 }

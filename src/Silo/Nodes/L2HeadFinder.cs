@@ -31,16 +31,16 @@ internal sealed class L2HeadFinder(
     private const ulong WindowsSynced = 14;
 
     /// <summary>Finds the heads.</summary>
-    /// <param name="newest">The client's newest block.</param>
+    /// <param name="latest">The client's newest block.</param>
     /// <param name="safe">Its safe block; its finalized one if it has none.</param>
     /// <param name="finalized">Its finalized block; genesis if it has none.</param>
     /// <param name="skipsChecks">True to go from the highest supported block straight to the safe head.</param>
-    /// <returns><see cref="NodeReply.Found"/>; null if L1 does not answer; or why there are none.</returns>
-    public async Task<NodeReply?> FindAsync(L2BlockRef newest, L2BlockRef safe, L2BlockRef finalized, bool skipsChecks)
+    /// <returns><see cref="NodeStepResult.Found"/>; null if L1 does not answer; or why there are none.</returns>
+    public async Task<NodeStepResult?> FindAsync(L2BlockRef latest, L2BlockRef safe, L2BlockRef finalized, bool skipsChecks)
     {
-        if (HasSynced(newest, safe, finalized) || newest.Id.Number < finalized.Id.Number || newest.Id.Number < safe.Id.Number)
-            return new NodeReply.Found(new NodeHeads(newest.Id, newest.Id, newest.Id));
-        L2BlockRef at = newest;
+        if (HasSynced(latest, safe, finalized) || latest.Id.Number < finalized.Id.Number || latest.Id.Number < safe.Id.Number)
+            return new NodeStepResult.Found(new NodeHeads(latest.Id, latest.Id, latest.Id));
+        L2BlockRef at = latest;
         L2BlockRef? top = null, canonical = null;   // the unsafe head, and the highest block below which all is canonical
         L1BlockRef? l1 = null;
         while (true)
@@ -51,8 +51,8 @@ internal sealed class L2HeadFinder(
             if (l1?.Id != origin)
             {
                 Hash32? known = l1?.ParentHash == origin.Hash ? origin.Hash : null;
-                (bool isAnswered, L1BlockRef? found) = await findL1(origin.Number, known).ConfigureAwait(false);
-                if (!isAnswered) return null;
+                (bool responded, L1BlockRef? found) = await findL1(origin.Number, known).ConfigureAwait(false);
+                if (!responded) return null;
                 (l1, isL1Ahead) = (found, found is null);
             }
 
@@ -61,7 +61,7 @@ internal sealed class L2HeadFinder(
             if (top is null)
             {
                 top = at;
-                if (origin.Number + (WindowsLostMax * chain.SequencingWindow) < OriginOf(newest))
+                if (origin.Number + (WindowsLostMax * chain.SequencingWindow) < OriginOf(latest))
                     return Impossible(
                         $"L1 has left more than {WindowsLostMax} sequencing windows of its blocks. Is l1 the right network?");
             }
@@ -81,23 +81,23 @@ internal sealed class L2HeadFinder(
 
             BlockId below = new(at.Id.Number - 1, at.ParentHash);
             if (await findL2(below).ConfigureAwait(false) is not { } parent)
-                return new NodeReply.Failed(new NodeAnswer(NodeStatusCode.Failed, $"it does not give its block {below.Number}"));
+                return new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Failed, $"it does not give its block {below.Number}"));
             if (FindBreak(at, parent, isCanonical ? l1 : null) is { } wrong) return Impossible(wrong);
             if (isNextSafe) return Found(parent);
             at = parent;
         }
 
-        NodeReply.Found Found(L2BlockRef safeHead) => new(new NodeHeads((top ?? safeHead).Id, safeHead.Id, finalized.Id));
+        NodeStepResult.Found Found(L2BlockRef safeHead) => new(new NodeHeads((top ?? safeHead).Id, safeHead.Id, finalized.Id));
     }
 
     private static ulong OriginOf(in L2BlockRef block) => block.L1Origin?.Number ?? 0;
 
     /// <summary>The blocks cannot be of one chain with this L1.</summary>
-    private static NodeReply.Failed Impossible(string text) => new(new NodeAnswer(NodeStatusCode.OtherChain, text));
+    private static NodeStepResult.Failed Impossible(string text) => new(new NodeRpcResponse(NodeStatusCode.ChainMismatch, text));
 
-    private bool HasSynced(in L2BlockRef newest, in L2BlockRef safe, in L2BlockRef finalized) =>
-        finalized.Id == chain.Genesis && safe.Id == chain.Genesis && newest.Id.Number > chain.Genesis.Number
-        && OriginOf(newest) > chain.L1Genesis.Number + (WindowsSynced * chain.SequencingWindow);
+    private bool HasSynced(in L2BlockRef latest, in L2BlockRef safe, in L2BlockRef finalized) =>
+        finalized.Id == chain.Genesis && safe.Id == chain.Genesis && latest.Id.Number > chain.Genesis.Number
+        && OriginOf(latest) > chain.L1Genesis.Number + (WindowsSynced * chain.SequencingWindow);
 
     /// <summary>Why a block cannot be where it is, or null.</summary>
     private string? FindFault(in L2BlockRef at, L1BlockRef? l1, in L2BlockRef finalized)

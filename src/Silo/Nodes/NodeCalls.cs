@@ -13,21 +13,21 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
 
     protected ChainSpec Chain { get; } = chain;
 
-    /// <inheritdoc cref="INodeCalls.LookAsync"/>
+    /// <inheritdoc cref="INodeCalls.GetHeadsAsync"/>
     /// <param name="client">Its program.</param>
-    public abstract Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync(string client);
+    public abstract Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client);
 
     /// <inheritdoc cref="INodeCalls.BlockAsync"/>
-    public Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong? number) =>
+    public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) =>
         BlockAsync(number is null ? "latest" : string.Create(CultureInfo.InvariantCulture, $"0x{number:x}"));
 
     /// <summary>The call that hands a block over.</summary>
-    public abstract PayloadForm FormOf(StoredBlock block);
+    public abstract PayloadForm FormatFor(StoredBlock block);
 
     /// <summary>Hands a block over.</summary>
     /// <param name="body">The call, as <see cref="PayloadCall"/> writes it.</param>
-    public abstract Task<NodeAnswer> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body);
+    public abstract Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body);
 
     /// <summary>Its block of a height in hex, or of a tag.</summary>
-    protected abstract Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which);
+    protected abstract Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which);
 }

@@ -1,6 +1,6 @@
 using System.Net;
 using OpSync.Contracts.Nodes;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Nodes;
 

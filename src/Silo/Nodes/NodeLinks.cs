@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Http;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
 
@@ -11,20 +11,20 @@ namespace OpSync.Silo.Nodes;
 
 /// <summary>Does for nodes what their grains decide: asks for heads, hands blocks over, chooses heads.</summary>
 internal sealed class NodeLinks(
-    JsonRpcClient client, ChainRegistry chains, NewestBlocks newest, TimeProvider time, ILogger<NodeLinks> log) : INodeLinks
+    JsonRpcClient client, ChainRegistry chains, RecentPayloadCache payloads, TimeProvider time, ILogger<NodeLinks> log) : INodeLinks
 {
-    private readonly NodePrograms _contact = new(time);
+    private readonly NodeSoftwareDetector _software = new(time);
 
-    private readonly NodeServers _servers = new();
+    private readonly NodeEndpointResolver _servers = new();
 
-    private readonly EarlyBlocks _early = Listen(newest);
+    private readonly EarlyPayloadDelivery _early = Listen(payloads);
 
     /// <summary>op-nodes that know no envelope.</summary>
-    private readonly ConcurrentDictionary<Uri, bool> _old = new();
+    private readonly ConcurrentDictionary<Uri, bool> _preEnvelope = new();
 
     public bool HasL1(ulong chainId) => chains.Get(chainId).Following.L1 is not null;
 
-    public async Task<NodeTip?> FindTipAsync(
+    public async Task<NodeSyncTarget?> FindTipAsync(
         ulong chainId, BlockId? top, BlockId? safe, BlockId? finalized, CancellationToken cancellationToken)
     {
         ServedChain chain = chains.Get(chainId);
@@ -33,7 +33,7 @@ internal sealed class NodeLinks(
             ? await StepsOf(chain, cancellationToken).FindTipAsync(found, safe, finalized).ConfigureAwait(false) : null;
     }
 
-    public Task<NodeTip?> FindTipAsync(ulong chainId, NodeTip tip, ulong height, CancellationToken cancellationToken) =>
+    public Task<NodeSyncTarget?> FindTipAsync(ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken) =>
         StepsOf(chains.Get(chainId), cancellationToken).FindTipAsync(tip, height);
 
     public IDisposable ExpectBlock(NodeAddress node, BlockId taken, CancellationToken cancellationToken)
@@ -43,25 +43,25 @@ internal sealed class NodeLinks(
             node.Url, taken.Hash, b => calls.PushAsync(b.Block, b.WriteCall(PayloadForm.Engine)), cancellationToken);
     }
 
-    public Task<NodeReply> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken) =>
-        Task.Run(() => CarryOutAsync(node, step, cancellationToken), cancellationToken);   // out of the grain's turn
+    public Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken) =>
+        Task.Run(() => ExecuteAsync(node, step, cancellationToken), cancellationToken);   // out of the grain's turn
 
-    private async Task<NodeReply> CarryOutAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken)
+    private async Task<NodeStepResult> ExecuteAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken)
     {
         ServedChain chain = chains.Get(node.ChainId);
         NodeRpc rpc = new(client, node, time, cancellationToken);
         NodeCalls calls = node.Kind == NodeKind.Engine
-            ? new EngineCalls(rpc, chain.Spec) : new OpNodeCalls(rpc, chain.Spec, node.Url, _old);
+            ? new EngineCalls(rpc, chain.Spec) : new OpNodeCalls(rpc, chain.Spec, node.Url, _preEnvelope);
         try
         {
-            NodeReply reply = await (step is NodeStep.FindHeads find
-                ? HeadWalk.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
+            NodeStepResult reply = await (step is NodeStep.FindHeads find
+                ? L2HeadFinderRunner.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
                 : StepsOf(chain, cancellationToken).DoAsync(
-                    step, new Visit(this, newest, node, chain, rpc, calls, cancellationToken))).ConfigureAwait(false);
-            if (reply is NodeReply.Failed)
+                    step, new StepCalls(this, payloads, node, chain, rpc, calls, cancellationToken))).ConfigureAwait(false);
+            if (reply is NodeStepResult.Failed)
             {
-                _contact.Forget(node);
-                _servers.Forget(node.Url);
+                _software.Invalidate(node);
+                _servers.Invalidate(node.Url);
             }
 
             return rpc.FailedCalls == 0 ? reply : reply with { FailedCalls = rpc.FailedCalls };
@@ -69,68 +69,68 @@ internal sealed class NodeLinks(
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
             // Not the node's fault.
-            newest.Clear();
-            Log.HandOverFailed(log, e);
-            return new NodeReply.Failed(
-                new NodeAnswer(NodeStatusCode.NotReady, $"OpSync cannot read its own store: {e.Message}"));
+            payloads.Clear();
+            Log.BlockHandlingFailed(log, e);
+            return new NodeStepResult.Failed(
+                new NodeRpcResponse(NodeStatusCode.NotReady, $"OpSync cannot read its own store: {e.Message}"));
         }
     }
 
-    private NodeSteps StepsOf(ServedChain chain, CancellationToken cancellationToken) =>
-        new(new StoredView(chain, newest, cancellationToken));
+    private NodeStepExecutor StepsOf(ServedChain chain, CancellationToken cancellationToken) =>
+        new(new StoredView(chain, payloads, cancellationToken));
 
-    private static EarlyBlocks Listen(NewestBlocks newest)
+    private static EarlyPayloadDelivery Listen(RecentPayloadCache payloads)
     {
-        EarlyBlocks early = new();
-        newest.Heard += early.Hear;
+        EarlyPayloadDelivery early = new();
+        payloads.Received += early.OnBlock;
         return early;
     }
 
     /// <summary>The calls of one step, with what the silo knows already: who answers there, and which block it got
     /// early.</summary>
-    private sealed class Visit(
-        NodeLinks links, NewestBlocks newest, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls,
+    private sealed class StepCalls(
+        NodeLinks links, RecentPayloadCache payloads, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls,
         CancellationToken cancellationToken) : INodeCalls
     {
-        private ArrayBufferWriter<byte> _room = new(), _otherRoom = new();
+        private ArrayBufferWriter<byte> _buffer = new(), _spareBuffer = new();
         private ReadOnlyMemory<byte> _following;
 
-        public async Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync()
+        public async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync()
         {
-            (NodeProgram program, NodeAnswer? fault) = await links._contact.FindAsync(
+            (NodeSoftwareInfo software, NodeRpcResponse? fault) = await links._software.FindAsync(
                 node, chain.Spec.Genesis, rpc, calls).ConfigureAwait(false);
             if (fault is not null) return (null, fault);
-            (NodeHeads? heads, NodeAnswer? trouble) = await calls.LookAsync(program.Client).ConfigureAwait(false);
-            if (heads is null) return (null, trouble);
-            NodeServer? server = await links._servers.FindAsync(node.Url, cancellationToken).ConfigureAwait(false);
-            return (heads with { Server = server, Program = program }, null);
+            (NodeHeads? heads, NodeRpcResponse? failure) = await calls.GetHeadsAsync(software.Client).ConfigureAwait(false);
+            if (heads is null) return (null, failure);
+            ResolvedNodeEndpoint? server = await links._servers.FindAsync(node.Url, cancellationToken).ConfigureAwait(false);
+            return (heads with { Server = server, Software = software }, null);
         }
 
-        public Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong? number) => calls.BlockAsync(number);
+        public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) => calls.BlockAsync(number);
 
-        public Task<NodeAnswer> PushAsync(StoredBlock block, StoredBlock? following)
+        public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following)
         {
             ReadOnlyMemory<byte> body = _following.IsEmpty ? Write(block) : _following;
-            Task<NodeAnswer> answering = links._early.Take(node.Url, block.Hash) ?? calls.PushAsync(block, body);
+            Task<NodeRpcResponse> pending = links._early.Take(node.Url, block.Hash) ?? calls.PushAsync(block, body);
             _following = following is null ? default : Write(following);
-            return answering;
+            return pending;
         }
 
-        public Task<NodeReply> DoAsync(NodeStep step) => (step, calls) switch
+        public Task<NodeStepResult> DoAsync(NodeStep step) => (step, calls) switch
         {
-            (NodeStep.Choose heads, EngineCalls engine) => engine.ChooseAsync(heads),
+            (NodeStep.Choose heads, EngineCalls engine) => engine.UpdateForkchoiceAsync(heads),
             (NodeStep.Reset, OpNodeCalls opNode) => opNode.ResetAsync(),
             _ => throw new ArgumentOutOfRangeException(nameof(step), step, "Not for a link."),
         };
 
         private ReadOnlyMemory<byte> Write(StoredBlock block)
         {
-            PayloadForm form = calls.FormOf(block);
-            if (newest.FindCall(block.Hash, form) is { } written) return written;
-            (_room, _otherRoom) = (_otherRoom, _room);   // the call before may still be under way
-            _room.ResetWrittenCount();
-            PayloadCall.Write(_room, chain.Spec, block, form);
-            return _room.WrittenMemory;
+            PayloadForm form = calls.FormatFor(block);
+            if (payloads.FindCall(block.Hash, form) is { } written) return written;
+            (_buffer, _spareBuffer) = (_spareBuffer, _buffer);   // the call before may still be under way
+            _buffer.ResetWrittenCount();
+            PayloadCall.Write(_buffer, chain.Spec, block, form);
+            return _buffer.WrittenMemory;
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using OpSync.Codec.Json;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Http;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 
@@ -12,16 +12,16 @@ namespace OpSync.Silo.Nodes;
 internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider time, CancellationToken cancellationToken)
 {
     /// <summary>A question is answered within this time, whatever else the node does.</summary>
-    private static readonly TimeSpan QuestionMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Work that takes longer than this makes us ask whether the node is still there.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LivenessProbeDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>To give up thousands of blocks for others takes a client minutes: 298 s were seen.</summary>
-    private static readonly TimeSpan WorkMax = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan WorkTimeout = TimeSpan.FromMinutes(30);
 
     /// <summary>Questions without an answer after which nobody is there any more.</summary>
-    private const int SilencesMax = 2;
+    private const int MissedProbesMax = 2;
 
     /// <summary>Clock of the calls.</summary>
     public TimeProvider Time => time;
@@ -37,40 +37,40 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
 
     /// <summary>Asks a question whose parameters are short.</summary>
     /// <returns>The result, or why there is none.</returns>
-    public Task<(JsonElement Result, NodeAnswer? Trouble)> CallAsync(
+    public Task<(JsonElement Result, NodeRpcResponse? Trouble)> CallAsync(
         string method, string parameters, JsonValueKind kind = JsonValueKind.Object) =>
-        SendAsync(Body(method, parameters), kind, QuestionMax, cancellationToken);
+        SendAsync(Body(method, parameters), kind, QueryTimeout, cancellationToken);
 
     /// <summary>Has the node do something whose parameters are short.</summary>
-    public Task<(JsonElement Result, NodeAnswer? Trouble)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
+    public Task<(JsonElement Result, NodeRpcResponse? Trouble)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
         WorkAsync(Body(method, parameters), kind);
 
     /// <summary>Has the node do something, and waits as long as it answers to anything at all: a node that is slow is not asked
     /// again for what it is doing.</summary>
-    public async Task<(JsonElement Result, NodeAnswer? Trouble)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
+    public async Task<(JsonElement Result, NodeRpcResponse? Trouble)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<(JsonElement, NodeAnswer?)> work = SendAsync(body, kind, WorkMax, end.Token);
+        Task<(JsonElement, NodeRpcResponse?)> work = SendAsync(body, kind, WorkTimeout, end.Token);
         Task done = work;
-        int silences = 0;
-        while (silences < SilencesMax)
+        int missedProbes = 0;
+        while (missedProbes < MissedProbesMax)
         {
-            if (silences == 0)
-                await done.WaitAsync(Patience, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (missedProbes == 0)
+                await done.WaitAsync(LivenessProbeDelay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (work.IsCompleted) return await work.ConfigureAwait(false);
-            (_, NodeAnswer? trouble) = await CallAsync("eth_blockNumber", "[]", JsonValueKind.String).ConfigureAwait(false);
-            silences = trouble?.Status is NodeStatusCode.Late or NodeStatusCode.Unreachable ? silences + 1 : 0;
+            (_, NodeRpcResponse? failure) = await CallAsync("eth_blockNumber", "[]", JsonValueKind.String).ConfigureAwait(false);
+            missedProbes = failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable ? missedProbes + 1 : 0;
         }
 
         await end.CancelAsync().ConfigureAwait(false);
         await done.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return (default, new NodeAnswer(NodeStatusCode.Late));
+        return (default, new NodeRpcResponse(NodeStatusCode.Timeout));
     }
 
     private static byte[] Body(string method, string parameters) =>
         Encoding.UTF8.GetBytes(JsonRpcClient.Write(method, parameters));
 
-    private async Task<(JsonElement Result, NodeAnswer? Trouble)> SendAsync(
+    private async Task<(JsonElement Result, NodeRpcResponse? Trouble)> SendAsync(
         ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout, CancellationToken end)
     {
         (string, string)[] headers = node.JwtSecret is { } secret
@@ -83,30 +83,30 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         return (result, problem is null ? null : Explain(problem));
     }
 
-    private NodeAnswer Explain(CallProblem problem)
+    private NodeRpcResponse Explain(CallProblem problem)
     {
         // go-ethereum answers so to a host name that --authrpc.vhosts does not have.
-        if (problem.Code == 403 && problem.Words.Contains("invalid host", StringComparison.OrdinalIgnoreCase))
-            return new NodeAnswer(NodeStatusCode.OtherHost, node.Url.Host);
-        return new NodeAnswer(
+        if (problem.Code == 403 && problem.RemoteMessage.Contains("invalid host", StringComparison.OrdinalIgnoreCase))
+            return new NodeRpcResponse(NodeStatusCode.HostRejected, node.Url.Host);
+        return new NodeRpcResponse(
             (problem.Code, problem.Fault) switch
             {
                 (-38002, _) => NodeStatusCode.BadHeads,
                 (-38006, _) => NodeStatusCode.TooDeep,
-                (-38005, _) or (-32602, _) => NodeStatusCode.OtherForks,
+                (-38005, _) or (-32602, _) => NodeStatusCode.HardforkMismatch,
                 (-32601, _) or (404, _) or (405, _) => NodeStatusCode.NoMethod,
                 (401, _) or (403, _) => NodeStatusCode.Forbidden,
                 (413, _) => NodeStatusCode.TooLarge,
                 (0, CallFault.NotFound) => NodeStatusCode.Lacking,
                 (_, CallFault.Unreachable) => NodeStatusCode.Unreachable,
-                (_, CallFault.Timeout) => NodeStatusCode.Late,
+                (_, CallFault.Timeout) => NodeStatusCode.Timeout,
                 _ => NodeStatusCode.Failed,
             },
-            IsForEverybody(problem) ? problem.ShortWords : problem.Text);
+            IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text);
     }
 
     /// <summary>Its own words help where it refuses a call or a token. Those of a proxy may have the URL, which may have a
     /// secret.</summary>
-    private bool IsForEverybody(CallProblem problem) => problem.Code is < 0 or 401 or 403 && problem.Words.Length > 0
-        && (node.Url.PathAndQuery.Length < 2 || !problem.Words.Contains(node.Url.PathAndQuery, StringComparison.Ordinal));
+    private bool IsSafeToShow(CallProblem problem) => problem.Code is < 0 or 401 or 403 && problem.RemoteMessage.Length > 0
+        && (node.Url.PathAndQuery.Length < 2 || !problem.RemoteMessage.Contains(node.Url.PathAndQuery, StringComparison.Ordinal));
 }

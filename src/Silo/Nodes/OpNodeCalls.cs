@@ -10,84 +10,84 @@ using OpSync.Sync.Storing;
 namespace OpSync.Silo.Nodes;
 
 /// <summary>Calls an op-node, or a program with its API.</summary>
-/// <param name="old">Those that know no envelope.</param>
-internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, ConcurrentDictionary<Uri, bool> old)
+/// <param name="preEnvelope">Those that know no envelope.</param>
+internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, ConcurrentDictionary<Uri, bool> preEnvelope)
     : NodeCalls(rpc, chain)
 {
     /// <summary>Its program, as far as it shows. kona-node and base-consensus take "latest" for a height, and then say what their
     /// execution client has. op-node calls this no number (-32602).</summary>
     public async Task<string> NameAsync() =>
-        (await BlockAsync("latest").ConfigureAwait(false)).Trouble?.Status == NodeStatusCode.OtherForks ? ClientName.OpNode : "";
+        (await BlockAsync("latest").ConfigureAwait(false)).Trouble?.Status == NodeStatusCode.HardforkMismatch ? ClientName.OpNode : "";
 
     /// <summary>All of them may name a block that their execution client lacks: op-node does so with
     /// <c>--syncmode=execution-layer</c>, as soon as that client says SYNCING. After a start the others name none at
     /// all.</summary>
-    public override async Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync(string client)
+    public override async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client)
     {
-        (JsonElement result, NodeAnswer? trouble) = await Rpc.CallAsync("optimism_syncStatus", "[]").ConfigureAwait(false);
-        if (trouble is not null) return (null, trouble);
+        (JsonElement result, NodeRpcResponse? failure) = await Rpc.CallAsync("optimism_syncStatus", "[]").ConfigureAwait(false);
+        if (failure is not null) return (null, failure);
         if (SyncStatus.Read(result, out SyncStatus? status) is { } fault)
-            return (null, new NodeAnswer(NodeStatusCode.Failed, fault));
+            return (null, new NodeRpcResponse(NodeStatusCode.Failed, fault));
         BlockId? safe = Known(status!.SafeL2), finalized = Known(status.FinalizedL2);
         BlockId? head = Known(status.UnsafeL2);
-        (BlockId? executed, trouble) = client == ClientName.OpNode ? default : await BlockAsync("latest").ConfigureAwait(false);
+        (BlockId? executed, failure) = client == ClientName.OpNode ? default : await BlockAsync("latest").ConfigureAwait(false);
 
         // It may have been silent when it was asked for its program.
-        if (client == ClientName.OpNode || trouble?.Status == NodeStatusCode.OtherForks)
+        if (client == ClientName.OpNode || failure?.Status == NodeStatusCode.HardforkMismatch)
         {
             if (head is not { } own)
-                return (null, new NodeAnswer(NodeStatusCode.NotReady, "It has just started and knows no heads yet."));
+                return (null, new NodeRpcResponse(NodeStatusCode.NotReady, "It has just started and knows no heads yet."));
             return await CheckAsync(new NodeHeads(own, safe, finalized, Client: ClientName.OpNode)).ConfigureAwait(false);
         }
 
         // Without a safe block, its execution client lacks some below the head that it names.
-        if ((executed ?? (safe is null ? null : head)) is not { } newest) return (null, null);
-        NodeHeads heads = new(newest, safe, finalized, Client: client);
-        return (heads with { Named = head ?? newest, TellsExecuted = executed is not null }, null);
+        if ((executed ?? (safe is null ? null : head)) is not { } latest) return (null, null);
+        NodeHeads heads = new(latest, safe, finalized, Client: client);
+        return (heads with { Reported = head ?? latest, ReportsExecuted = executed is not null }, null);
     }
 
-    public override PayloadForm FormOf(StoredBlock block) =>
-        old.ContainsKey(url) && !HasEnvelope(block) ? PayloadForm.BareOpNode : PayloadForm.OpNode;
+    public override PayloadForm FormatFor(StoredBlock block) =>
+        preEnvelope.ContainsKey(url) && !HasEnvelope(block) ? PayloadForm.BareOpNode : PayloadForm.OpNode;
 
-    public override async Task<NodeAnswer> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
+    public override async Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body)
     {
-        (_, NodeAnswer? trouble) = await Rpc.WorkAsync(body, JsonValueKind.Null).ConfigureAwait(false);
-        if (trouble is null) return new NodeAnswer(NodeStatusCode.Valid);
-        if (trouble.Status != NodeStatusCode.OtherForks || HasEnvelope(block)) return trouble;
+        (_, NodeRpcResponse? failure) = await Rpc.WorkAsync(body, JsonValueKind.Null).ConfigureAwait(false);
+        if (failure is null) return new NodeRpcResponse(NodeStatusCode.Valid);
+        if (failure.Status != NodeStatusCode.HardforkMismatch || HasEnvelope(block)) return failure;
         ArrayBufferWriter<byte> bare = new();
         PayloadCall.Write(bare, Chain, block, PayloadForm.BareOpNode);
-        (_, NodeAnswer? again) = await Rpc.WorkAsync(bare.WrittenMemory, JsonValueKind.Null).ConfigureAwait(false);
-        if (again is not null) return trouble;
-        old[url] = true;
-        return new NodeAnswer(NodeStatusCode.Valid);
+        (_, NodeRpcResponse? again) = await Rpc.WorkAsync(bare.WrittenMemory, JsonValueKind.Null).ConfigureAwait(false);
+        if (again is not null) return failure;
+        preEnvelope[url] = true;
+        return new NodeRpcResponse(NodeStatusCode.Valid);
     }
 
     /// <summary>Has it find its heads anew.</summary>
-    public async Task<NodeReply> ResetAsync()
+    public async Task<NodeStepResult> ResetAsync()
     {
         await Rpc.CallAsync("admin_resetDerivationPipeline", "[]", JsonValueKind.Null).ConfigureAwait(false);
-        return new NodeReply.WasReset();
+        return new NodeStepResult.WasReset();
     }
 
     /// <summary>What the execution client of op-node has of the head that op-node names.</summary>
-    private async Task<(NodeHeads? Heads, NodeAnswer? Trouble)> CheckAsync(NodeHeads heads)
+    private async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> CheckAsync(NodeHeads heads)
     {
         // From the named block down in steps of 1, 2, 4 ..., and then by halves. A height at which it fails may be pruned, so
         // the search goes on above that.
-        NodeHeads untold = heads with { TellsExecuted = false };
-        (ulong genesis, ulong named) = (Chain.Genesis.Number, heads.Unsafe.Number);
-        (ulong lacked, ulong? below, BlockId? has) = (named + 1, null, null);
-        for (ulong step = 1; below is null || lacked - below > 1; step *= 2)
+        NodeHeads unverified = heads with { ReportsExecuted = false };
+        (ulong genesis, ulong reported) = (Chain.Genesis.Number, heads.Unsafe.Number);
+        (ulong lowestMissing, ulong? below, BlockId? has) = (reported + 1, null, null);
+        for (ulong step = 1; below is null || lowestMissing - below > 1; step *= 2)
         {
-            ulong at = below is { } low ? low + ((lacked - low) / 2) : lacked - Math.Min(step, lacked - genesis);
-            (BlockId? block, NodeAnswer? trouble) = await BlockAsync(at).ConfigureAwait(false);
-            if (trouble?.Status is NodeStatusCode.Late or NodeStatusCode.Unreachable && at < named) return (null, trouble);
-            if (trouble?.Status != NodeStatusCode.Lacking) (below, has) = (at, block?.Number == at ? block : null);
-            else if (at > genesis) lacked = at;
-            else return (untold, null);
+            ulong at = below is { } low ? low + ((lowestMissing - low) / 2) : lowestMissing - Math.Min(step, lowestMissing - genesis);
+            (BlockId? block, NodeRpcResponse? failure) = await BlockAsync(at).ConfigureAwait(false);
+            if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable && at < reported) return (null, failure);
+            if (failure?.Status != NodeStatusCode.Lacking) (below, has) = (at, block?.Number == at ? block : null);
+            else if (at > genesis) lowestMissing = at;
+            else return (unverified, null);
         }
 
-        return (has is { } executed ? heads with { Unsafe = executed, Named = heads.Unsafe } : untold, null);
+        return (has is { } executed ? heads with { Unsafe = executed, Reported = heads.Unsafe } : unverified, null);
     }
 
     private static BlockId? Known(in L2BlockRef block) => SyncStatus.IsKnown(block) ? block.Id : null;
@@ -95,17 +95,17 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
     /// <summary>op-node knows the envelope since it knows Ecotone. Older ones are only of use before that.</summary>
     private bool HasEnvelope(StoredBlock block) => Chain.VersionAt(block.Timestamp).HasEnvelope();
 
-    protected override async Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(string which)
+    protected override async Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which)
     {
-        (JsonElement output, NodeAnswer? trouble) = await Rpc.CallAsync(
+        (JsonElement output, NodeRpcResponse? failure) = await Rpc.CallAsync(
             "optimism_outputAtBlock", $"[\"{which}\"]").ConfigureAwait(false);
-        bool isLacking = trouble is { Status: NodeStatusCode.Failed, Text: var text }
+        bool isMissing = failure is { Status: NodeStatusCode.Failed, Text: var text }
             && text.Contains("not found", StringComparison.OrdinalIgnoreCase);
-        if (isLacking) return (null, trouble! with { Status = NodeStatusCode.Lacking });
-        if (trouble is not null) return (null, trouble);
+        if (isMissing) return (null, failure! with { Status = NodeStatusCode.Lacking });
+        if (failure is not null) return (null, failure);
         JsonElement block = output.Member("blockRef");
         return block.Member("number").Number() is { } number && Hash32.TryParse(block.Member("hash").Text(), out Hash32 hash)
             ? (new BlockId(number, hash), null)
-            : (null, new NodeAnswer(NodeStatusCode.Failed, "its block has no number or no hash"));
+            : (null, new NodeRpcResponse(NodeStatusCode.Failed, "its block has no number or no hash"));
     }
 }

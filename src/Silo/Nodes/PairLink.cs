@@ -4,40 +4,40 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Nodes;
 
 /// <summary>Calls the gateway of the second service.</summary>
 /// <param name="pair">Where it is now; null all the time if there is none.</param>
-internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler outlet, TimeProvider time) : IPairLink, IDisposable
+internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler handler, TimeProvider time) : IPairLink, IDisposable
 {
-    private const int AnswerBytesMax = 1 << 20;
+    private const int ResponseBytesMax = 1 << 20;
 
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly HttpMessageInvoker _http = new(outlet, disposeHandler: false);
+    private readonly HttpMessageInvoker _http = new(handler, disposeHandler: false);
 
     public string? Address => pair()?.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    public async Task<(PairNews? Answer, string? Problem)> TellAsync(PairNews news)
+    public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message)
     {
-        using CancellationTokenSource deadline = new(AnswerMax, time);
+        using CancellationTokenSource deadline = new(ResponseTimeout, time);
         try
         {
             PairSettings settings = pair()!;
             string path = settings.Url.AbsoluteUri.TrimEnd('/') + "/v1/fleet/pair";
             using HttpRequestMessage request = new(HttpMethod.Post, path)
             {
-                Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(news, PairJson.Default.PairNews)),
+                Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(message, PairJson.Default.PairSyncMessage)),
             };
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
             if (settings.Token is { } token) request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
             using HttpResponseMessage response = await _http.SendAsync(request, deadline.Token).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode) return (null, ProblemOf(response.StatusCode));
-            await response.Content.LoadIntoBufferAsync(AnswerBytesMax, deadline.Token).ConfigureAwait(false);
-            byte[] answer = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
-            return (JsonSerializer.Deserialize(answer, PairJson.Default.PairNews), null);
+            await response.Content.LoadIntoBufferAsync(ResponseBytesMax, deadline.Token).ConfigureAwait(false);
+            byte[] body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
+            return (JsonSerializer.Deserialize(body, PairJson.Default.PairSyncMessage), null);
         }
         catch (JsonException)
         {
@@ -45,11 +45,11 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler outl
         }
         catch (OperationCanceledException)
         {
-            return (null, $"no answer within {AnswerMax.TotalSeconds:F0} s");
+            return (null, $"no answer within {ResponseTimeout.TotalSeconds:F0} s");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return (null, ConnectionWords.Of(e));
+            return (null, ConnectionErrorMessages.Describe(e));
         }
     }
 
@@ -67,5 +67,5 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler outl
 
 /// <summary>The JSON of pairs.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
-[JsonSerializable(typeof(PairNews))]
+[JsonSerializable(typeof(PairSyncMessage))]
 internal sealed partial class PairJson : JsonSerializerContext;

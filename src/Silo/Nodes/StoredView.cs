@@ -6,7 +6,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Silo.Nodes;
 
 /// <summary>The stored chain as it is read for nodes.</summary>
-internal sealed class StoredView(ServedChain chain, NewestBlocks newest, CancellationToken cancellationToken) : INodeStore
+internal sealed class StoredView(ServedChain chain, RecentPayloadCache payloads, CancellationToken cancellationToken) : INodeStore
 {
     /// <summary>Bytes of stored blocks in memory for one node.</summary>
     private const long PageBytesMax = 4 << 20;
@@ -19,5 +19,5 @@ internal sealed class StoredView(ServedChain chain, NewestBlocks newest, Cancell
         await chain.Store.GetAsync(hash, cancellationToken).ConfigureAwait(false) is not null;
 
     public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range) =>
-        newest.ReadAsync(chain, range, PageBytesMax, cancellationToken);
+        payloads.ReadAsync(chain, range, PageBytesMax, cancellationToken);
 }

@@ -10,8 +10,9 @@ using OpSync.Devp2p.Rlpx;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Transport;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Http;
 using OpSync.Silo.Serving;
 
 namespace OpSync.Silo.Peers;
@@ -60,11 +61,11 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         public ulong ChainId => Chain.Spec.ChainId;
 
         /// <summary>The fork id of the newest block.</summary>
-        public ForkId ForkId => Blocks.Held is var held ? Forks.At(held.Last, held.LastTimestamp) : default;
+        public ForkId ForkId => Blocks.Served is var held ? Forks.At(held.Last, held.LastTimestamp) : default;
 
         /// <summary>True if a record is of a client of this chain.</summary>
         public bool Fits(ForkId remote) =>
-            Blocks.Held is var held && Forks.Judge(remote, held.Last, held.LastTimestamp) == ForkIdVerdict.Fits;
+            Blocks.Served is var held && Forks.Validate(remote, held.Last, held.LastTimestamp) == ForkIdVerdict.Fits;
     }
 
     /// <summary>The silo's key; null if its identity is of a kind that this network does not know.</summary>
@@ -81,24 +82,24 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
     public void Open(Swarm swarm)
     {
         if (Members is not [{ } member, ..]) return;
-        swarm.Guest = new SwarmGuest(
+        swarm.SharedProtocol = new SharedPortProtocol(
             EthNode.IsRlpx,
-            (connection, from) => Outside.Run(() => member.Node.AcceptAsync(connection, from).AsTask()));
+            (connection, from) => DetachedWork.Run(() => member.Node.AcceptAsync(connection, from).AsTask()));
     }
 
     /// <summary>Tells clients the port at which they reach us.</summary>
-    public void Tell(int port)
+    public void AdvertisePort(int port)
     {
         foreach (Member member in Members) member.Node.Port = port;
     }
 
     /// <summary>How long an address must not be dialled yet, whoever dialled it last.</summary>
-    public TimeSpan RestOf(IPEndPoint address)
+    public TimeSpan CooldownOf(IPEndPoint address)
     {
         lock (_dialledAt)
         {
-            return _dialledAt.TryGetValue(address, out long at) && RedialMin - Time.GetElapsedTime(at) is { Ticks: > 0 } rest
-                ? rest : TimeSpan.Zero;
+            return _dialledAt.TryGetValue(address, out long at) && RedialMin - Time.GetElapsedTime(at) is { Ticks: > 0 } cooldown
+                ? cooldown : TimeSpan.Zero;
         }
     }
 
@@ -110,8 +111,8 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
     {
         lock (_dialledAt)
         {
-            foreach (IPEndPoint rested in _dialledAt.Keys.Where(a => RestOf(a) == TimeSpan.Zero).ToArray())
-                _dialledAt.Remove(rested);
+            foreach (IPEndPoint expired in _dialledAt.Keys.Where(a => CooldownOf(a) == TimeSpan.Zero).ToArray())
+                _dialledAt.Remove(expired);
             if (addresses.Any(_dialledAt.ContainsKey)) return null;   // at its other addresses is the same client
             foreach (IPEndPoint address in addresses) _dialledAt[address] = Time.GetTimestamp();
         }
@@ -151,7 +152,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         Key is not null && ExecutionKey.Is(source.Value) ? _links[source] = new ExecutionLink(source, this, context) : null;
 
     /// <summary>A link has ended.</summary>
-    public void Forget(ExecutionLink link) => _links.TryRemove(KeyValuePair.Create(link.Key, link));
+    public void RemoveLink(ExecutionLink link) => _links.TryRemove(KeyValuePair.Create(link.Key, link));
 
     public void Connected(EthPeer peer) => _links.GetValueOrDefault(ExecutionKey.Of(peer.Key.Id))?.Wake();
 
@@ -168,7 +169,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
     /// <param name="swarm">At whose ports they connect.</param>
     /// <param name="advertised">Where others reach us, if that is known.</param>
     public string? UrlAt(Swarm swarm, IPAddress? advertised = null) =>
-        Key is { } key && swarm.GuestAddress is { } at
+        Key is { } key && swarm.SharedProtocolAddress is { } at
             ? new EnodeUrl(key.PublicKey, (advertised ?? at.Address).ToString(), at.Port, at.Port).ToString() : null;
 
     internal static NodeKey? KeyOf(PeerIdentity identity)

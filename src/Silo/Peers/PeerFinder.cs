@@ -32,11 +32,11 @@ internal sealed class PeerFinder(
 
     private const int DialsMax = 4;
 
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromMinutes(1), LostAfter = TimeSpan.FromDays(1),
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1), LostAfter = TimeSpan.FromDays(1),
         RetryAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>Longest wait at the stop for a call to a grain, which may be on a silo that has just died.</summary>
-    private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<string, long> _lostSince = [];
@@ -62,8 +62,8 @@ internal sealed class PeerFinder(
             _discoveries.Add((network, Start(network, key, settings.Listen.Count > 0 ? swarm.ListenAddresses : [])));
         _work = Task.WhenAll(
             [
-                Task.Run(() => KeepAsync(LookPeriod, _ => LookAfterAsync())),
-                .. _discoveries.Select(d => Task.Run(() => KeepAsync(RetryAfter, _ => DialAsync(swarm, d.Service)))),
+                Task.Run(() => RunPeriodicallyAsync(RefreshInterval, _ => RefreshAsync())),
+                .. _discoveries.Select(d => Task.Run(() => RunPeriodicallyAsync(RetryAfter, _ => DialAsync(swarm, d.Service)))),
             ]);
     }
 
@@ -71,11 +71,11 @@ internal sealed class PeerFinder(
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         foreach ((_, DiscoveryService service) in _discoveries) await service.DisposeAsync().ConfigureAwait(false);
-        await _work.WaitAsync(FarewellMax, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _work.WaitAsync(ShutdownTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private Task KeepAsync(TimeSpan pause, Func<CancellationToken, Task> work) =>
-        Loop.EveryAsync(pause, time, work, e => Log.Failed(log, nameof(PeerFinder), e), _stopping.Token);
+    private Task RunPeriodicallyAsync(TimeSpan interval, Func<CancellationToken, Task> work) =>
+        Loop.RunPeriodicAsync(interval, time, work, e => Log.Failed(log, nameof(PeerFinder), e), _stopping.Token);
 
     private DiscoveryService Start(DiscoveryNetwork network, NodeKey key, IReadOnlyList<Multiaddr> listening)
     {
@@ -105,12 +105,12 @@ internal sealed class PeerFinder(
         }
         catch (System.Net.Sockets.SocketException e)
         {
-            string way = network.IsOfBase
+            string advice = network.IsOfBase
                 ? "set eth.basePort (--eth-base-port) to another one"
                 : "set p2p.listen (--p2p-listen) to another port";
             throw new IOException(
                 $"Discovery cannot listen on UDP port {options.Listen.Port}: {e.Message}. "
-                    + $"Free it, {way}, or p2p.discovery (--p2p-discovery) to false.", e);
+                    + $"Free it, {advice}, or p2p.discovery (--p2p-discovery) to false.", e);
         }
     }
 
@@ -124,9 +124,9 @@ internal sealed class PeerFinder(
             ? (member.Chain.Spec.ChainId, true) : null;
     }
 
-    private bool IsWanted(NodeRecord record) => ChainOf(record) is { } chain && HasRoom(chain);
+    private bool IsWanted(NodeRecord record) => ChainOf(record) is { } chain && HasFreeSlot(chain);
 
-    private bool HasRoom((ulong ChainId, bool IsExecution) chain)
+    private bool HasFreeSlot((ulong ChainId, bool IsExecution) chain)
     {
         lock (_lock) return _kept.GetValueOrDefault(chain) < WantedMax;
     }
@@ -138,7 +138,7 @@ internal sealed class PeerFinder(
     private void Describe(NodeRecordBuilder record, DiscoveryNetwork network)
     {
         if (settings.Network is { ServesClients: true, ClientListen: null }
-            && executionNetwork.Members.FirstOrDefault(m => m.Chain.Spec.IsOfBase == network.IsOfBase) is { } member)
+            && executionNetwork.Members.FirstOrDefault(m => m.Chain.Spec.IsBaseChain == network.IsOfBase) is { } member)
             record.SetForkId(member.ForkId);
     }
 
@@ -147,7 +147,7 @@ internal sealed class PeerFinder(
         new ParallelOptions { MaxDegreeOfParallelism = DialsMax, CancellationToken = _stopping.Token },
         async (record, cancellationToken) =>
         {
-            if (ChainOf(record) is not { } chain || !HasRoom(chain)) return;
+            if (ChainOf(record) is not { } chain || !HasFreeSlot(chain)) return;
             try
             {
                 (string Id, string Address)? peer = chain.IsExecution
@@ -180,10 +180,10 @@ internal sealed class PeerFinder(
     {
         // On public chains nobody keeps a peer that knows no block yet. The first ones come by gossip.
         if (executionNetwork.Find(chainId) is not { Blocks.HasBlocks: true } member) return null;
-        if (member.Node.FindNote(record.Id) is { } note && note.DialAfter > executionNetwork.Time.GetUtcNow()) return null;
+        if (member.Node.FindDialRecord(record.Id) is { } dialRecord && dialRecord.DialAfter > executionNetwork.Time.GetUtcNow()) return null;
         ConnectResult? result = await executionNetwork.DialAsync(
             member, record.PublicKey, [TcpOf(record)!], cancellationToken).ConfigureAwait(false);
-        return result?.Peer is null ? null : (ExecutionKey.Of(record.Id).Value, EnodeUrl.Of(record)!.ToString());
+        return result?.Peer is null ? null : (ExecutionKey.Of(record.Id).Value, EnodeUrl.From(record)!.ToString());
     }
 
     private static PeerId PeerIdOf(NodePublicKey key)
@@ -194,7 +194,7 @@ internal sealed class PeerFinder(
     }
 
     /// <summary>Keeps our records up to date, and forgets found peers that are gone.</summary>
-    private async Task LookAfterAsync()
+    private async Task RefreshAsync()
     {
         foreach ((DiscoveryNetwork network, DiscoveryService service) in _discoveries)
             service.ChangeRecord(r => Describe(r, network));

@@ -1,7 +1,7 @@
 using System.Net;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
@@ -9,8 +9,8 @@ using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Yamux;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
 
 namespace OpSync.Silo.Peers;
 
@@ -19,7 +19,7 @@ internal sealed class PeerLink : SourceLink
 {
     private readonly SwarmHolder _swarm;
     private readonly ChainRegistry _chainsServed;
-    private readonly OwnPeers _own;
+    private readonly ClusterPeerIds _own;
     private readonly Lock _lock = new();
     private IReadOnlyList<string> _addresses = [];
     private string _problem = "not connected yet";
@@ -29,13 +29,13 @@ internal sealed class PeerLink : SourceLink
     private string _agent = "";
     private bool _mayGrantMore;
 
-    public PeerLink(PeerKey key, PeerId id, SwarmHolder swarm, ChainRegistry chains, OwnPeers own, LinkContext context)
+    public PeerLink(PeerKey key, PeerId id, SwarmHolder swarm, ChainRegistry chains, ClusterPeerIds own, LinkContext context)
         : base(key, context) => (Id, _swarm, _chainsServed, _own) = (id, swarm, chains, own);
 
     public PeerId Id { get; }
 
     /// <summary>What the peer told about itself on this connection, or null.</summary>
-    public IdentifyInfo? Told { get; set; }
+    public IdentifyInfo? Identify { get; set; }
 
     /// <summary>IP addresses at which the peer can be dialled. Host names are not resolved.</summary>
     public IEnumerable<IPAddress> KnownAddresses
@@ -53,15 +53,15 @@ internal sealed class PeerLink : SourceLink
     /// during the pause after a failure.</remarks>
     public override void Connect(IReadOnlyList<string> addresses)
     {
-        bool news;
+        bool hasNewAddress;
         lock (_lock)
         {
             string[] unknown = [.. addresses.Except(_addresses)];
-            news = unknown.Length > 0;
+            hasNewAddress = unknown.Length > 0;
             Volatile.Write(ref _addresses, [.. unknown, .. addresses.Except(unknown)]);
         }
 
-        if (news) Wake();
+        if (hasNewAddress) Wake();
         Maintain();
     }
 
@@ -69,40 +69,40 @@ internal sealed class PeerLink : SourceLink
     public bool Serves(ulong chainId) => _chains is { } chains && Array.IndexOf(chains, chainId) >= 0;
 
     /// <summary>True if the peer said that it gives consecutive blocks in one answer.</summary>
-    public bool GivesSpans(ulong chainId) => Array.IndexOf(_spanChains, chainId) >= 0;
+    public bool SupportsSpans(ulong chainId) => Array.IndexOf(_spanChains, chainId) >= 0;
 
-    public override int SpanBlocksMax(ulong chainId) => GivesSpans(chainId) ? Options.SpanBlocksMax : 1;
+    public override int SpanBlocksMax(ulong chainId) => SupportsSpans(chainId) ? Options.SpanBlocksMax : 1;
 
-    public override async Task<Answer> AskAsync(
-        ChainSpec chain, Question question, ReadReservation room, CancellationToken cancellationToken)
+    public override async Task<PeerResponse> QueryAsync(
+        ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken)
     {
         // What the peer has said of itself decides only where there is a choice: at first it has said nothing, and one that lacks
         // the protocol refuses it.
-        bool isSpoken = Told?.Protocols.Contains(question.ProtocolsOf(chain.ChainId).FirstOrDefault("")) == true;
-        if (!isSpoken) question = question.Plain ?? question;
-        IReadOnlyList<string> protocols = question.ProtocolsOf(chain.ChainId);
-        if (protocols.Count == 0) return new Answer(FetchOutcome.Unsupported);
-        ExchangeLimits limits = Options.Limits(room) with
+        bool isSupported = Identify?.Protocols.Contains(request.ProtocolsOf(chain.ChainId).FirstOrDefault("")) == true;
+        if (!isSupported) request = request.Fallback ?? request;
+        IReadOnlyList<string> protocols = request.ProtocolsOf(chain.ChainId);
+        if (protocols.Count == 0) return new PeerResponse(FetchOutcome.Unsupported);
+        ExchangeLimits limits = Options.Limits(reservation) with
         {
-            ResponseSizeMax = question.SizeMax,
-            ExpectedSize = question.SizeExpected,
+            ResponseSizeMax = request.SizeMax,
+            ExpectedSize = request.SizeExpected,
         };
         ExchangeResult result = await Exchange.RequestAsync(
-            _swarm.Value, Id, protocols, question.Write(), limits, cancellationToken).ConfigureAwait(false);
+            _swarm.Value, Id, protocols, request.Write(), limits, cancellationToken).ConfigureAwait(false);
         using PooledResponse? response = result.Response;
-        if (response is null) return new Answer(FetchOutcomes.Of(result.Outcome));
-        Finding found = question.Check(response.Memory.Span, chain);
-        if (found.Fault.IsMalformed()) Log.Malformed(Logger, Key.Value, question.Height, found.Fault.ToString());
-        return FetchOutcomes.Of(found);
+        if (response is null) return new PeerResponse(FetchOutcomes.From(result.Outcome));
+        ParsedResponse found = request.Check(response.Memory.Span, chain);
+        if (found.Fault.IsMalformed()) Log.Malformed(Logger, Key.Value, request.Height, found.Fault.ToString());
+        return FetchOutcomes.From(found);
     }
 
     public override IAsyncEnumerable<SpanPart> Request(
         RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
         CancellationToken cancellationToken) => count == 1
-        ? SpanAnswer.OfOneAsync(
+        ? Libp2pSpanReader.ReadOneAsync(
             _swarm.Value, Id, _chainsServed.Get(range.ChainId).Protocols, first, reservation, Options.Limits(reservation),
             cancellationToken)
-        : SpanAnswer.OfSeveralAsync(
+        : Libp2pSpanReader.ReadSpanAsync(
             _swarm.Value, Id, range.ChainId, new PayloadsRequest(first, first + (ulong)count - 1, bytesMax), reservation,
             Options.Limits(reservation), Logger, cancellationToken);
 
@@ -111,7 +111,7 @@ internal sealed class PeerLink : SourceLink
     {
         _problem = Describe(reason);
         Wake();
-        Changed();
+        NotifyChanged();
     }
 
     /// <summary>The peer told what it speaks.</summary>
@@ -122,10 +122,10 @@ internal sealed class PeerLink : SourceLink
         _spanChains = spanChains;
         _agent = agent;
         _mayGrantMore = mayGrantMore;
-        Changed();
+        NotifyChanged();
     }
 
-    protected override bool PausesAfterLoss => true;
+    protected override bool BacksOffAfterDisconnect => true;
 
     protected override LinkState State
     {

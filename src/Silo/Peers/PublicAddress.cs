@@ -8,7 +8,7 @@ public static class PublicAddress
 {
     /// <summary>False for a loopback or private address: behind it may be anybody, by way of a proxy, a load balancer or a whole
     /// cluster.</summary>
-    public static bool Is(IPAddress address)
+    public static bool IsPublic(IPAddress address)
     {
         if (IPAddress.IsLoopback(address)) return false;
         if (address.AddressFamily != AddressFamily.InterNetwork)

@@ -1,14 +1,14 @@
 using OpSync.Codec.Bulk;
 using OpSync.Codec.Primitives;
 using OpSync.Silo.Chains;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
 
 /// <summary>Blocks of consecutive heights, ascending.</summary>
 internal sealed class BlockPages(ServedChain chain, PayloadsRequest request, BulkOptions limits)
-    : AnswerPages(Math.Min(request.BytesMax, limits.BytesMax))
+    : ResponsePages(Math.Min(request.BytesMax, limits.BytesMax))
 {
     private readonly int _count = Math.Min(request.Count, limits.BlocksMax);
     private int _sent;
@@ -17,24 +17,24 @@ internal sealed class BlockPages(ServedChain chain, PayloadsRequest request, Bul
 
     public override BulkEnd LastEnd => _count == request.Count ? BulkEnd.Complete : BulkEnd.Capped;
 
-    public override long SizeExpected => Math.Clamp(Room, 1, limits.PageBytes);
+    public override long SizeExpected => Math.Clamp(BytesLeft, 1, limits.PageBytes);
 
-    public override async ValueTask<AnswerPage> ReadAsync(int tokens, BlockRoom buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         ulong next = request.First + (ulong)_sent;
         IReadOnlyList<StoredBlock> blocks = await chain.Store.ReadAsync(
             new BlockRange(next, next + (ulong)tokens - 1), TrustRank.Signed, tokens, SizeExpected, buffers,
             cancellationToken).ConfigureAwait(false);
-        if (blocks.Count == 0) return AnswerPage.Nothing(BulkEnd.NotFound);
-        if (_sent > 0 && blocks[0].Wire.Length > Room) return AnswerPage.Nothing(BulkEnd.Capped);
+        if (blocks.Count == 0) return ResponsePage.Nothing(BulkEnd.NotFound);
+        if (_sent > 0 && blocks[0].Wire.Length > BytesLeft) return ResponsePage.Nothing(BulkEnd.Capped);
         _sent += blocks.Count;
-        AnswerPage page = PageOf(blocks);
-        Room -= page.Size;
+        ResponsePage page = PageOf(blocks);
+        BytesLeft -= page.Size;
         return page;
     }
 
     /// <summary>The page of some blocks. They go straight into the stream, without a second copy.</summary>
-    public static AnswerPage PageOf(IReadOnlyList<StoredBlock> blocks)
+    public static ResponsePage PageOf(IReadOnlyList<StoredBlock> blocks)
     {
         List<ReadOnlyMemory<byte>> parts = new(2 * blocks.Count);
         foreach (StoredBlock block in blocks)
@@ -45,30 +45,30 @@ internal sealed class BlockPages(ServedChain chain, PayloadsRequest request, Bul
             parts.Add(block.Wire);
         }
 
-        return new AnswerPage(parts, blocks.Sum(static b => (long)b.Wire.Length), blocks.Count, blocks.Count, null);
+        return new ResponsePage(parts, blocks.Sum(static b => (long)b.Wire.Length), blocks.Count, blocks.Count, null);
     }
 }
 
 /// <summary>A block by its hash with the blocks below it, on whatever fork it is.</summary>
 internal sealed class AncestorPages(ServedChain chain, AncestorsRequest request, BulkOptions limits)
-    : AnswerPages(Math.Min(request.BytesMax, limits.BytesMax))
+    : ResponsePages(Math.Min(request.BytesMax, limits.BytesMax))
 {
     private Hash32 _next = request.Hash;
     private int _sent;
 
     public override int TokensWanted => Math.Min(1, request.Count - _sent);
 
-    public override long SizeExpected => Math.Clamp(Room, 1, limits.PageBytes);
+    public override long SizeExpected => Math.Clamp(BytesLeft, 1, limits.PageBytes);
 
-    public override async ValueTask<AnswerPage> ReadAsync(int tokens, BlockRoom buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         StoredBlock? block = await chain.Store.GetAsync(_next, cancellationToken).ConfigureAwait(false);
         if (block is null || await IsRefusedAsync(block, cancellationToken).ConfigureAwait(false))
-            return AnswerPage.Nothing(BulkEnd.NotFound);
-        if (_sent > 0 && block.Wire.Length > Room) return AnswerPage.Nothing(BulkEnd.Capped);
+            return ResponsePage.Nothing(BulkEnd.NotFound);
+        if (_sent > 0 && block.Wire.Length > BytesLeft) return ResponsePage.Nothing(BulkEnd.Capped);
         _sent++;
         _next = block.ParentHash;
-        Room -= block.Wire.Length;
+        BytesLeft -= block.Wire.Length;
         return BlockPages.PageOf([block]);
     }
 

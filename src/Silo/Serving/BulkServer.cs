@@ -4,7 +4,7 @@ using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Transport;
 using OpSync.Silo.Chains;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Serving;
 
@@ -15,17 +15,17 @@ namespace OpSync.Silo.Serving;
 ///               ▲          │
 ///               └──────────┘
 /// </code>
-/// What a page holds is said by the <see cref="AnswerPages"/> of each question. A new question needs one of its own, and a line
+/// What a page holds is said by the <see cref="ResponsePages"/> of each question. A new question needs one of its own, and a line
 /// in <see cref="Handlers"/>.
 ///
 /// Blocks wait for the peer's rate one by one, as single requests do. So a peer gets the same, whichever way it asks. Headers and
 /// states never wait. Their answer ends where the peer's tokens end, and says when to ask for the rest.
 /// </remarks>
 internal sealed class BulkServer(
-    ChainRegistry chains, ServeOptions options, ServeGate gate, FairShares answers, Action<int> served, Action<string> refused,
+    ChainRegistry chains, ServeOptions options, ServeGate gate, FairShareQuota responseBudget, Action<int> served, Action<string> refused,
     TimeProvider time, CancellationToken stopping)
 {
-    private readonly ConcurrentDictionary<ulong, HeldSpans> _held = new();
+    private readonly ConcurrentDictionary<ulong, StoredSpanCache> _spanCaches = new();
 
     private BulkOptions Bulk => options.Bulk;
 
@@ -58,7 +58,7 @@ internal sealed class BulkServer(
     /// <param name="requestSize">Bytes of the request, or of its beginning.</param>
     /// <param name="read">Reads the request; null if it breaks a rule.</param>
     /// <param name="restSize">Bytes that follow a beginning.</param>
-    private ProtocolHandler Serve(int requestSize, Func<byte[], AnswerPages?> read, Func<byte[], int>? restSize = null) =>
+    private ProtocolHandler Serve(int requestSize, Func<byte[], ResponsePages?> read, Func<byte[], int>? restSize = null) =>
         (inbound, token) => ServeAsync(
             inbound, requestSize, restSize,
             request => read(request) is { } pages
@@ -66,7 +66,7 @@ internal sealed class BulkServer(
             token);
 
     private async ValueTask ServeAsync(
-        InboundStream inbound, int requestSize, Func<byte[], int>? restSize, Func<byte[], ValueTask> answer,
+        InboundStream inbound, int requestSize, Func<byte[], int>? restSize, Func<byte[], ValueTask> response,
         CancellationToken cancellationToken)
     {
         if (!gate.Throttle.TryEnter(inbound.Peer))
@@ -86,7 +86,7 @@ internal sealed class BulkServer(
                 await inbound.Stream.ReadExactlyAsync(request.AsMemory(requestSize), deadline.Token).ConfigureAwait(false);
             }
 
-            await answer(request).ConfigureAwait(false);
+            await response(request).ConfigureAwait(false);
         }
         finally
         {
@@ -94,7 +94,7 @@ internal sealed class BulkServer(
         }
     }
 
-    private async ValueTask SendAsync(InboundStream inbound, AnswerPages pages, CancellationToken cancellationToken)
+    private async ValueTask SendAsync(InboundStream inbound, ResponsePages pages, CancellationToken cancellationToken)
     {
         long started = time.GetTimestamp();
         bool isFirst = true;
@@ -104,7 +104,7 @@ internal sealed class BulkServer(
         {
             int wanted = pages.TokensWanted;
             if (wanted == 0) end = pages.LastEnd;
-            else if (!isFirst && (pages.Room <= 0 || time.GetElapsedTime(started) > Bulk.GatherMax)) end = BulkEnd.Capped;
+            else if (!isFirst && (pages.BytesLeft <= 0 || time.GetElapsedTime(started) > Bulk.GatherMax)) end = BulkEnd.Capped;
             if (end is not null) break;
 
             (int granted, retryAfter) = await TakeTokensAsync(
@@ -120,13 +120,13 @@ internal sealed class BulkServer(
             isFirst &= !isSent;
 
             // A look into the store costs a token, even if it finds nothing.
-            gate.GiveBack(inbound.Peer, inbound.RemoteIp, granted - Math.Max(1, used));
+            gate.Refund(inbound.Peer, inbound.RemoteIp, granted - Math.Max(1, used));
         }
 
-        BulkEnd why = end ?? BulkEnd.Failed;
+        BulkEnd reason = end ?? BulkEnd.Failed;
         if (isFirst)
         {
-            BulkCode code = why switch
+            BulkCode code = reason switch
             {
                 BulkEnd.NotFound => BulkCode.NotFound,
                 BulkEnd.RateLimited => BulkCode.RateLimited,
@@ -137,7 +137,7 @@ internal sealed class BulkServer(
         }
 
         byte[] last = new byte[pages.EndMark + BulkProtocols.EndSize];
-        BulkAnswer.WriteEnd(why, retryAfter, last.AsSpan(pages.EndMark));
+        BulkResponse.WriteEnd(reason, retryAfter, last.AsSpan(pages.EndMark));
         await WriteLastAsync(inbound.Stream, last, cancellationToken).ConfigureAwait(false);
     }
 
@@ -160,15 +160,15 @@ internal sealed class BulkServer(
     /// <returns>The tokens that it used, whether anything was sent, and the reason why nothing can follow, if there is
     /// one.</returns>
     private async ValueTask<(int Used, bool IsSent, BulkEnd? End)> SendPageAsync(
-        InboundStream inbound, AnswerPages pages, int tokens, bool isFirst, CancellationToken cancellationToken)
+        InboundStream inbound, ResponsePages pages, int tokens, bool isFirst, CancellationToken cancellationToken)
     {
-        using AnswerRoom room = new(answers, inbound.RemoteIp);
-        if (!room.TryCover(pages.SizeExpected)) return NoRoom();
+        using ResponseBufferLease lease = new(responseBudget, inbound.RemoteIp);
+        if (!lease.TryReserve(pages.SizeExpected)) return OverBudget();
         try
         {
             // A page holds at least one item, however large.
-            AnswerPage page = await pages.ReadAsync(tokens, room.Buffers, cancellationToken).ConfigureAwait(false);
-            if (!room.TryCover(page.Size)) return NoRoom();
+            ResponsePage page = await pages.ReadAsync(tokens, lease.Buffers, cancellationToken).ConfigureAwait(false);
+            if (!lease.TryReserve(page.Size)) return OverBudget();
 
             // One deadline for all, so that a slow reader does not hold the page in memory for long.
             using Deadline deadline = new(options.WriteTimeout, time, cancellationToken);
@@ -179,16 +179,16 @@ internal sealed class BulkServer(
             served(page.Blocks);
             return (page.Tokens, page.Parts.Count > 0, page.End);
         }
-        catch (NoRoomException)
+        catch (MemoryBudgetExceededException)
         {
-            return NoRoom();
+            return OverBudget();
         }
         catch (IOException e) when (e is not StreamResetException)
         {
             return (0, false, BulkEnd.Failed);
         }
 
-        (int Used, bool IsSent, BulkEnd? End) NoRoom()
+        (int Used, bool IsSent, BulkEnd? End) OverBudget()
         {
             refused(nameof(ServeOptions.AnswerBytesMax));
             return (0, false, BulkEnd.Failed);
@@ -199,15 +199,15 @@ internal sealed class BulkServer(
     {
         (int granted, TimeSpan retryAfter) = await TakeTokensAsync(
             inbound, 1, waits: false, cancellationToken).ConfigureAwait(false);
-        byte[] answer = BulkAnswer.Refuse(granted == 0 ? BulkCode.RateLimited : BulkCode.Failed, retryAfter);
+        byte[] response = BulkResponse.CreateError(granted == 0 ? BulkCode.RateLimited : BulkCode.Failed, retryAfter);
         try
         {
-            HeldSpans spans = _held.GetOrAdd(
-                chain.Spec.ChainId, _ => new HeldSpans(chain.Store, Bulk.StatusAge, time, stopping));
+            StoredSpanCache spans = _spanCaches.GetOrAdd(
+                chain.Spec.ChainId, _ => new StoredSpanCache(chain.Store, Bulk.StatusAge, time, stopping));
             if (granted > 0)
             {
-                HeldSpan[] held = await spans.GetAsync(cancellationToken).ConfigureAwait(false);
-                answer = new StatusReply(held, options.PeerRate, options.PeerBurst, Bulk.HeadersPerBlock).Write();
+                AvailableSpan[] held = await spans.GetAsync(cancellationToken).ConfigureAwait(false);
+                response = new StatusReply(held, options.PeerRate, options.PeerBurst, Bulk.HeadersPerBlock).Write();
             }
         }
         catch (IOException)
@@ -215,7 +215,7 @@ internal sealed class BulkServer(
             // The store failed, as the answer says.
         }
 
-        await WriteLastAsync(inbound.Stream, answer, cancellationToken).ConfigureAwait(false);
+        await WriteLastAsync(inbound.Stream, response, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>The bounds of payload_by_number: not below genesis, not in the future.</summary>
@@ -228,7 +228,7 @@ internal sealed class BulkServer(
 
     private ValueTask RefuseAsync(
         Libp2pStream stream, BulkCode code, TimeSpan retryAfter, CancellationToken cancellationToken) =>
-        WriteLastAsync(stream, BulkAnswer.Refuse(code, retryAfter), cancellationToken);
+        WriteLastAsync(stream, BulkResponse.CreateError(code, retryAfter), cancellationToken);
 
     private async ValueTask WriteLastAsync(Libp2pStream stream, byte[] bytes, CancellationToken cancellationToken)
     {

@@ -23,7 +23,7 @@ public sealed class ChainFileNode : IAsyncDisposable
         (_swarm, _node, _key, _discovery) = (swarm, node, key, discovery);
 
     /// <summary>The URL that execution clients take.</summary>
-    public string Enode => EnodeUrl.Of(_discovery.Record)!.ToString();
+    public string Enode => EnodeUrl.From(_discovery.Record)!.ToString();
 
     /// <summary>The node's record.</summary>
     public string Record => _discovery.Record.ToString();
@@ -38,14 +38,14 @@ public sealed class ChainFileNode : IAsyncDisposable
         NodeKey key = ExecutionNetwork.KeyOf(identity) ?? throw new IOException("Execution clients need a secp256k1 identity.");
         Swarm swarm = new(new SwarmOptions(), identity, log, time);
         EthNode node = new(new EthNodeOptions { ClientName = swarm.AgentVersion }, key, chain, blocks, null, log, time);
-        swarm.Guest = new SwarmGuest(
+        swarm.SharedProtocol = new SharedPortProtocol(
             EthNode.IsRlpx,
-            (connection, from) => Outside.Run(() => node.AcceptAsync(connection, from).AsTask()));
+            (connection, from) => DetachedWork.Run(() => node.AcceptAsync(connection, from).AsTask()));
         foreach (Multiaddr address in listen) await swarm.ListenAsync(address, cancellationToken).ConfigureAwait(false);
         (IPAddress ip, int port) = (swarm.ListenAddresses[0].IpAddress!, swarm.ListenAddresses[0].TcpPort!.Value);
         node.Port = port;
         NodeRecordBuilder entries = new NodeRecordBuilder()
-            .SetForkId(chain.Forks.At(blocks.Held.Last, blocks.Held.LastTimestamp));
+            .SetForkId(chain.Forks.At(blocks.Served.Last, blocks.Served.LastTimestamp));
         DiscoveryOptions options = new() { Listen = new IPEndPoint(listen[0].IpAddress!, port), Guess = ip, TcpPort = port };
         return new ChainFileNode(swarm, node, key, DiscoveryService.Start(key, entries, options, static _ => false, time, log));
     }

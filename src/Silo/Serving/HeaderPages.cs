@@ -3,7 +3,7 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Silo.Chains;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
@@ -12,7 +12,7 @@ namespace OpSync.Silo.Serving;
 /// <remarks>A token buys <see cref="BulkOptions.HeadersPerBlock"/> headers, or those for which
 /// <see cref="BulkOptions.HeaderBytesPerBlock"/> had to be read.</remarks>
 internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, BulkOptions limits)
-    : AnswerPages(request.BytesMax - (1 + LengthSize + BulkProtocols.EndSize))
+    : ResponsePages(request.BytesMax - (1 + LengthSize + BulkProtocols.EndSize))
 {
     private const int LengthSize = 2, StoredMax = 64;
 
@@ -35,7 +35,7 @@ internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, Bul
     public override long SizeExpected =>
         Math.Min(limits.HeadersPerBlock, _count - _sent) * (long)(LengthSize + BlockHeaderView.SizeMax);
 
-    public override async ValueTask<AnswerPage> ReadAsync(int tokens, BlockRoom buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         Memory<byte> page = buffers.Take((int)SizeExpected);
         int last = Math.Min(_count, _sent + limits.HeadersPerBlock), written = 0;
@@ -58,16 +58,16 @@ internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, Bul
             read += bytesRead;
             if (bytesRead == 0 || (_expected is { } expected && expected != hash)) end = BulkEnd.NotFound;
             else if (length == 0) end = BulkEnd.Failed;
-            else if (_sent > 0 && LengthSize + length > Room) end = BulkEnd.Capped;
+            else if (_sent > 0 && LengthSize + length > BytesLeft) end = BulkEnd.Capped;
             if (end is not null) break;
             BinaryPrimitives.WriteUInt16LittleEndian(page.Span[written..], (ushort)length);
             written += LengthSize + length;
-            Room -= LengthSize + length;
+            BytesLeft -= LengthSize + length;
             _expected = parent;
             _sent++;
         }
 
-        return new AnswerPage(written == 0 ? [] : [page[..written]], 0, 1, 0, end);
+        return new ResponsePage(written == 0 ? [] : [page[..written]], 0, 1, 0, end);
     }
 
     /// <summary>Writes the next header.</summary>

@@ -21,7 +21,7 @@ internal sealed class ServeGate(ServeThrottle throttle, ServeLeases? leases, Tim
             ServeAdmission common = leases is null ? default : await leases.TakeAsync(peer, cancellationToken).ConfigureAwait(false);
             if (common.Refusal is not null)
             {
-                throttle.GiveBack(peer, address, 1);
+                throttle.Refund(peer, address, 1);
                 return common.Refusal;
             }
 
@@ -42,15 +42,15 @@ internal sealed class ServeGate(ServeThrottle throttle, ServeLeases? leases, Tim
         int taken = throttle.TakeUpTo(peer, address, max, out TimeSpan retryAfter);
         if (taken == 0 || leases is null) return (taken, retryAfter);
         (int common, retryAfter) = await leases.TakeUpToAsync(peer, taken, cancellationToken).ConfigureAwait(false);
-        throttle.GiveBack(peer, address, taken - common);
+        throttle.Refund(peer, address, taken - common);
         return (common, retryAfter);
     }
 
     /// <summary>Gives back tokens that were taken and not used.</summary>
-    public void GiveBack(PeerId peer, IPAddress address, int count)
+    public void Refund(PeerId peer, IPAddress address, int count)
     {
         if (count == 0) return;
-        throttle.GiveBack(peer, address, count);
-        leases?.GiveBack(peer, count);
+        throttle.Refund(peer, address, count);
+        leases?.Refund(peer, count);
     }
 }

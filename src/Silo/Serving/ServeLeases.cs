@@ -21,7 +21,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
 
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
-    private readonly RecentTable<PeerId, Held> _held = new(options.PeersMax);
+    private readonly LruTable<PeerId, Held> _held = new(options.PeersMax);
     private BucketTable<PeerId>? _local;
     private (double Rate, int Burst) _localLimits;
 
@@ -35,7 +35,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         if (TakeHeld(peer, 1, out int ahead) == 1) return default;
         if (await LeaseAsync(peer, ahead, options.ThrottleMax, cancellationToken).ConfigureAwait(false) is not { } lease) return TakeLocal(peer);
         if (lease.Granted == 0) return new ServeAdmission(nameof(options.PeerRate), TimeSpan.Zero);
-        GiveBack(peer, lease.Granted - 1);
+        Refund(peer, lease.Granted - 1);
         return new ServeAdmission(null, lease.Wait);
     }
 
@@ -63,7 +63,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
     }
 
     /// <summary>Keeps tokens that were taken and are not used yet, for as long as a lease is valid.</summary>
-    public void GiveBack(PeerId peer, int tokens)
+    public void Refund(PeerId peer, int tokens)
     {
         lock (_lock)
         {
@@ -79,7 +79,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         string id = peer.ToString();
         try
         {
-            return await grains.GetServeShare(id).Lease(new ServeLeaseOrder(id, wanted, waitMax, options.PeerRate, options.PeerBurst))
+            return await grains.GetServeRateLimit(id).Lease(new ServeLeaseRequest(id, wanted, waitMax, options.PeerRate, options.PeerBurst))
                 .WaitAsync(CallWait, time, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException)

@@ -7,13 +7,13 @@ namespace OpSync.Silo.Serving;
 internal sealed class ServeMetrics : IDisposable
 {
     private readonly Meter _meter = new("OpSync.Silo");
-    private readonly Counter<long> _answers;
+    private readonly Counter<long> _responses;
     private readonly Counter<long> _refusals;
 
     /// <param name="measure">Reads the limits: name, present use, configured value.</param>
     public ServeMetrics(Func<IEnumerable<(string Limit, long Used, long Max)>> measure)
     {
-        _answers = _meter.CreateCounter<long>("opsync.serve.answers", "{answer}", "Answers sent, by result code.");
+        _responses = _meter.CreateCounter<long>("opsync.serve.answers", "{answer}", "Answers sent, by result code.");
         _refusals = _meter.CreateCounter<long>("opsync.serve.limit.refusals", "{refusal}", "Requests refused or ended at a limit, by limit.");
         _meter.CreateObservableGauge(
             "opsync.serve.limit.used", () => measure().Select(static m => Labelled(m.Used, m.Limit)), null, "Present use, by limit.");
@@ -22,7 +22,7 @@ internal sealed class ServeMetrics : IDisposable
     }
 
     /// <summary>An answer was sent.</summary>
-    public void Answered(ResultCode code) => _answers.Add(1, new KeyValuePair<string, object?>("code", code));
+    public void Responded(ResultCode code) => _responses.Add(1, new KeyValuePair<string, object?>("code", code));
 
     /// <summary>A request met a limit.</summary>
     public void Refused(string limit) => _refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));

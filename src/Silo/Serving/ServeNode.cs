@@ -47,12 +47,12 @@ public sealed class ServeNode : IAsyncDisposable
         ChainRegistry chains, PeerIdentity identity, IReadOnlyList<Multiaddr> listen, ServeOptions serve, SwarmOptions options,
         TimeProvider time, ILogger log, CancellationToken cancellationToken, bool inBulk = true, IGossipHandler? gossip = null)
     {
-        SwarmNews news = new();
-        Swarm swarm = new(options, identity, log, time, news);
+        SwarmEventDispatcher events = new();
+        Swarm swarm = new(options, identity, log, time, events);
         Gossipsub? gossipsub = gossip is null ? null : new Gossipsub(swarm, new GossipsubOptions(), gossip, time, log);
         if (gossipsub is not null)
         {
-            news.Add(gossipsub);
+            events.Add(gossipsub);
             gossipsub.Start();
         }
 
@@ -61,7 +61,7 @@ public sealed class ServeNode : IAsyncDisposable
         ExecutionNetwork? clients = inBulk ? new ExecutionNetwork(chains, identity, time, log) : null;
         clients?.Open(swarm);
         foreach (Multiaddr address in listen) await swarm.ListenAsync(address, cancellationToken).ConfigureAwait(false);
-        clients?.Tell(swarm.GuestAddress?.Port ?? 0);
+        clients?.AdvertisePort(swarm.SharedProtocolAddress?.Port ?? 0);
         return new ServeNode(swarm, protocol, clients, gossipsub);
     }
 

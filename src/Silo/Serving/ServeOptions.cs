@@ -3,14 +3,14 @@ namespace OpSync.Silo.Serving;
 /// <summary>Limits of the serve protocol.</summary>
 public sealed record ServeOptions
 {
-    private volatile ServeOptions? _now;   // what was taken since
+    private volatile ServeOptions? _reloaded;   // what was taken since
 
     /// <summary>Blocks per second for one peer, 0.1 or more. op-node grants 4, and its clients ask no faster. So a higher rate
     /// costs nothing with them, and helps every other peer.</summary>
-    public double PeerRate { get => _now?.PeerRate ?? field; init; } = 20;
+    public double PeerRate { get => _reloaded?.PeerRate ?? field; init; } = 20;
 
     /// <summary>Burst of one peer.</summary>
-    public int PeerBurst { get => _now?.PeerBurst ?? field; init; } = 40;
+    public int PeerBurst { get => _reloaded?.PeerBurst ?? field; init; } = 40;
 
     /// <summary>All peers of one host (an IPv4 address, an IPv6 /64) together get this many times what one peer gets, 1 or more.</summary>
     public int HostFactor { get; init; } = 5;
@@ -19,10 +19,10 @@ public sealed record ServeOptions
     public int SubnetFactor { get; init; } = 10;
 
     /// <summary>Blocks per second for all peers together.</summary>
-    public double TotalRate { get => _now?.TotalRate ?? field; init; } = 400;
+    public double TotalRate { get => _reloaded?.TotalRate ?? field; init; } = 400;
 
     /// <summary>Burst of all peers together.</summary>
-    public int TotalBurst { get => _now?.TotalBurst ?? field; init; } = 800;
+    public int TotalBurst { get => _reloaded?.TotalBurst ?? field; init; } = 800;
 
     /// <summary>Longest wait of a throttled request. One that would wait longer is answered with code 3 at once. This is shorter
     /// than the 10 s that an op-node client waits.</summary>
@@ -60,5 +60,5 @@ public sealed record ServeOptions
     public BulkOptions Bulk { get; init; } = new();
 
     /// <summary>Goes on with other rates and bursts.</summary>
-    internal void Take(ServeOptions now) => _now = now;
+    internal void Reload(ServeOptions updated) => _reloaded = updated;
 }

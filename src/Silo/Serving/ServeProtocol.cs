@@ -4,7 +4,7 @@ using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Transport;
 using OpSync.Silo.Chains;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
@@ -14,10 +14,10 @@ namespace OpSync.Silo.Serving;
 /// op-node (p2p/sync.go, <c>handleSyncRequest</c>).</remarks>
 internal sealed class ServeProtocol(
     ChainRegistry chains, IOptions<ServeOptions> options, TimeProvider time, ServeLeases? leases = null,
-    MissingBlocks? missing = null) : IDisposable
+    OnDemandBlockFetcher? missing = null) : IDisposable
 {
     private readonly ServeGate _gate = new(new ServeThrottle(options.Value, time), leases, time);
-    private readonly FairShares _answers = new(options.Value.AnswerBytesMax);
+    private readonly FairShareQuota _responseBudget = new(options.Value.AnswerBytesMax);
     private readonly CancellationTokenSource _stopping = new();
     private ServeMetrics? _metrics;
     private long _served;
@@ -45,12 +45,12 @@ internal sealed class ServeProtocol(
         }
 
         if (!inBulk) yield break;
-        BulkServer bulk = new(chains, options.Value, _gate, _answers, blocks => Interlocked.Add(ref _served, blocks), limit => _metrics?.Refused(limit), time, _stopping.Token);
+        BulkServer bulk = new(chains, options.Value, _gate, _responseBudget, blocks => Interlocked.Add(ref _served, blocks), limit => _metrics?.Refused(limit), time, _stopping.Token);
         foreach ((string, ProtocolHandler) handler in bulk.Handlers()) yield return handler;
     }
 
     /// <summary>Bytes of answers on their way.</summary>
-    internal long AnswerBytes => _answers.Used;
+    internal long ResponseBytes => _responseBudget.Used;
 
     /// <summary>Ends the work that belongs to no single request, and the observation of the limits.</summary>
     public void Dispose()
@@ -65,11 +65,11 @@ internal sealed class ServeProtocol(
         if (!_gate.Throttle.TryEnter(inbound.Peer))
         {
             _metrics?.Refused(nameof(ServeOptions.PeerOpenMax));
-            await AnswerAsync(inbound.Stream, ResultCode.Unknown, default, cancellationToken).ConfigureAwait(false);
+            await RespondAsync(inbound.Stream, ResultCode.Unknown, default, cancellationToken).ConfigureAwait(false);
             return;
         }
 
-        using AnswerRoom room = new(_answers, inbound.RemoteIp);
+        using ResponseBufferLease lease = new(_responseBudget, inbound.RemoteIp);
         try
         {
             ResultCode code = ResultCode.Unknown;
@@ -81,7 +81,7 @@ internal sealed class ServeProtocol(
             else
             {
                 ulong number = await ReadNumberAsync(inbound.Stream, cancellationToken).ConfigureAwait(false);
-                (code, wire) = await LookUpAsync(chain, number, room.Buffers, cancellationToken).ConfigureAwait(false);
+                (code, wire) = await LookUpAsync(chain, number, lease.Buffers, cancellationToken).ConfigureAwait(false);
                 if (code == ResultCode.NotFound && missing is not null
                     && await missing.FindAsync(chain, number, inbound.Peer, cancellationToken).ConfigureAwait(false) is { } found)
                 {
@@ -90,13 +90,13 @@ internal sealed class ServeProtocol(
             }
 
             // A slow reader holds its answer in memory. So all answers on their way share one bound.
-            if (!room.TryCover(wire.Length))
+            if (!lease.TryReserve(wire.Length))
             {
                 (code, wire) = (ResultCode.Unknown, default);
                 _metrics?.Refused(nameof(ServeOptions.AnswerBytesMax));
             }
 
-            await AnswerAsync(inbound.Stream, code, wire, cancellationToken).ConfigureAwait(false);
+            await RespondAsync(inbound.Stream, code, wire, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -124,7 +124,7 @@ internal sealed class ServeProtocol(
         return number;
     }
 
-    private async ValueTask AnswerAsync(
+    private async ValueTask RespondAsync(
         Libp2pStream stream, ResultCode code, ReadOnlyMemory<byte> wire, CancellationToken cancellationToken)
     {
         using Deadline deadline = new(options.Value.WriteTimeout, time, cancellationToken);
@@ -138,7 +138,7 @@ internal sealed class ServeProtocol(
             throw;
         }
 
-        _metrics?.Answered(code);
+        _metrics?.Responded(code);
         Interlocked.Increment(ref wire.IsEmpty ? ref _refused : ref _served);
         await stream.CloseWriteAsync(deadline.Token).ConfigureAwait(false);
     }
@@ -146,12 +146,12 @@ internal sealed class ServeProtocol(
     /// <summary>Checks the bounds of op-node's server, then reads the canonical block. A block that only a caller vouches for is
     /// not served.</summary>
     private async ValueTask<(ResultCode Code, ReadOnlyMemory<byte> Wire)> LookUpAsync(
-        ServedChain chain, ulong number, BlockRoom buffer, CancellationToken cancellationToken)
+        ServedChain chain, ulong number, BlockBufferScope buffer, CancellationToken cancellationToken)
     {
         DateTimeOffset now = time.GetUtcNow() + options.Value.FutureMax;
         long unixSeconds = now.ToUnixTimeSeconds();
         if (number < chain.Spec.Genesis.Number || unixSeconds < 0
-            || chain.Spec.ExpectedNumberAt((ulong)unixSeconds) is not { } newest || number > newest)
+            || chain.Spec.ExpectedNumberAt((ulong)unixSeconds) is not { } latest || number > latest)
         {
             return (ResultCode.InvalidRequest, default);
         }
@@ -162,7 +162,7 @@ internal sealed class ServeProtocol(
                 number, TrustRank.Signed, buffer, cancellationToken).ConfigureAwait(false);
             return block is null ? (ResultCode.NotFound, default) : (ResultCode.Success, block.Wire);
         }
-        catch (NoRoomException)
+        catch (MemoryBudgetExceededException)
         {
             _metrics?.Refused(nameof(ServeOptions.AnswerBytesMax));
             return (ResultCode.Unknown, default);
@@ -177,6 +177,6 @@ internal sealed class ServeProtocol(
     [
         (nameof(ServeOptions.WaitingMax), _gate.Throttle.Waiting, options.Value.WaitingMax),
         (nameof(ServeOptions.PeersMax), _gate.Throttle.Peers, options.Value.PeersMax),
-        (nameof(ServeOptions.AnswerBytesMax), _answers.Used, _answers.Capacity),
+        (nameof(ServeOptions.AnswerBytesMax), _responseBudget.Used, _responseBudget.Capacity),
     ];
 }

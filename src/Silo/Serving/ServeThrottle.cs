@@ -106,13 +106,13 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
     }
 
     /// <summary>Gives back tokens that were taken and not used.</summary>
-    public void GiveBack(PeerId peer, IPAddress address, int count)
+    public void Refund(PeerId peer, IPAddress address, int count)
     {
         if (count == 0) return;
         lock (_lock)
         {
             TimeSpan now = time.GetElapsedTime(_start);
-            foreach (TokenBucket bucket in Buckets(peer, address, now)) bucket.GiveBack(count, now);
+            foreach (TokenBucket bucket in Buckets(peer, address, now)) bucket.Refund(count, now);
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
     /// <summary>Refuses a request without cost: the buckets before the one that refused get their token back.</summary>
     private static ServeAdmission Refuse(TokenBucket[] buckets, int taken, string limit, TimeSpan now)
     {
-        for (int i = 0; i < taken; i++) buckets[i].GiveBack(1, now);
+        for (int i = 0; i < taken; i++) buckets[i].Refund(1, now);
         return new ServeAdmission(limit, TimeSpan.Zero);
     }
 

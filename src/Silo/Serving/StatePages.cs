@@ -1,23 +1,23 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.Primitives;
-using OpSync.Silo.Accounts;
-using OpSync.Sync.Accounts;
-using OpSync.Sync.Asking;
+using OpSync.Codec.StateTrie;
+using OpSync.Silo.StateSync;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Silo.Serving;
 
 /// <summary>Trie nodes and code by their hashes. A page has what one token buys.</summary>
 internal sealed class StatePages(StateTries tries, StateItemsRequest request, BulkOptions limits)
-    : AnswerPages(Math.Min(request.BytesMax, limits.BytesMax))
+    : ResponsePages(Math.Min(request.BytesMax, limits.BytesMax))
 {
     /// <summary>Code counts as many nodes: it may be that much longer.</summary>
     private const int CodeWeight = 32;
 
     /// <summary>Most bytes of a node, and of the same share of code.</summary>
-    private const int NodeRoom = StateItemsReply.ItemSizeMax / CodeWeight;
+    private const int NodeBytesMax = StateItemsReply.ItemSizeMax / CodeWeight;
 
     private int _sent;
 
@@ -25,37 +25,37 @@ internal sealed class StatePages(StateTries tries, StateItemsRequest request, Bu
 
     public override bool Waits => false;
 
-    public override long SizeExpected => (long)limits.NodesPerBlock * NodeRoom;
+    public override long SizeExpected => (long)limits.NodesPerBlock * NodeBytesMax;
 
-    public override async ValueTask<AnswerPage> ReadAsync(int tokens, BlockRoom buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         List<Hash32> keys = [];
         int weight = 0;
-        foreach (PieceKey item in request.Items.Skip(_sent))
+        foreach (StateItemKey item in request.Items.Skip(_sent))
         {
             weight += item.IsCode ? CodeWeight : 1;
             if (weight > limits.NodesPerBlock) break;
-            keys.Add(item.Stored);
+            keys.Add(item.StoreKey);
         }
 
-        ITrieStore? store = await tries.FindAsync(make: false, cancellationToken).ConfigureAwait(false);
-        if (store is null) return AnswerPage.Nothing(BulkEnd.NotFound);
+        ITrieStore? store = await tries.FindAsync(create: false, cancellationToken).ConfigureAwait(false);
+        if (store is null) return ResponsePage.Nothing(BulkEnd.NotFound);
         IReadOnlyList<byte[]?> found = await store.GetAsync(keys, cancellationToken).ConfigureAwait(false);
         ArrayBufferWriter<byte> page = new();
         BulkEnd? end = null;
         foreach (byte[]? item in found)
         {
             int length = item?.Length ?? 0;
-            if (_sent > 0 && length > Room) end = BulkEnd.Capped;
+            if (_sent > 0 && length > BytesLeft) end = BulkEnd.Capped;
             if (end is not null) break;
-            Room -= length;
+            BytesLeft -= length;
             _sent++;
-            uint told = item is null ? StateItemsReply.NotHere : (uint)length;
-            BinaryPrimitives.WriteUInt32LittleEndian(page.GetSpan(StateItemsReply.LengthSize), told);
+            uint lengthField = item is null ? StateItemsReply.MissingItem : (uint)length;
+            BinaryPrimitives.WriteUInt32LittleEndian(page.GetSpan(StateItemsReply.LengthSize), lengthField);
             page.Advance(StateItemsReply.LengthSize);
             page.Write(item);
         }
 
-        return new AnswerPage(page.WrittenCount == 0 ? [] : [page.WrittenMemory], 0, 1, 0, end);
+        return new ResponsePage(page.WrittenCount == 0 ? [] : [page.WrittenMemory], 0, 1, 0, end);
     }
 }

@@ -5,7 +5,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Eth;
 using OpSync.Silo.Chains;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
@@ -15,7 +15,7 @@ namespace OpSync.Silo.Serving;
 internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, CancellationToken stopping) : IEthBlocks, IDisposable
 {
     /// <summary>The newest block is looked up this often, as long as anybody asks for it.</summary>
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Times a reorganisation may break an answer, before it ends where it broke.</summary>
     private const int TriesMax = 3;
@@ -24,29 +24,29 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
     private const long PageBytes = 1 << 20;
 
     // Each answer that is made keeps a core busy. More of them wait. Headers do not wait for bodies, which take far longer.
-    private readonly SemaphoreSlim _makingHeaders = new(Environment.ProcessorCount);
-    private readonly SemaphoreSlim _makingBodies = new(Environment.ProcessorCount);
-    private HeldBlocks[] _held = [GenesisOf(chain.Spec)];   // one entry, replaced as a whole
-    private long _lookedAt = long.MinValue;
-    private bool _isLooking;
+    private readonly SemaphoreSlim _headerSlots = new(Environment.ProcessorCount);
+    private readonly SemaphoreSlim _bodySlots = new(Environment.ProcessorCount);
+    private ServedBlockRange[] _held = [GenesisOf(chain.Spec)];   // one entry, replaced as a whole
+    private long _refreshedAt = long.MinValue;
+    private bool _isRefreshing;
 
     /// <summary>True once a block is known that is not genesis. On public chains nobody keeps a peer that has none.</summary>
-    public bool HasBlocks => Held.Last > chain.Spec.Genesis.Number;
+    public bool HasBlocks => Served.Last > chain.Spec.Genesis.Number;
 
-    public HeldBlocks Held
+    public ServedBlockRange Served
     {
         get
         {
-            long lookedAt = Volatile.Read(ref _lookedAt);
-            bool isDue = lookedAt == long.MinValue || time.GetElapsedTime(lookedAt) >= LookEvery;
-            if (isDue && !Interlocked.Exchange(ref _isLooking, true)) _ = LookAsync();
+            long refreshedAt = Volatile.Read(ref _refreshedAt);
+            bool isDue = refreshedAt == long.MinValue || time.GetElapsedTime(refreshedAt) >= RefreshInterval;
+            if (isDue && !Interlocked.Exchange(ref _isRefreshing, true)) _ = RefreshAsync();
             return Volatile.Read(ref _held)[0];
         }
     }
 
-    public async ValueTask ReadHeadersAsync(HeadersQuery query, EthAnswer answer, CancellationToken cancellationToken)
+    public async ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder response, CancellationToken cancellationToken)
     {
-        await _makingHeaders.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _headerSlots.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             ulong first = query.Start;
@@ -56,30 +56,30 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
                 first = number;
             }
 
-            if (query.Skip > 0) await AddSpacedAsync(query, first, answer, cancellationToken).ConfigureAwait(false);
-            else await AddRunAsync(query, first, answer, cancellationToken).ConfigureAwait(false);
+            if (query.Skip > 0) await AddSpacedAsync(query, first, response, cancellationToken).ConfigureAwait(false);
+            else await AddRunAsync(query, first, response, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            _makingHeaders.Release();
+            _headerSlots.Release();
         }
     }
 
-    public async ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthAnswer answer, CancellationToken cancellationToken)
+    public async ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder response, CancellationToken cancellationToken)
     {
-        await _makingBodies.WaitAsync(cancellationToken).ConfigureAwait(false);
-        using BlockRoom buffers = new();
+        await _bodySlots.WaitAsync(cancellationToken).ConfigureAwait(false);
+        using BlockBufferScope buffers = new();
         try
         {
             // Clients that are far behind ask upwards: then the next ones are read together.
             bool isAscending = true;
             Queue<StoredBlock> next = [];
-            for (int i = 0; i < hashes.Length && !answer.IsFull; i++)
+            for (int i = 0; i < hashes.Length && !response.IsFull; i++)
             {
                 isAscending &= !next.TryPeek(out StoredBlock? expected) || expected.Hash == hashes.Span[i];
                 StoredBlock? block = isAscending && next.TryDequeue(out StoredBlock? read)
                     ? read : await FindAsync(hashes.Span[i], cancellationToken).ConfigureAwait(false);
-                if (block is null || !TryAddBody(block, answer)) return;
+                if (block is null || !TryAddBody(block, response)) return;
                 int left = hashes.Length - i - 1;
                 if (!isAscending || next.Count > 0 || left == 0) continue;
                 buffers.Dispose();   // the former page is used up
@@ -91,7 +91,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         }
         finally
         {
-            _makingBodies.Release();
+            _bodySlots.Release();
         }
     }
 
@@ -100,21 +100,21 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
 
     public void Dispose()
     {
-        _makingHeaders.Dispose();
-        _makingBodies.Dispose();
+        _headerSlots.Dispose();
+        _bodySlots.Dispose();
     }
 
-    private static HeldBlocks GenesisOf(ChainSpec spec) =>
+    private static ServedBlockRange GenesisOf(ChainSpec spec) =>
         new(spec.Genesis.Number, spec.Genesis.Number, spec.Genesis.Hash, spec.GenesisTime);
 
-    private bool TryAddBody(StoredBlock block, EthAnswer answer)
+    private bool TryAddBody(StoredBlock block, EthResponseBuilder response)
     {
         PayloadVersion version = chain.Spec.VersionAt(block.Timestamp);
         bool isAdded = false;
         if (PayloadResponse.TryUnpack(block.Wire.Span, version, out ExecutionPayloadView payload, out byte[] ssz)
-            && answer.TryAdd(BodyRlp.SizeOf(payload), out Span<byte> room))
+            && response.TryAdd(BodyRlp.SizeOf(payload), out Span<byte> target))
         {
-            BodyRlp.Write(payload, room);
+            BodyRlp.Write(payload, target);
             isAdded = true;
         }
 
@@ -132,7 +132,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
 
     /// <summary>Adds headers with others between them. They do not name each other, so each is looked up again at the end: if all
     /// are still canonical, they are of one chain.</summary>
-    private async ValueTask AddSpacedAsync(HeadersQuery query, ulong first, EthAnswer answer, CancellationToken cancellationToken)
+    private async ValueTask AddSpacedAsync(HeadersQuery query, ulong first, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         List<StoredHeader> found = [];
         for (int tries = 0, same = -1; tries < TriesMax && same < found.Count; tries++)
@@ -155,11 +155,11 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
             if (tries == TriesMax - 1) found.RemoveRange(same, found.Count - same);
         }
 
-        Add(found, query, answer);
+        Add(found, query, response);
     }
 
     /// <summary>Adds neighbours. They are read from the top down, and are of one chain, since each names the one below.</summary>
-    private async ValueTask AddRunAsync(HeadersQuery query, ulong first, EthAnswer answer, CancellationToken cancellationToken)
+    private async ValueTask AddRunAsync(HeadersQuery query, ulong first, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         List<StoredHeader> run = [];
         for (int tries = 0; tries < TriesMax; tries++)
@@ -180,15 +180,15 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
             run.Reverse();
         }
 
-        Add(run, query, answer);
+        Add(run, query, response);
     }
 
     /// <summary>Adds headers, unless the block that they should begin with has left the chain meanwhile.</summary>
-    private static void Add(List<StoredHeader> headers, HeadersQuery query, EthAnswer answer)
+    private static void Add(List<StoredHeader> headers, HeadersQuery query, EthResponseBuilder response)
     {
         if (query.StartHash is { } start && (headers.Count == 0 || headers[0].Id.Hash != start)) return;
         foreach (StoredHeader header in headers)
-            if (!answer.TryAdd(header.Rlp)) return;
+            if (!response.TryAdd(header.Rlp)) return;
     }
 
     /// <summary>Reads headers down from a height, up to the first that is not held.</summary>
@@ -227,14 +227,14 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
     }
 
     /// <summary>Looks up what is held: the run of blocks that ends with the newest one.</summary>
-    private async Task LookAsync()
+    private async Task RefreshAsync()
     {
         try
         {
             if (await chain.Store.GetHeadAsync(TrustRank.Signed, stopping).ConfigureAwait(false) is not { } head)
                 Volatile.Write(ref _held, [GenesisOf(chain.Spec)]);
             else
-                Volatile.Write(ref _held, [new HeldBlocks(
+                Volatile.Write(ref _held, [new ServedBlockRange(
                     await FindFirstAsync(head.Number).ConfigureAwait(false), head.Number, head.Hash,
                     chain.Spec.TimestampOf(head.Number))]);
         }
@@ -244,15 +244,15 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         }
         finally
         {
-            Volatile.Write(ref _lookedAt, time.GetTimestamp());
-            Volatile.Write(ref _isLooking, false);
+            Volatile.Write(ref _refreshedAt, time.GetTimestamp());
+            Volatile.Write(ref _isRefreshing, false);
         }
     }
 
     /// <summary>The lowest block below a head without a gap.</summary>
     private async ValueTask<ulong> FindFirstAsync(ulong head)
     {
-        IReadOnlyList<Island> runs = await chain.Store.GetIslandsAsync(
+        IReadOnlyList<BlockRun> runs = await chain.Store.GetIslandsAsync(
             new BlockRange(chain.Spec.Genesis.Number, head), TrustRank.Signed, stopping).ConfigureAwait(false);
         return runs.Count == 0 ? head : runs[^1].Range.First;
     }

@@ -11,5 +11,5 @@ public static class ImportedBlocks
     /// <param name="first">The lowest of them.</param>
     /// <returns>False if others count as much or more.</returns>
     public static async Task<bool> SettleAsync(IBlockStore store, Anchor anchor, ulong first) =>
-        (await ForkSwitcher.SettleAsync(store, anchor, first)).Kind is ForkSwitchKind.Done or ForkSwitchKind.Same;
+        (await ReorgExecutor.MakeCanonicalAsync(store, anchor, first)).Kind is SetCanonicalOutcome.Done or SetCanonicalOutcome.Same;
 }

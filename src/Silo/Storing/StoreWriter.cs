@@ -11,7 +11,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Silo.Chains;
 using OpSync.Storage;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Storing;
@@ -30,11 +30,11 @@ namespace OpSync.Silo.Storing;
 /// </remarks>
 internal sealed class StoreWriter(
     ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options, IByteBudget budget,
-    StoreWriterFigures figures, TimeProvider time, ILogger<StoreWriter> log) : BackgroundService, IStoreQueue
+    StoreWriterStats stats, TimeProvider time, ILogger<StoreWriter> log) : BackgroundService, IStoreQueue
 {
     /// <summary>Blocks that no range asked for hold an eighth of the budget at most, in all chains but one together: half of
     /// what their ranges leave to that one.</summary>
-    private const int UnaskedPart = 8;
+    private const int UnsolicitedPart = 8;
 
     private static readonly ActivitySource Spans = new("OpSync.Silo");
 
@@ -61,7 +61,7 @@ internal sealed class StoreWriter(
 
             // Another range promoted the same block a moment ago. This copy is dropped, and the higher rank counts.
             // This range gets its acknowledgement when it repeats the promotion and finds the block stored.
-            job.Paid.Dispose();
+            job.Lease.Dispose();
             return true;
         }
 
@@ -71,10 +71,10 @@ internal sealed class StoreWriter(
     }
 
     private bool HasRoomFor(StoreJob job) => job.Range is not null || chains.Chains.Count == 1
-        || UnaskedOf(job.ChainId) < ChainRoom.Of(
-            budget.Capacity / UnaskedPart, [.. chains.ChainIds.Where(id => id != job.ChainId).Select(UnaskedOf)]);
+        || UnsolicitedOf(job.ChainId) < ChainMemoryQuota.Compute(
+            budget.Capacity / UnsolicitedPart, [.. chains.ChainIds.Where(id => id != job.ChainId).Select(UnsolicitedOf)]);
 
-    private long UnaskedOf(ulong chainId) => _lanes[(chainId, true)].UnaskedBytes + _lanes[(chainId, false)].UnaskedBytes;
+    private long UnsolicitedOf(ulong chainId) => _lanes[(chainId, true)].UnsolicitedBytes + _lanes[(chainId, false)].UnsolicitedBytes;
 
     public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
 
@@ -105,7 +105,7 @@ internal sealed class StoreWriter(
             {
                 await GatherAsync(lane, group).ConfigureAwait(false);
                 if (group.Count > 0) await CommitGuardedAsync(lane, [.. group], stoppingToken).ConfigureAwait(false);
-                group.ForEach(lane.Forget);
+                group.ForEach(lane.Release);
                 group.Clear();
             }
         }
@@ -152,10 +152,10 @@ internal sealed class StoreWriter(
         catch (Exception e) when (e is not OperationCanceledException || !stoppingToken.IsCancellationRequested)
         {
             // The store refuses this group as such. Drop it: its ranges repeat their promotions, find nothing, and fetch again.
-            Log.HandOverFailed(log, e);
+            Log.BlockHandlingFailed(log, e);
             foreach (StoreJob job in jobs)
             {
-                job.Paid.Dispose();
+                job.Lease.Dispose();
                 _queued.TryRemove((lane.ChainId, job.Item.Block.Hash), out _);
                 job.Done?.Invoke(null);
             }
@@ -169,10 +169,10 @@ internal sealed class StoreWriter(
         AppendItem[] items = Array.ConvertAll(
             jobs, j => Ranked(chainId, j.Item with { Block = Lane.WithHeader(chains.Get(chainId), j.Item.Block) }));
         IReadOnlyList<AppendResult> results = await AppendAsync(lane, jobs, items, stoppingToken).ConfigureAwait(false);
-        figures.Add(jobs.Length, time.GetUtcNow());
+        stats.Add(jobs.Length, time.GetUtcNow());
         for (int i = 0; i < jobs.Length; i++)
         {
-            jobs[i].Paid.Dispose();
+            jobs[i].Lease.Dispose();
             jobs[i].Done?.Invoke(results[i]);
             if (results[i].Replaced is { } replaced) Log.Repointed(log, results[i].Block.Number, replaced, results[i].Block.Hash);
         }
@@ -186,7 +186,7 @@ internal sealed class StoreWriter(
 
         if (lane.Problem is not null) Log.StoreResumed(log);
         lane.Problem = null;
-        if (!lane.IsUrgent && !lane.Stalled.IsEmpty) TellState(lane, [], null);
+        if (!lane.IsUrgent && !lane.Stalled.IsEmpty) NotifyStalled(lane, [], null);
     }
 
     /// <summary>Appends until the store has taken all blocks. If one is promoted with a higher rank meanwhile, it is appended
@@ -210,7 +210,7 @@ internal sealed class StoreWriter(
             {
                 if (lane.Problem is null) Log.StoreStalled(log, e.Message);
                 lane.Problem = e.Message;
-                TellState(lane, jobs, e.Message);
+                NotifyStalled(lane, jobs, e.Message);
                 await Task.Delay(options.Value.RetryAfter, time, stoppingToken).ConfigureAwait(false);
                 continue;
             }
@@ -257,7 +257,7 @@ internal sealed class StoreWriter(
 
     /// <summary>Tells the ranges that wait for a store how it is. Nobody waits for their answers: a grain may be on a silo that
     /// has just died.</summary>
-    private void TellState(Lane lane, StoreJob[] jobs, string? problem)
+    private void NotifyStalled(Lane lane, StoreJob[] jobs, string? problem)
     {
         foreach (StoreJob job in jobs)
         {
@@ -265,17 +265,17 @@ internal sealed class StoreWriter(
         }
 
         // In order, or a range would hear last that the store is full. What changes meanwhile is told the next time.
-        if (!lane.Telling.IsCompleted && lane.IsTellingTrouble == problem is not null) return;
-        (lane.IsTellingTrouble, lane.Telling) = (problem is not null, TellStatesAsync(lane, lane.Telling, problem));
+        if (!lane.Notifying.IsCompleted && lane.IsNotifyingFailure == problem is not null) return;
+        (lane.IsNotifyingFailure, lane.Notifying) = (problem is not null, NotifyRangesAsync(lane, lane.Notifying, problem));
     }
 
-    private async Task TellStatesAsync(Lane lane, Task before, string? problem)
+    private async Task NotifyRangesAsync(Lane lane, Task before, string? problem)
     {
         await before.ConfigureAwait(false);
-        await Task.WhenAll(lane.Stalled.Keys.Select(r => TellStateAsync(lane, r, problem))).ConfigureAwait(false);
+        await Task.WhenAll(lane.Stalled.Keys.Select(r => NotifyRangeAsync(lane, r, problem))).ConfigureAwait(false);
     }
 
-    private async Task TellStateAsync(Lane lane, RangeKey range, string? problem)
+    private async Task NotifyRangeAsync(Lane lane, RangeKey range, string? problem)
     {
         try
         {
@@ -291,7 +291,7 @@ internal sealed class StoreWriter(
     /// <summary>A queue of a chain, with what the one task that commits its blocks remembers.</summary>
     private sealed record Lane(ulong ChainId, int QueueMax, bool IsUrgent)
     {
-        private long _unaskedBytes;
+        private long _unsolicitedBytes;
 
         public Channel<StoreJob> Queue { get; } = Channel.CreateBounded<StoreJob>(
             new BoundedChannelOptions(QueueMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
@@ -300,27 +300,27 @@ internal sealed class StoreWriter(
         public ConcurrentDictionary<RangeKey, bool> Stalled { get; } = new();
 
         /// <summary>Tells them.</summary>
-        public Task Telling { get; set; } = Task.CompletedTask;
+        public Task Notifying { get; set; } = Task.CompletedTask;
 
-        public bool IsTellingTrouble { get; set; }
+        public bool IsNotifyingFailure { get; set; }
 
         /// <summary>Why the store takes no blocks; null while it does.</summary>
         public string? Problem { get; set; }
 
         /// <summary>Bytes of the blocks in the queue or in a commit that no range asked for.</summary>
-        public long UnaskedBytes => Volatile.Read(ref _unaskedBytes);
+        public long UnsolicitedBytes => Volatile.Read(ref _unsolicitedBytes);
 
         public bool TryAdd(StoreJob job)
         {
-            Interlocked.Add(ref _unaskedBytes, UnaskedOf(job));
+            Interlocked.Add(ref _unsolicitedBytes, UnsolicitedOf(job));
             if (Queue.Writer.TryWrite(job)) return true;
-            Forget(job);
+            Release(job);
             return false;
         }
 
-        public void Forget(StoreJob job) => Interlocked.Add(ref _unaskedBytes, -UnaskedOf(job));
+        public void Release(StoreJob job) => Interlocked.Add(ref _unsolicitedBytes, -UnsolicitedOf(job));
 
-        private static long UnaskedOf(StoreJob job) => job.Range is null ? job.Item.Block.Wire.Length : 0;
+        private static long UnsolicitedOf(StoreJob job) => job.Range is null ? job.Item.Block.Wire.Length : 0;
 
         /// <summary>A block with its header, which peers ask for first. Blocks that were gossiped or posted come
         /// without.</summary>

@@ -14,7 +14,7 @@ public sealed class PostgresGrainStorage(IGrainStorage provider, PostgresDatabas
     private const string KeyPrefix = "/";
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        database.RepeatAsync(() => provider.ReadStateAsync(TypeName(stateName, grainId), Key(grainId), grainState));
+        database.RetryAsync(() => provider.ReadStateAsync(TypeName(stateName, grainId), Key(grainId), grainState));
 
     /// <remarks>A write whose connection breaks before its answer is repeated with the version it expected; if the first one was committed
     /// after all, the repetition is a conflict, and the grain reads again.</remarks>
@@ -42,7 +42,7 @@ public sealed class PostgresGrainStorage(IGrainStorage provider, PostgresDatabas
     {
         try
         {
-            await database.RepeatAsync(change).ConfigureAwait(false);
+            await database.RetryAsync(change).ConfigureAwait(false);
         }
         catch (InconsistentStateException e)
         {

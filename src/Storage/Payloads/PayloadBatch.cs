@@ -13,14 +13,14 @@ internal sealed class PayloadBatch(PayloadFiles files)
 
     /// <summary>Adds a payload. Its bytes are there after <see cref="Read"/>, which this calls for those before if they lie
     /// elsewhere.</summary>
-    public void Add(PayloadPlace place, Memory<byte> target)
+    public void Add(PayloadLocation location, Memory<byte> target)
     {
-        long gap = place.Offset - _end;
-        if (_targets.Count > 0 && (place.File != _file || gap is < 0 or > GapMax)) Read();
-        if (_targets.Count == 0) (_file, _offset) = (place.File, place.Offset);
+        long gap = location.Offset - _end;
+        if (_targets.Count > 0 && (location.File != _file || gap is < 0 or > GapMax)) Read();
+        if (_targets.Count == 0) (_file, _offset) = (location.File, location.Offset);
         else if (gap > 0) _targets.Add((_gap ??= new byte[GapMax]).AsMemory(0, (int)gap));
         _targets.Add(target);
-        _end = place.Offset + place.Length;
+        _end = location.Offset + location.Length;
     }
 
     /// <summary>Reads all that was added.</summary>

@@ -78,16 +78,16 @@ internal static class PayloadRecord
             BinaryPrimitives.ReadUInt64LittleEndian(head[24..]), wire,
             head[12] == 0 ? null : head[HeadSize..headerAt].ToArray(), prefix == headerAt ? null : head[headerAt..].ToArray());
         return new PayloadEntry(
-            new AppendItem(block, (TrustRank)head[13]), new PayloadPlace(file, offset + prefix, wire.Length),
+            new AppendItem(block, (TrustRank)head[13]), new PayloadLocation(file, offset + prefix, wire.Length),
                 IsLast: head[14] == 1);
     }
 
     private static ulong Checksum(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> wire, int file, long offset, XxHash3 hash)
     {
-        Span<byte> place = stackalloc byte[12];
-        BinaryPrimitives.WriteInt32LittleEndian(place, file);
-        BinaryPrimitives.WriteInt64LittleEndian(place[4..], offset);
-        hash.Append(place);
+        Span<byte> location = stackalloc byte[12];
+        BinaryPrimitives.WriteInt32LittleEndian(location, file);
+        BinaryPrimitives.WriteInt64LittleEndian(location[4..], offset);
+        hash.Append(location);
         hash.Append(prefix[..ChecksumAt]);
         hash.Append(prefix[HeadSize..]);
         hash.Append(wire);

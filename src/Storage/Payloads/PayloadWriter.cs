@@ -35,7 +35,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     private readonly List<(StoredBlock Block, TrustRank Rank)> _group = [];
     private SafeFileHandle? _handle;
     private long _pending, _cachedFrom;
-    private long _kept;   // the end of what the index has taken
+    private long _committed;   // the end of what the index has taken
 
     /// <summary>The file that grows; 0 before the first.</summary>
     public int File { get; private set; }
@@ -45,25 +45,25 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
 
     /// <summary>Adds a block to the group, and says where it will lie. Its bytes must not change until <see cref="Write"/> or
     /// <see cref="Drop"/>.</summary>
-    public PayloadPlace Add(StoredBlock block, TrustRank rank)
+    public PayloadLocation Add(StoredBlock block, TrustRank rank)
     {
         if (_group.Count == 0 && (File == 0 || End >= _fileBytes)) Begin();
         int prefix = PayloadRecord.PrefixSize(block);
-        PayloadPlace place = new(File, End + _pending + prefix, block.Wire.Length);
+        PayloadLocation location = new(File, End + _pending + prefix, block.Wire.Length);
         _group.Add((block, rank));
         _pending += prefix + block.Wire.Length;
-        return place;
+        return location;
     }
 
     /// <summary>Bytes that a move may write.</summary>
-    public long MoveRoom => Room(MoveShare) ?? long.MaxValue;
+    public long MoveBytesAvailable => AvailableBytes(MoveShare) ?? long.MaxValue;
 
     /// <summary>True if there is hardly any room for the blocks of ranges.</summary>
-    public bool IsFull => Room(1) < (options.PayloadBytesMax > 0 ? options.PayloadBytesMax / 20 : DiskFull.RoomMin(Root));
+    public bool IsFull => AvailableBytes(1) < (options.PayloadBytesMax > 0 ? options.PayloadBytesMax / 20 : DiskFull.AvailableBytesMin(Root));
 
     private string Root => Path.GetDirectoryName(files.Directory)!;
 
-    /// <summary>Makes the group durable. It counts once <see cref="Keep"/> was called.</summary>
+    /// <summary>Makes the group durable. It counts once <see cref="Commit"/> was called.</summary>
     /// <param name="isMove">True for blocks that leave another file, which is then deleted.</param>
     /// <exception cref="StoreFullException">The disk is full; nothing was written.</exception>
     public void Write(bool isMove = false)
@@ -73,7 +73,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         try
         {
             int part = isMove ? MoveShare : _group.Count <= TipBlocksMax ? TipShare : 1;
-            if (Room(part) < _pending)
+            if (AvailableBytes(part) < _pending)
                 throw DiskFull.At(files.PathOf(File), "the disk is full but for what the service itself needs");
             _handle ??= Open();
             List<ReadOnlyMemory<byte>> buffers = new(BuffersMax);
@@ -99,7 +99,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
             options.BeforeStep?.Invoke(DiskStep.Flush, File);
             DiskSync.Flush(_handle, files.PathOf(File));
             End = at;
-            Forget();
+            ClearGroup();
             if (End - _cachedFrom < 2 * CachedBytes) return;
             PageCache.Drop(_handle, _cachedFrom, End - CachedBytes - _cachedFrom);
             _cachedFrom = End - CachedBytes;
@@ -118,18 +118,18 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     }
 
     /// <summary>The index has taken what was written.</summary>
-    public void Keep() => _kept = End;
+    public void Commit() => _committed = End;
 
     /// <summary>Forgets the group. What the index did not take is written over by the next one. Until then it stays: a commit
     /// that failed at its very end may come to light after a crash.</summary>
     public void Drop()
     {
-        Forget();
-        End = _kept;
+        ClearGroup();
+        End = _committed;
     }
 
     /// <summary>Goes on in a new file, which is there when this returns.</summary>
-    public void GoOn()
+    public void StartNewFile()
     {
         Begin();
         _handle = Open();
@@ -143,10 +143,10 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     public IEnumerable<IReadOnlyList<PayloadEntry>> ReadFrom(int file, long end)
     {
         // The index may name a file that was never made, since there was no room for it.
-        if (file > 0 && new FileInfo(files.PathOf(file)) is var newest && (newest.Exists ? newest.Length : 0) < end)
+        if (file > 0 && new FileInfo(files.PathOf(file)) is var latest && (latest.Exists ? latest.Length : 0) < end)
         {
             throw new DataDirectoryException(DataDirectoryReason.Damaged,
-                $"{newest.FullName} {(newest.Exists ? "is too short" : "is missing")}, and blocks of this chain lie in it. "
+                $"{latest.FullName} {(latest.Exists ? "is too short" : "is missing")}, and blocks of this chain lie in it. "
                 + "Put it back from where it went, or restore a backup. Without either, move the data directory away and fetch "
                 + "its blocks again.");
         }
@@ -154,8 +154,8 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         (File, End) = (file, end);
         foreach (int next in files.List().Where(f => f >= file))
         {
-            long whole = next == file ? end : 0;
-            if (new FileInfo(files.PathOf(next)).Length > whole)
+            long completeEnd = next == file ? end : 0;
+            if (new FileInfo(files.PathOf(next)).Length > completeEnd)
             {
                 // A process that was killed may not have synced it, and the index is to name it.
                 options.BeforeStep?.Invoke(DiskStep.Flush, next);
@@ -163,23 +163,23 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
             }
 
             List<PayloadEntry> group = [];
-            foreach ((PayloadEntry entry, long after) in Scan(next, whole))
+            foreach ((PayloadEntry entry, long after) in Scan(next, completeEnd))
             {
                 group.Add(entry);
                 if (!entry.IsLast) continue;
-                whole = after;
-                (File, End) = (next, whole);
+                completeEnd = after;
+                (File, End) = (next, completeEnd);
                 yield return group;
                 group = [];
             }
 
-            (File, End) = (next, whole);
+            (File, End) = (next, completeEnd);
         }
 
         if (File == 0) yield break;
         _handle = Open();
         if (RandomAccess.GetLength(_handle) > End) RandomAccess.SetLength(_handle, End);
-        _kept = End;
+        _committed = End;
     }
 
     /// <summary>The records of a file from an offset on.</summary>
@@ -189,15 +189,15 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     public void Dispose() => _handle?.Dispose();
 
     /// <summary>Bytes that are free but for a part of the reserve; null if the disk cannot be asked.</summary>
-    private long? Room(int part)
+    private long? AvailableBytes(int part)
     {
-        if (options.PayloadBytesMax == 0) return DiskFull.Room(Root, options.ReserveBytes, part);
+        if (options.PayloadBytesMax == 0) return DiskFull.AvailableBytes(Root, options.ReserveBytes, part);
         long used = files.List().Sum(f => new FileInfo(files.PathOf(f)).Length);
         long reserve = options.ReserveBytes < options.PayloadBytesMax ? options.ReserveBytes : options.PayloadBytesMax / 20;
         return Math.Max(0, options.PayloadBytesMax - used - (reserve / part));
     }
 
-    private void Forget()
+    private void ClearGroup()
     {
         _group.Clear();
         _pending = 0;
@@ -207,7 +207,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     {
         if (_handle is { } full) PageCache.Drop(full, _cachedFrom, length: 0);
         _handle?.Dispose();
-        (_handle, File, End, _cachedFrom, _kept) = (null, File + 1, 0, 0, 0);
+        (_handle, File, End, _cachedFrom, _committed) = (null, File + 1, 0, 0, 0);
     }
 
     private SafeFileHandle Open()

@@ -63,7 +63,7 @@ internal sealed class AppendGroup
         foreach (int i in Enumerable.Range(0, results.Length).OrderBy(i => _items[i].Block.Number))
         {
             (StoredBlock block, TrustRank rank) = _items[i];
-            Placement put = LinkRules.Place(
+            Placement put = CanonicalAppendRules.Place(
                 block.Hash, block.ParentHash, rank, Find(block.Number), block.Number == 0 ? null : Find(block.Number - 1),
                 Find(block.Number + 1));
             if (put.IsCanonical)

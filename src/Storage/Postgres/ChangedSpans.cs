@@ -6,18 +6,18 @@ internal sealed class ChangedSpans
     private readonly List<BlockRange> _outside = [];
     private readonly Stack<BlockRange> _inside = [];   // the lowest on top
 
-    /// <param name="notes">Ascending by their first height; they may overlap.</param>
+    /// <param name="changes">Ascending by their first height; they may overlap.</param>
     /// <param name="part">The part of the chain that is looked at.</param>
     /// <param name="gapMax">Spans that are no farther apart become one: a few rows more cost less than another statement.</param>
-    public ChangedSpans(IEnumerable<BlockRange> notes, BlockRange part, ulong gapMax = 64)
+    public ChangedSpans(IEnumerable<BlockRange> changes, BlockRange part, ulong gapMax = 64)
     {
         List<BlockRange> spans = [];
-        foreach (BlockRange note in notes)
+        foreach (BlockRange change in changes)
         {
-            if (spans.Count > 0 && spans[^1] is var last && note.First <= last.Last + gapMax)
-                spans[^1] = new BlockRange(last.First, Math.Max(last.Last, note.Last));
+            if (spans.Count > 0 && spans[^1] is var last && change.First <= last.Last + gapMax)
+                spans[^1] = new BlockRange(last.First, Math.Max(last.Last, change.Last));
             else
-                spans.Add(note);
+                spans.Add(change);
         }
 
         foreach (BlockRange span in Enumerable.Reverse(spans))
@@ -30,7 +30,7 @@ internal sealed class ChangedSpans
     }
 
     /// <summary>What was not taken, in the part and outside of it.</summary>
-    public IReadOnlyList<BlockRange> Left => [.. _inside, .. _outside];
+    public IReadOnlyList<BlockRange> Remaining => [.. _inside, .. _outside];
 
     /// <summary>Whether no more heights than this are left in the part.</summary>
     public bool IsWithin(ulong heights)

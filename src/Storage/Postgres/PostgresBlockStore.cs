@@ -14,24 +14,24 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     private const int PageLength = 1_024;
 
     /// <summary>Pages that may vanish under one append before it fails.</summary>
-    private const int PageTries = 8;
+    private const int PartitionTries = 8;
 
     /// <summary>What <see cref="Read"/> reads of a row <c>b</c> of <c>opsync_blocks</c>.</summary>
     internal const string Columns = "b.number, b.hash, b.parent, b.timestamp, b.signature, b.wire";
 
-    private readonly PostgresPages _pages;
+    private readonly PostgresPartitions _partitions;
     private readonly long _chain;
     private readonly PostgresRuns _runs;
     private readonly PostgresHashes _hashes;
     private readonly SemaphoreSlim _runsGate = new(1);
 
-    private PostgresBlockStore(PostgresDatabase database, ChainIdentity chain, PostgresPages pages)
+    private PostgresBlockStore(PostgresDatabase database, ChainIdentity chain, PostgresPartitions partitions)
         : base(database)
     {
-        _pages = pages;
+        _partitions = partitions;
         _chain = unchecked((long)chain.ChainId);
-        _runs = new PostgresRuns(_chain, pages);
-        _hashes = new PostgresHashes(_chain, pages);
+        _runs = new PostgresRuns(_chain, partitions);
+        _hashes = new PostgresHashes(_chain, partitions);
         Receipts = new PostgresReceiptStore(database, chain);
         ChainId = chain.ChainId;
         GenesisHash = chain.GenesisHash;
@@ -64,7 +64,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     {
         if (anchor.Number > StoreRules.NumberMax || first > anchor.Number) return;
         BlockId above = new(anchor.Number, anchor.Hash);
-        IReadOnlyList<StoredRun> runs = await LookAsync(
+        IReadOnlyList<StoredRun> runs = await GetRunsAsync(
             new BlockRange(first, anchor.Number), cancellationToken).ConfigureAwait(false);
         foreach (StoredRun run in runs.Reverse())
         {
@@ -85,7 +85,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     public async ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken)
     {
         if (!StoreRules.TryClip(range, out BlockRange clipped)) return;
-        IReadOnlyList<StoredRun> runs = await LookAsync(clipped, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StoredRun> runs = await GetRunsAsync(clipped, cancellationToken).ConfigureAwait(false);
         foreach (StoredRun run in runs.Reverse())
         {
             if (run.Rank <= most || run.Rank is <= TrustRank.Caller or TrustRank.Finalized) continue;
@@ -100,14 +100,14 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         }
     }
 
-    public async ValueTask<bool> RepointAsync(
+    public async ValueTask<bool> SetCanonicalAsync(
         IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
         blocks.Count == 0
         || await WriteAsync(
             c => PostgresBlockWriter.RepointAsync(c, _chain, blocks, rank), cancellationToken).ConfigureAwait(false);
 
-    public async ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
-        await ReadAsync(c => PostgresChanges.ReadAsync(c, _chain, after), cancellationToken).ConfigureAwait(false);
+    public async ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
+        await ReadAsync(c => PostgresReorgLog.ReadAsync(c, _chain, after), cancellationToken).ConfigureAwait(false);
 
     public async ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken)
     {
@@ -137,12 +137,12 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     /// the whole chain take a while.</remarks>
     public async ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken)
     {
-        if (await ReadAsync(_pages.HighestAsync, cancellationToken).ConfigureAwait(false) is not { } page) return null;
-        foreach (ulong first in (ulong[])[(ulong)_pages.FirstOf(page), 0])
+        if (await ReadAsync(_partitions.HighestAsync, cancellationToken).ConfigureAwait(false) is not { } page) return null;
+        foreach (ulong first in (ulong[])[(ulong)_partitions.FirstOf(page), 0])
         {
-            IReadOnlyList<Island> islands = await GetIslandsAsync(
+            IReadOnlyList<BlockRun> islands = await GetIslandsAsync(
                 new BlockRange(first, StoreRules.NumberMax), rankMin, cancellationToken).ConfigureAwait(false);
-            if (islands is [.., Island highest]) return new BlockId(highest.Range.Last, highest.LastHash);
+            if (islands is [.., BlockRun highest]) return new BlockId(highest.Range.Last, highest.LastHash);
         }
 
         return null;
@@ -194,28 +194,28 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return [.. headers.TakeWhile((h, i) => h.Id.Number == from - (ulong)i)];
     }
 
-    public async ValueTask<IReadOnlyList<Island>> GetIslandsAsync(
+    public async ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         if (!StoreRules.TryClip(range, out BlockRange clipped)) return [];
-        return StoredRun.Islands(await LookAsync(clipped, cancellationToken).ConfigureAwait(false), rankMin);
+        return StoredRun.Islands(await GetRunsAsync(clipped, cancellationToken).ConfigureAwait(false), rankMin);
     }
 
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken)
     {
         BlockRange all = new(0, StoreRules.NumberMax);
-        IReadOnlyList<StoredRun> runs = await LookAsync(all, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<StoredRun> runs = await GetRunsAsync(all, cancellationToken).ConfigureAwait(false);
         return runs.Sum(r => (long)r.Range.Count * r.Blocks);
     }
 
-    public async ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken)
+    public async ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
     {
         long blocks = await CountAsync(cancellationToken).ConfigureAwait(false);
-        long bytes = await ReadAsync(_pages.SizeAsync, cancellationToken).ConfigureAwait(false);
+        long bytes = await ReadAsync(_partitions.SizeAsync, cancellationToken).ConfigureAwait(false);
         bool isReadOnly = await ReadAsync(
             static c => c.ScalarAsync("SHOW transaction_read_only"), cancellationToken).ConfigureAwait(false) is "on";
         string? problem = isReadOnly ? $"The database takes no changes. {PostgresFaults.ReadOnlyAdvice}" : null;
-        return new StoreRoom(blocks, bytes, Free: null, problem)
+        return new StoreUsage(blocks, bytes, Free: null, problem)
         {
             IsReadOnly = isReadOnly,
             ReceiptBytes = await Receipts.SizeFromAsync(0, cancellationToken).ConfigureAwait(false),
@@ -224,11 +224,11 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
 
     public async ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken)
     {
-        while (await WriteAsync(_pages.CountAsync, cancellationToken).ConfigureAwait(false))
+        while (await WriteAsync(_partitions.CountAsync, cancellationToken).ConfigureAwait(false))
         {
         }
 
-        return await ReadAsync(c => _pages.FindCutAsync(c, bytes), cancellationToken).ConfigureAwait(false);
+        return await ReadAsync(c => _partitions.FindCutAsync(c, bytes), cancellationToken).ConfigureAwait(false);
     }
 
     /// <remarks>Pages that lie below the height as a whole are dropped, which gives their disk space back at once; what others hold on
@@ -236,10 +236,10 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     public async ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken)
     {
         long end = (long)Math.Min(number, StoreRules.NumberMax), deleted = 0;
-        IReadOnlyList<long> pages = await ReadAsync(c => _pages.ListAsync(c), cancellationToken).ConfigureAwait(false);
-        foreach (long page in pages.Where(p => _pages.LastOf(p) < end))
+        IReadOnlyList<long> partitions = await ReadAsync(c => _partitions.ListAsync(c), cancellationToken).ConfigureAwait(false);
+        foreach (long page in partitions.Where(p => _partitions.LastOf(p) < end))
         {
-            deleted += await WriteAsync(connection => _pages.TryDropAsync(connection, page), cancellationToken).ConfigureAwait(false) ?? 0;
+            deleted += await WriteAsync(connection => _partitions.TryDropAsync(connection, page), cancellationToken).ConfigureAwait(false) ?? 0;
         }
         bool more = true;
         while (more)
@@ -249,7 +249,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
             deleted += count;
         }
 
-        while (await WriteAsync(_hashes.ForgetAsync, cancellationToken).ConfigureAwait(false))
+        while (await WriteAsync(_hashes.PruneAsync, cancellationToken).ConfigureAwait(false))
         {
         }
 
@@ -260,34 +260,34 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
 
     internal static async Task<PostgresBlockStore> OpenAsync(PostgresDatabase database, ChainIdentity chain, CancellationToken cancellationToken)
     {
-        PostgresPages pages = await database.RunAsync(
-            database.StateGate, connection => PostgresPages.BindAsync(connection, chain, database.PageLength), cancellationToken).ConfigureAwait(false);
-        return new PostgresBlockStore(database, chain, pages);
+        PostgresPartitions partitions = await database.RunAsync(
+            database.StateGate, connection => PostgresPartitions.BindAsync(connection, chain, database.PageLength), cancellationToken).ConfigureAwait(false);
+        return new PostgresBlockStore(database, chain, partitions);
     }
 
     private async Task<AppendResult[]> AppendAsync(NpgsqlConnection connection, AppendGroup group)
     {
         for (int attempt = 1; ; attempt++)
         {
-            await _pages.EnsureAsync(connection, group.Claims.Select(c => c.Block.Number)).ConfigureAwait(false);
+            await _partitions.EnsureAsync(connection, group.Claims.Select(c => c.Block.Number)).ConfigureAwait(false);
             try
             {
                 return await PostgresBlockWriter.AppendAsync(connection, _chain, group).ConfigureAwait(false);
             }
-            catch (NpgsqlException e) when (PostgresFaults.IsPageGone(e) && attempt < PageTries)
+            catch (NpgsqlException e) when (PostgresFaults.IsPartitionMissing(e) && attempt < PartitionTries)
             {
-                _pages.Forget();
+                _partitions.InvalidateCache();
             }
         }
     }
 
     /// <summary>The runs of a part of the chain, ascending and clipped to it.</summary>
-    private async Task<IReadOnlyList<StoredRun>> LookAsync(BlockRange part, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<StoredRun>> GetRunsAsync(BlockRange part, CancellationToken cancellationToken)
     {
         for (bool canStore = true; ;)
         {
             IReadOnlyList<StoredRun>? runs = await ReadAsync(
-                c => _runs.LookAsync(c, part, isWhole: !canStore), cancellationToken).ConfigureAwait(false);
+                c => _runs.GetAsync(c, part, readAllChanges: !canStore), cancellationToken).ConfigureAwait(false);
             if (runs is not null) return runs;
             // One piece at a time, and one caller: the others find it done.
             canStore = await RunAsync(_runsGate, c => _runs.StoreAsync(c, part), cancellationToken).ConfigureAwait(false);

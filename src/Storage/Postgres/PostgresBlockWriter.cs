@@ -96,12 +96,12 @@ internal static class PostgresBlockWriter
     {
         ulong lowest = from.Number - first < (ulong)countMax ? first : from.Number - (ulong)countMax + 1;
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
-        RankRaise raise = new(from, lowest);
+        RankPropagation raise = new(from, lowest);
         foreach ((ulong number, CanonicalRow row) in Enumerable.Reverse(await LockRowsAsync(
             connection, chain, (long)lowest - (lowest > 0 ? 1 : 0), (long)from.Number + (from.Number < long.MaxValue ? 1 : 0),
             int.MaxValue).ConfigureAwait(false)))
         {
-            if (!raise.Take(number, row)) break;
+            if (!raise.Visit(number, row)) break;
         }
 
         if (raise.Reached is not { } reached) return null;
@@ -131,7 +131,7 @@ internal static class PostgresBlockWriter
         if (most < TrustRank.Signed)
         {
             lowered.Sort(static (a, b) => b.Block.Number.CompareTo(a.Block.Number));
-            await PostgresChanges.NoteAsync(connection, chain, BranchChange.OfLowered(lowered)).ConfigureAwait(false);
+            await PostgresReorgLog.RecordAsync(connection, chain, StoredReorg.FromLowered(lowered)).ConfigureAwait(false);
         }
 
         await transaction.CommitAsync().ConfigureAwait(false);
@@ -212,12 +212,12 @@ internal static class PostgresBlockWriter
             """, static r => (r.Block(0), r.Hash(2)), named).ConfigureAwait(false);
 
         if (linked.Count != blocks.Count) return false;
-        Takeover change = new(linked, rank);
+        CanonicalSwitch change = new(linked, rank);
         for (long from = (long)change.From; ;)
         {
             List<(ulong Number, CanonicalRow Row)> rows =
                 await LockRowsAsync(connection, chain, from, long.MaxValue, RowsMax).ConfigureAwait(false);
-            if (!rows.TrueForAll(r => change.Take(r.Number, r.Row)) || rows.Count < RowsMax) break;
+            if (!rows.TrueForAll(r => change.Visit(r.Number, r.Row)) || rows.Count < RowsMax) break;
             from = (long)rows[^1].Number + 1;
         }
 
@@ -232,7 +232,7 @@ internal static class PostgresBlockWriter
         if (change.Doubted is { } below)
             await SetRankAsync(connection, chain, new BlockRange(below, below), TrustRank.Doubted).ConfigureAwait(false);
         if (change.Above is { } above) await SetRankAsync(connection, chain, above.Heights, above.Rank).ConfigureAwait(false);
-        await PostgresChanges.NoteAsync(connection, chain, change.Change).ConfigureAwait(false);
+        await PostgresReorgLog.RecordAsync(connection, chain, change.Change).ConfigureAwait(false);
         await transaction.CommitAsync().ConfigureAwait(false);
         return true;
     }

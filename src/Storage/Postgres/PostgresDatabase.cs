@@ -14,12 +14,12 @@ public sealed class PostgresDatabase : IAsyncDisposable
 
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(50), DelayMax = TimeSpan.FromSeconds(1);
 
-    private readonly StandbySessions _standby;
+    private readonly StandbySessionEvictor _standby;
     private readonly PostgresOptions _options;
     private readonly TimeProvider _time;
 
     private PostgresDatabase(
-        NpgsqlDataSource source, StandbySessions standby, PostgresOptions options, int connections, string server,
+        NpgsqlDataSource source, StandbySessionEvictor standby, PostgresOptions options, int connections, string server,
         TimeProvider time)
     {
         _standby = standby;
@@ -82,9 +82,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <returns>How many migrations were applied, and the blocks that are read once when the others are.</returns>
     /// <exception cref="DatabaseRefusedException">This version cannot use it.</exception>
     /// <exception cref="StoreUnavailableException">It cannot be reached.</exception>
-    public static Task<(int Applied, long Blocks)> LookAsync(PostgresOptions options, CancellationToken cancellationToken) =>
+    public static Task<(int Applied, long Blocks)> InspectAsync(PostgresOptions options, CancellationToken cancellationToken) =>
         QueryAsync(options, connection =>
-            PostgresSchema.LookAsync(connection, PostgresMigration.All, cancellationToken), cancellationToken);
+            PostgresSchema.InspectAsync(connection, PostgresMigration.All, cancellationToken), cancellationToken);
 
     /// <summary>Runs a piece of work on a database that need not have the schema of this version.</summary>
     /// <exception cref="StoreUnavailableException">It cannot be reached.</exception>
@@ -110,12 +110,12 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <summary>Opens the state tries of a chain, and makes their tables if they are missing: call this when the first root is
     /// wanted.</summary>
     /// <param name="chain">The schema is bound to it from then on.</param>
-    /// <param name="below">The hashes that a trie node names; see <see cref="DataDirectory.OpenTrie"/>.</param>
+    /// <param name="childrenOf">The hashes that a trie node names; see <see cref="DataDirectory.OpenTrie"/>.</param>
     /// <exception cref="DatabaseRefusedException">The chain id is bound to another genesis here.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public Task<PostgresTrieStore> OpenTrieAsync(
-        ChainIdentity chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below, CancellationToken cancellationToken) =>
-        PostgresTrieStore.OpenAsync(this, chain, below, cancellationToken);
+        ChainIdentity chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf, CancellationToken cancellationToken) =>
+        PostgresTrieStore.OpenAsync(this, chain, childrenOf, cancellationToken);
 
     /// <summary>The time of day at the server.</summary>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
@@ -135,7 +135,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
     /// <param name="gate">Bounds how many of its kind run.</param>
     /// <param name="work">May run several times, and a time may have been committed although it failed.</param>
     /// <param name="cancellationToken">Honoured before each time.</param>
-    internal Task<T> RunAsync<T>(SemaphoreSlim gate, Func<NpgsqlConnection, Task<T>> work, CancellationToken cancellationToken) => RepeatAsync(
+    internal Task<T> RunAsync<T>(SemaphoreSlim gate, Func<NpgsqlConnection, Task<T>> work, CancellationToken cancellationToken) => RetryAsync(
         gate,
         async () =>
         {
@@ -145,7 +145,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
         cancellationToken);
 
     /// <summary>Runs a call for state that takes a connection by itself, and repeats it as <see cref="RunAsync"/> does.</summary>
-    internal Task RepeatAsync(Func<Task> call) => RepeatAsync(
+    internal Task RetryAsync(Func<Task> call) => RetryAsync(
         StateGate,
         async () =>
         {
@@ -154,7 +154,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
         },
         CancellationToken.None);
 
-    private async Task<T> RepeatAsync<T>(SemaphoreSlim gate, Func<Task<T>> call, CancellationToken cancellationToken)
+    private async Task<T> RetryAsync<T>(SemaphoreSlim gate, Func<Task<T>> call, CancellationToken cancellationToken)
     {
         await gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
@@ -167,7 +167,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
                 {
                     return await call().ConfigureAwait(false);
                 }
-                catch (NpgsqlException e) when (PostgresFaults.IsPassing(e) && _time.GetElapsedTime(started) < _options.RetryTime)
+                catch (NpgsqlException e) when (PostgresFaults.IsTransient(e) && _time.GetElapsedTime(started) < _options.RetryTime)
                 {
                     // After a failover, the same address may lead to the new primary already.
                     if (PostgresFaults.IsReadOnly(e)) _standby.Close();
@@ -216,9 +216,9 @@ public sealed class PostgresDatabase : IAsyncDisposable
         // No call leaves anything behind in its session but what the initializer sets.
         text.NoResetOnClose = true;
         NpgsqlDataSourceBuilder builder = new(text.ConnectionString);
-        StandbySessions standby = new(time ?? TimeProvider.System);
-        string manner = options.Manner?.ToString() ?? "";
-        builder.UsePhysicalConnectionInitializer(c => Initialize(c, manner, standby), c => InitializeAsync(c, manner, standby));
+        StandbySessionEvictor standby = new(time ?? TimeProvider.System);
+        string settings = options.Manner?.ToString() ?? "";
+        builder.UsePhysicalConnectionInitializer(c => Initialize(c, settings, standby), c => InitializeAsync(c, settings, standby));
         string server = $"PostgreSQL at {text.Host}:{text.Port}/{text.Database ?? text.Username}";
         NpgsqlDataSource source = builder.Build();
         standby.Source = source;
@@ -235,15 +235,15 @@ public sealed class PostgresDatabase : IAsyncDisposable
           CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', false) END
         """;
 
-    private static void Initialize(NpgsqlConnection connection, string manner, StandbySessions standby)
+    private static void Initialize(NpgsqlConnection connection, string settings, StandbySessionEvictor standby)
     {
-        using NpgsqlCommand command = connection.Command(InitializeSql, manner);
-        if (command.ExecuteScalar() is true) standby.Note();
+        using NpgsqlCommand command = connection.Command(InitializeSql, settings);
+        if (command.ExecuteScalar() is true) standby.OnReadOnlySession();
     }
 
-    private static async Task InitializeAsync(NpgsqlConnection connection, string manner, StandbySessions standby)
+    private static async Task InitializeAsync(NpgsqlConnection connection, string settings, StandbySessionEvictor standby)
     {
-        await using NpgsqlCommand command = connection.Command(InitializeSql, manner);
-        if (await command.ExecuteScalarAsync().ConfigureAwait(false) is true) standby.Note();
+        await using NpgsqlCommand command = connection.Command(InitializeSql, settings);
+        if (await command.ExecuteScalarAsync().ConfigureAwait(false) is true) standby.OnReadOnlySession();
     }
 }

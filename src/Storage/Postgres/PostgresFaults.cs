@@ -15,7 +15,7 @@ internal static class PostgresFaults
 
     /// <summary>Whether the same call may succeed a moment later. Every call here may be repeated: writes are idempotent or carry the
     /// version they expect.</summary>
-    public static bool IsPassing(NpgsqlException e) => !IsFull(e) && (e.IsTransient || e is PostgresException
+    public static bool IsTransient(NpgsqlException e) => !IsFull(e) && (e.IsTransient || e is PostgresException
     {
         SqlState: PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown or PostgresErrorCodes.CannotConnectNow
             or PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransactionTimeout
@@ -26,7 +26,7 @@ internal static class PostgresFaults
         e is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
 
     /// <summary>The page of a block was dropped since this process last saw it.</summary>
-    public static bool IsPageGone(NpgsqlException e) =>
+    public static bool IsPartitionMissing(NpgsqlException e) =>
         e is PostgresException { SqlState: PostgresErrorCodes.CheckViolation or PostgresErrorCodes.UndefinedTable };
 
     /// <summary>Somebody else holds on to what was to be locked.</summary>
@@ -55,7 +55,7 @@ internal static class PostgresFaults
             return new IOException($"{server} refused: {Text(e)}. {schema}", e);
         }
 
-        return IsPassing(e)
+        return IsTransient(e)
             ? new StoreUnavailableException($"{server} does not answer: {Text(e)}. OpSync keeps trying while it runs.", e)
             : new IOException($"{server} refused: {Text(e)}.", e);
     }

@@ -6,7 +6,7 @@ namespace OpSync.Storage.Postgres;
 
 /// <summary>Finds blocks of one chain by their hash: <c>opsync_hashes</c> says in which part, which is four pages.</summary>
 /// <remarks>Pages from before that table are searched themselves, and each search takes up one of them.</remarks>
-internal sealed class PostgresHashes(long chain, PostgresPages pages)
+internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
 {
     /// <summary>Pages of a part, and bytes of a hash, in <c>opsync_hashes</c>.</summary>
     private const int PartLength = 4, PrefixLength = 7;
@@ -14,8 +14,8 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
     /// <summary>Pages searched by one statement.</summary>
     private const int PagesMax = 32;
 
-    private volatile bool _isWhole;
-    private int _isTakingUp;
+    private volatile bool _isFullyIndexed;
+    private int _isIndexing;
 
     /// <summary>The block with a hash, or null. The newest parts come first, since that is where most are.</summary>
     public async Task<StoredBlock?> FindAsync(NpgsqlConnection connection, Hash32 hash)
@@ -28,9 +28,9 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
             if (await FindAsync(connection, first, first + PartLength - 1, hash).ConfigureAwait(false) is { } block) return block;
         }
 
-        if (_isWhole) return null;
-        IReadOnlyList<long> old = await pages.ListAsync(connection, "NOT hashed").ConfigureAwait(false);
-        _isWhole = old.Count == 0;
+        if (_isFullyIndexed) return null;
+        IReadOnlyList<long> old = await partitions.ListAsync(connection, "NOT hashed").ConfigureAwait(false);
+        _isFullyIndexed = old.Count == 0;
         StoredBlock? found = null;
         foreach (long[] some in old.Chunk(PagesMax))
         {
@@ -38,13 +38,13 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
             if (found is not null) break;
         }
 
-        if (!_isWhole) await TakeUpAsync(connection, old[0]).ConfigureAwait(false);
+        if (!_isFullyIndexed) await IndexPartitionAsync(connection, old[0]).ConfigureAwait(false);
         return found;
     }
 
     /// <summary>Deletes the hashes of the lowest part, if all its pages were dropped.</summary>
     /// <returns>False if they were not.</returns>
-    public async Task<bool> ForgetAsync(NpgsqlConnection connection) => 0 < await connection.ExecuteAsync($"""
+    public async Task<bool> PruneAsync(NpgsqlConnection connection) => 0 < await connection.ExecuteAsync($"""
         DELETE FROM opsync_hashes WHERE chain_id = $1 AND part = (
           SELECT min(part) FROM opsync_hashes WHERE chain_id = $1)
           AND part NOT IN (SELECT page / {PartLength} FROM opsync_pages WHERE chain_id = $1)
@@ -57,7 +57,7 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
             SELECT {PostgresBlockStore.Columns} FROM opsync_blocks b
             WHERE b.chain_id = $1 AND b.number BETWEEN $2 AND $3 AND b.hash = $4 LIMIT 1
             """,
-            PostgresBlockStore.Read, chain, pages.FirstOf(firstPage), pages.LastOf(lastPage), hash.ToArray())
+            PostgresBlockStore.Read, chain, partitions.FirstOf(firstPage), partitions.LastOf(lastPage), hash.ToArray())
             .ConfigureAwait(false);
         return found.FirstOrDefault();
     }
@@ -73,9 +73,9 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
             """, chain, below, prefix).ConfigureAwait(false) as long?;
 
     /// <summary>Writes down the hashes of a page from before the table, unless this process or another one is about it.</summary>
-    private async Task TakeUpAsync(NpgsqlConnection connection, long page)
+    private async Task IndexPartitionAsync(NpgsqlConnection connection, long page)
     {
-        if (Interlocked.Exchange(ref _isTakingUp, 1) == 1) return;
+        if (Interlocked.Exchange(ref _isIndexing, 1) == 1) return;
         try
         {
             await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
@@ -88,7 +88,7 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
                 INSERT INTO opsync_hashes (chain_id, part, prefix)
                 SELECT chain_id, $2, substr(hash, 1, {PrefixLength}) FROM opsync_blocks
                 WHERE chain_id = $1 AND number BETWEEN $3 AND $4
-                """, chain, page / PartLength, pages.FirstOf(page), pages.LastOf(page)).ConfigureAwait(false);
+                """, chain, page / PartLength, partitions.FirstOf(page), partitions.LastOf(page)).ConfigureAwait(false);
             await transaction.CommitAsync().ConfigureAwait(false);
         }
         catch (PostgresException e) when (PostgresFaults.IsUnwritable(e))
@@ -97,7 +97,7 @@ internal sealed class PostgresHashes(long chain, PostgresPages pages)
         }
         finally
         {
-            Volatile.Write(ref _isTakingUp, 0);
+            Volatile.Write(ref _isIndexing, 0);
         }
     }
 }

@@ -11,7 +11,7 @@ public static class PostgresMembers
 
     /// <summary>A silo that died without a word counts as living for this long: older versions give a sign of life every 30 s
     /// only.</summary>
-    private static readonly TimeSpan SilentMax = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>Refuses to join living silos that would not understand this process, or take it for dead.</summary>
     /// <param name="options">The database. It may have an older schema, or none: it is not changed.</param>
@@ -23,7 +23,7 @@ public static class PostgresMembers
         PostgresOptions options, string clusterId, string? self, CancellationToken cancellationToken)
     {
         IReadOnlyList<Member> others = await PostgresDatabase.QueryAsync(
-            options, connection => ReadLivingAsync(connection, clusterId), cancellationToken).ConfigureAwait(false);
+            options, connection => ReadLiveAsync(connection, clusterId), cancellationToken).ConfigureAwait(false);
         Refuse(others.Where(static o => o.Contract != Contract), DatabaseRefusal.OtherContract, names =>
             $"Cluster '{clusterId}' has silos that this version of OpSync (contract {Contract}) cannot work with: {names}. Stop all silos and gateways, "
             + "run 'opsync migrate', then start the new ones.");
@@ -46,10 +46,10 @@ public static class PostgresMembers
             ", ", others.Select(static o => $"{o.Name} (contract {o.Contract}, last sign of life {o.Age} s ago)"));
         if (names.Length > 0)
             throw new DatabaseRefusedException(
-                reason, $"{explain(names)} A silo that was killed counts for {SilentMax.TotalSeconds:F0} s.");
+                reason, $"{explain(names)} A silo that was killed counts for {HeartbeatTimeout.TotalSeconds:F0} s.");
     }
 
-    private static async Task<IReadOnlyList<Member>> ReadLivingAsync(NpgsqlConnection connection, string clusterId)
+    private static async Task<IReadOnlyList<Member>> ReadLiveAsync(NpgsqlConnection connection, string clusterId)
     {
         const string exists = "SELECT to_regclass('orleansmembershiptable') IS NOT NULL";
         if (await connection.ScalarAsync(exists).ConfigureAwait(false) is not true) return [];
@@ -63,13 +63,13 @@ public static class PostgresMembers
             FROM orleansmembershiptable m
             WHERE deploymentid = $1 AND status BETWEEN 2 AND 5 AND iamalivetime > now() - $2 ORDER BY siloname
             """,
-            static r => new Member(r.GetString(0), r.GetInt32(1), r.GetInt32(2), r.GetString(3).Split(' ')), clusterId, SilentMax)
+            static r => new Member(r.GetString(0), r.GetInt32(1), r.GetInt32(2), r.GetString(3).Split(' ')), clusterId, HeartbeatTimeout)
             .ConfigureAwait(false);
     }
 
-    private sealed record Member(string Name, int Contract, int Age, string[] Manner)
+    private sealed record Member(string Name, int Contract, int Age, string[] Settings)
     {
         /// <summary>Null for a silo that did not say.</summary>
-        public bool? Has(string what, string orElse) => Manner.Contains(what) ? true : Manner.Contains(orElse) ? false : null;
+        public bool? Has(string what, string orElse) => Settings.Contains(what) ? true : Settings.Contains(orElse) ? false : null;
     }
 }

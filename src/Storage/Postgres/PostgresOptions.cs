@@ -29,7 +29,7 @@ public sealed record PostgresOptions
     public long PageLength { get; init; } = 65_536;
 
     /// <summary>How this process talks with the other members of its cluster; null where it has none.</summary>
-    public MemberManner? Manner { get; init; }
+    public MemberSettings? Manner { get; init; }
 
     /// <summary>Throws if a value is out of its range.</summary>
     /// <exception cref="ArgumentOutOfRangeException">Names the value.</exception>
@@ -111,7 +111,7 @@ public sealed record PostgresOptions
 
     /// <summary>Time for which the driver takes one of several servers for what it was, a dead one too. If the primary moves
     /// sooner,
-    /// <see cref="StandbySessions"/> has all of them asked anew.</summary>
+    /// <see cref="StandbySessionEvictor"/> has all of them asked anew.</summary>
     private const int HostRecheckSeconds = 60;
 
     private const string Example = "Write it like 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass'.";

@@ -10,26 +10,26 @@ namespace OpSync.Storage.Postgres;
 /// they are remembered and reads the rows of noted heights only. When those have become many, the runs are brought up to date and
 /// exactly the notes that were seen are deleted: all of it in one snapshot, so a change that was not seen keeps its note.
 /// </remarks>
-internal sealed class PostgresRuns(long chain, PostgresPages pages)
+internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
 {
     /// <summary>Changed heights that a look may read, and notes of them: less than a millisecond.</summary>
-    private const int LookHeightsMax = 256, LookNotesMax = 512;
+    private const int InlineHeightsMax = 256, InlineChangesMax = 512;
 
     /// <summary>Heights that one transaction brings up to date, in a fraction of a second.</summary>
-    private const int PieceHeightsMax = 65_536;
+    private const int BatchHeightsMax = 65_536;
 
     /// <summary>Spans that are read by one batch.</summary>
     private const int SpansMax = 64;
 
     /// <summary>The runs of a part of the chain, ascending and clipped to it.</summary>
-    /// <param name="isWhole">Whether to read whatever has changed, since it cannot be stored.</param>
+    /// <param name="readAllChanges">Whether to read whatever has changed, since it cannot be stored.</param>
     /// <returns>Null if so much has changed that <see cref="StoreAsync"/> is to be called first.</returns>
-    public async Task<IReadOnlyList<StoredRun>?> LookAsync(NpgsqlConnection connection, BlockRange part, bool isWhole)
+    public async Task<IReadOnlyList<StoredRun>?> GetAsync(NpgsqlConnection connection, BlockRange part, bool readAllChanges)
     {
         await using NpgsqlTransaction transaction =
             await connection.BeginTransactionAsync(IsolationLevel.RepeatableRead).ConfigureAwait(false);
         Remembered known = await ReadAsync(connection, part).ConfigureAwait(false);
-        if (!isWhole && (known.Notes > LookNotesMax || !known.Changes.IsWithin(LookHeightsMax))) return null;
+        if (!readAllChanges && (known.ChangeCount > InlineChangesMax || !known.Changes.IsWithin(InlineHeightsMax))) return null;
         RunMap runs = new(known.Runs);
         while (await RenewAsync(connection, runs, known.Changes).ConfigureAwait(false) is { Length: > 0 })
         {
@@ -53,7 +53,7 @@ internal sealed class PostgresRuns(long chain, PostgresPages pages)
             RunMap runs = new([.. known.Runs]);
             BlockRange[] renewed = await RenewAsync(connection, runs, known.Changes).ConfigureAwait(false);
             if (renewed.Length == 0) return true;
-            await WriteAsync(connection, part, known.Runs, runs.Runs, known.Changes.Left, renewed).ConfigureAwait(false);
+            await WriteAsync(connection, part, known.Runs, runs.Runs, known.Changes.Remaining, renewed).ConfigureAwait(false);
             await transaction.CommitAsync().ConfigureAwait(false);
             return true;
         }
@@ -85,12 +85,12 @@ internal sealed class PostgresRuns(long chain, PostgresPages pages)
             "SELECT number, hash, parent FROM opsync_canonical WHERE chain_id = $1 AND number IN ($2, $3)",
             chain, (long)part.First, (long)part.Last);
         await using NpgsqlDataReader reader = await batch.ExecuteReaderAsync().ConfigureAwait(false);
-        List<BlockRange> notes = await reader.ListAsync(Range).ConfigureAwait(false);
+        List<BlockRange> changeRows = await reader.ListAsync(Range).ConfigureAwait(false);
         List<StoredRun> runs = await reader.ListAsync(static r => new StoredRun(
             Range(r), (TrustRank)r.GetInt16(2), r.GetInt32(3), r.Hash(4), r.Hash(5))).ConfigureAwait(false);
         Dictionary<ulong, (Hash32 Hash, Hash32 Parent)> ends = (await reader.ListAsync(
             static r => (r.UInt64(0), (r.Hash(1), r.Hash(2)))).ConfigureAwait(false)).ToDictionary();
-        return new Remembered(runs, new ChangedSpans(notes, part), notes.Count, ends);
+        return new Remembered(runs, new ChangedSpans(changeRows, part), changeRows.Count, ends);
 
         static BlockRange Range(NpgsqlDataReader row) => new(row.UInt64(0), row.UInt64(1));
     }
@@ -99,7 +99,7 @@ internal sealed class PostgresRuns(long chain, PostgresPages pages)
     /// <returns>These heights; none if nothing has changed.</returns>
     private async Task<BlockRange[]> RenewAsync(NpgsqlConnection connection, RunMap runs, ChangedSpans changes)
     {
-        BlockRange[] windows = [.. changes.Take(PieceHeightsMax, SpansMax).Select(WindowOf)];
+        BlockRange[] windows = [.. changes.Take(BatchHeightsMax, SpansMax).Select(WindowOf)];
         if (windows.Length == 0) return windows;
 
         await using NpgsqlBatch batch = new(connection);
@@ -186,7 +186,7 @@ internal sealed class PostgresRuns(long chain, PostgresPages pages)
         batch.Add(
             "INSERT INTO opsync_changes (chain_id, first, last) SELECT $1, n.* FROM unnest($2, $3) AS n (first, last)",
             chain, left.Select(s => (long)s.First).ToArray(), left.Select(s => (long)s.Last).ToArray());
-        pages.RememberSizes(batch, renewed);
+        partitions.UpdateSizes(batch, renewed);
         await batch.ExecuteNonQueryAsync().ConfigureAwait(false);
     }
 
@@ -194,8 +194,8 @@ internal sealed class PostgresRuns(long chain, PostgresPages pages)
     private static BlockRange WindowOf(BlockRange span) =>
         new(span.First == 0 ? 0 : span.First - 1, Math.Min(span.Last + 1, long.MaxValue));
 
-    /// <param name="Notes">How many notes of changes there are.</param>
+    /// <param name="ChangeCount">How many notes of changes there are.</param>
     /// <param name="Ends">The rows at both ends of the part, where there are any.</param>
     private readonly record struct Remembered(
-        List<StoredRun> Runs, ChangedSpans Changes, int Notes, IReadOnlyDictionary<ulong, (Hash32 Hash, Hash32 Parent)> Ends);
+        List<StoredRun> Runs, ChangedSpans Changes, int ChangeCount, IReadOnlyDictionary<ulong, (Hash32 Hash, Hash32 Parent)> Ends);
 }

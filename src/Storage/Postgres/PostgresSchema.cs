@@ -28,10 +28,10 @@ internal static class PostgresSchema
         foreach (PostgresMigration migration in missing)
         {
             await RunAsync(connection, migration.Sql, cancellationToken).ConfigureAwait(false);
-            await using NpgsqlCommand note = connection.Command(
+            await using NpgsqlCommand insert = connection.Command(
                 "INSERT INTO opsync_migrations (number, name, checksum) VALUES ($1, $2, $3)", migration.Number, migration.Name,
                 migration.Checksum);
-            await note.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+            await insert.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         }
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return missing;
@@ -39,7 +39,7 @@ internal static class PostgresSchema
 
     /// <summary>How many migrations a database has, and about how many blocks the missing ones read.</summary>
     /// <exception cref="DatabaseRefusedException">This version cannot use it.</exception>
-    public static async Task<(int Applied, long Blocks)> LookAsync(
+    public static async Task<(int Applied, long Blocks)> InspectAsync(
         NpgsqlConnection connection, IReadOnlyList<PostgresMigration> known, CancellationToken cancellationToken)
     {
         int applied = await CountIfAnyAsync(connection, known, cancellationToken).ConfigureAwait(false);

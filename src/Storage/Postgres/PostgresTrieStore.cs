@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Npgsql;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
@@ -15,10 +15,10 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
     private readonly PostgresTrieWriter _writer;
     private readonly long _chain;
 
-    private PostgresTrieStore(PostgresDatabase database, long chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below)
+    private PostgresTrieStore(PostgresDatabase database, long chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
         : base(database)
     {
-        _writer = new PostgresTrieWriter(chain, below);
+        _writer = new PostgresTrieWriter(chain, childrenOf);
         _chain = chain;
     }
 
@@ -50,16 +50,16 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
     }
 
     public ValueTask WantRootAsync(StateRoot root, CancellationToken cancellationToken) =>
-        SetRootAsync(root, isWhole: false, cancellationToken);
+        SetRootAsync(root, isComplete: false, cancellationToken);
 
     public ValueTask AddRootAsync(StateRoot root, CancellationToken cancellationToken) =>
-        SetRootAsync(root, isWhole: true, cancellationToken);
+        SetRootAsync(root, isComplete: true, cancellationToken);
 
     public ValueTask<IReadOnlyList<StateRoot>> GetWantedRootsAsync(CancellationToken cancellationToken) =>
-        ReadRootsAsync(isWhole: false, cancellationToken);
+        ReadRootsAsync(isComplete: false, cancellationToken);
 
     public ValueTask<IReadOnlyList<StateRoot>> GetRootsAsync(CancellationToken cancellationToken) =>
-        ReadRootsAsync(isWhole: true, cancellationToken);
+        ReadRootsAsync(isComplete: true, cancellationToken);
 
     /// <remarks>Looks at every item once, two thousand in a commit.</remarks>
     public async ValueTask<long> PruneAsync(
@@ -73,18 +73,18 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
     }
 
     internal static async Task<PostgresTrieStore> OpenAsync(
-        PostgresDatabase database, ChainIdentity chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below,
+        PostgresDatabase database, ChainIdentity chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf,
         CancellationToken cancellationToken)
     {
         await database.RunAsync(
             database.StateGate,
             async connection =>
             {
-                await PostgresPages.BindAsync(connection, chain, database.PageLength).ConfigureAwait(false);
-                return await PostgresTrieWriter.MakeAsync(connection, chain).ConfigureAwait(false);
+                await PostgresPartitions.BindAsync(connection, chain, database.PageLength).ConfigureAwait(false);
+                return await PostgresTrieWriter.CreateTablesAsync(connection, chain).ConfigureAwait(false);
             },
             cancellationToken).ConfigureAwait(false);
-        return new PostgresTrieStore(database, unchecked((long)chain.ChainId), below);
+        return new PostgresTrieStore(database, unchecked((long)chain.ChainId), childrenOf);
     }
 
     private async Task<Dictionary<Hash32, T>> FindAsync<T>(
@@ -103,14 +103,14 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
         }, cancellationToken).ConfigureAwait(false);
     }
 
-    private async ValueTask<IReadOnlyList<StateRoot>> ReadRootsAsync(bool isWhole, CancellationToken cancellationToken) =>
+    private async ValueTask<IReadOnlyList<StateRoot>> ReadRootsAsync(bool isComplete, CancellationToken cancellationToken) =>
         await ListAsync(
             "SELECT number, block, root FROM opsync_trie_roots WHERE chain_id = $1 AND whole = $2 ORDER BY number, block",
-            static r => new StateRoot(r.Block(0), r.Hash(2)), cancellationToken, _chain, isWhole).ConfigureAwait(false);
+            static r => new StateRoot(r.Block(0), r.Hash(2)), cancellationToken, _chain, isComplete).ConfigureAwait(false);
 
-    private async ValueTask SetRootAsync(StateRoot root, bool isWhole, CancellationToken cancellationToken)
+    private async ValueTask SetRootAsync(StateRoot root, bool isComplete, CancellationToken cancellationToken)
     {
         TrieRules.Validate(root);
-        await WriteAsync(c => _writer.SetRootAsync(c, root, isWhole), cancellationToken).ConfigureAwait(false);
+        await WriteAsync(c => _writer.SetRootAsync(c, root, isComplete), cancellationToken).ConfigureAwait(false);
     }
 }

@@ -2,19 +2,19 @@ using System.Globalization;
 using Npgsql;
 using NpgsqlTypes;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage.Postgres;
 
 /// <summary>The changing statements of the trie tables of one chain. Every one of them locks the chain's row of
 /// <c>opsync_tries</c> first, and looks at the other tables only then: what it finds there holds until it commits.</summary>
-internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below)
+internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
 {
     private readonly string _items = TableOf(unchecked((ulong)chain));
 
     /// <summary>Makes the tables of a chain where they are missing. The schema is bound to the chain by then.</summary>
     /// <returns>Whether they were.</returns>
-    public static async Task<bool> MakeAsync(NpgsqlConnection connection, ChainIdentity chain)
+    public static async Task<bool> CreateTablesAsync(NpgsqlConnection connection, ChainIdentity chain)
     {
         long key = unchecked((long)chain.ChainId);
         string items = TableOf(chain.ChainId);
@@ -40,7 +40,7 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         (long lastId, _) = await LockAsync(connection).ConfigureAwait(false);
-        if (!await HasRootsAsync(connection, isWhole: false).ConfigureAwait(false)) throw TrieRules.NothingWanted();
+        if (!await HasRootsAsync(connection, isComplete: false).ConfigureAwait(false)) throw TrieRules.NothingWanted();
 
         long[] appended = [.. items.Select(i => StoreRules.Prefix(i.Hash))];
         List<Hash32> similar = await connection.ListAsync(
@@ -73,18 +73,18 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         return (int)(id - lastId);
     }
 
-    public async Task<bool> SetRootAsync(NpgsqlConnection connection, StateRoot root, bool isWhole)
+    public async Task<bool> SetRootAsync(NpgsqlConnection connection, StateRoot root, bool isComplete)
     {
         byte[] hash = root.Root.ToArray();
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         await LockAsync(connection).ConfigureAwait(false);
         long nodes = await CountAsync(connection,
             $"{_items} WHERE prefix = $1 AND hash = $2", StoreRules.Prefix(root.Root), hash).ConfigureAwait(false);
-        if (isWhole && nodes == 0) throw TrieRules.NotStored(root);
+        if (isComplete && nodes == 0) throw TrieRules.NotStored(root);
         await connection.ExecuteAsync("""
             INSERT INTO opsync_trie_roots AS r (chain_id, number, whole, root, block) VALUES ($1, $2, $3, $4, $5)
             ON CONFLICT (chain_id, root, block) DO UPDATE SET whole = r.whole OR excluded.whole
-            """, chain, (long)root.Block.Number, isWhole, hash, root.Block.Hash.ToArray()).ConfigureAwait(false);
+            """, chain, (long)root.Block.Number, isComplete, hash, root.Block.Hash.ToArray()).ConfigureAwait(false);
         long count = await CountAsync(connection, "opsync_trie_roots WHERE chain_id = $1", chain).ConfigureAwait(false);
         if (count > TrieRules.RootsMax) throw TrieRules.TooManyRoots();
         await SetSweepAsync(connection, null).ConfigureAwait(false);
@@ -99,7 +99,7 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         (long lastId, long? next) = await LockAsync(connection).ConfigureAwait(false);
         int forgotten = await connection.ExecuteAsync(
             "DELETE FROM opsync_trie_roots WHERE chain_id = $1 AND root = ANY ($2)", chain, forget).ConfigureAwait(false);
-        bool begins = (next is null || forgotten > 0) && !await HasRootsAsync(connection, isWhole: false).ConfigureAwait(false);
+        bool begins = (next is null || forgotten > 0) && !await HasRootsAsync(connection, isComplete: false).ConfigureAwait(false);
         if (begins)
         {
             await SetSweepAsync(connection, null).ConfigureAwait(false);
@@ -119,7 +119,7 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         (_, long? next) = await LockAsync(connection).ConfigureAwait(false);
-        if (next is null || await HasRootsAsync(connection, isWhole: false).ConfigureAwait(false)) return (0, 0);
+        if (next is null || await HasRootsAsync(connection, isComplete: false).ConfigureAwait(false)) return (0, 0);
 
         List<TrieSweep.Item> items = await OlderAsync(connection, next.Value).ConfigureAwait(false);
         HashSet<long> needed =
@@ -128,15 +128,15 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
                 "SELECT prefix FROM opsync_trie_needed WHERE chain_id = $1 AND prefix = ANY ($2)", static r => r.GetInt64(0),
                 chain, items.Select(i => i.Prefix).ToArray()).ConfigureAwait(false),
         ];
-        TrieSweep sweep = new(below, await HasRootsAsync(connection, isWhole: true).ConfigureAwait(false));
+        TrieSweep sweep = new(childrenOf, await HasRootsAsync(connection, isComplete: true).ConfigureAwait(false));
         foreach (TrieSweep.Item item in items) sweep.Visit(item, needed.Contains(item.Prefix));
 
-        long[] dead = [.. sweep.Dead.Select(i => i.Id)], met = [.. sweep.Met];
+        long[] dead = [.. sweep.Dead.Select(i => i.Id)], met = [.. sweep.Visited];
         await connection.ExecuteAsync(
             $"DELETE FROM {_items} WHERE chain_id = $1 AND id = ANY ($2)", chain, dead).ConfigureAwait(false);
         await connection.ExecuteAsync(
             "DELETE FROM opsync_trie_needed WHERE chain_id = $1 AND prefix = ANY ($2)", chain, met).ConfigureAwait(false);
-        await NeedAsync(connection, [.. sweep.Named]).ConfigureAwait(false);
+        await NeedAsync(connection, [.. sweep.Referenced]).ConfigureAwait(false);
         long left = items.Count == TrieSweep.StepLength ? items[^1].Id - 1 : 0;
         await SetSweepAsync(connection, left > 0 ? left : null).ConfigureAwait(false);
         await transaction.CommitAsync().ConfigureAwait(false);
@@ -154,8 +154,8 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         "SELECT last_id, sweep_next FROM opsync_tries WHERE chain_id = $1 FOR UPDATE",
         static r => (r.GetInt64(0), r.IsDBNull(1) ? (long?)null : r.GetInt64(1)), chain).ConfigureAwait(false))[0];
 
-    private async Task<bool> HasRootsAsync(NpgsqlConnection connection, bool isWhole) => 0 < await CountAsync(
-        connection, "opsync_trie_roots WHERE chain_id = $1 AND whole = $2", chain, isWhole).ConfigureAwait(false);
+    private async Task<bool> HasRootsAsync(NpgsqlConnection connection, bool isComplete) => 0 < await CountAsync(
+        connection, "opsync_trie_roots WHERE chain_id = $1 AND whole = $2", chain, isComplete).ConfigureAwait(false);
 
     private Task NeedAsync(NpgsqlConnection connection, long[] prefixes) => connection.ExecuteAsync(
         "INSERT INTO opsync_trie_needed (chain_id, prefix) SELECT $1, unnest($2) ON CONFLICT DO NOTHING", chain, prefixes);
@@ -164,9 +164,9 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
     /// done.</summary>
     private async Task SetSweepAsync(NpgsqlConnection connection, long? next)
     {
-        string place = next is { } id ? id.ToString(CultureInfo.InvariantCulture) : "NULL";
+        string position = next is { } id ? id.ToString(CultureInfo.InvariantCulture) : "NULL";
         await connection.ExecuteAsync(
-            $"UPDATE opsync_tries SET sweep_next = {place} WHERE chain_id = $1", chain).ConfigureAwait(false);
+            $"UPDATE opsync_tries SET sweep_next = {position} WHERE chain_id = $1", chain).ConfigureAwait(false);
         if (next is not null) return;
         await connection.ExecuteAsync("DELETE FROM opsync_trie_needed WHERE chain_id = $1", chain).ConfigureAwait(false);
     }

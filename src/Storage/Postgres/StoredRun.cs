@@ -14,9 +14,9 @@ internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int 
     /// <summary>Maximal linked spans of runs that have a rank, ascending.</summary>
     /// <param name="runs">Ascending.</param>
     /// <param name="rankMin">Blocks below this rank count as absent.</param>
-    public static List<Island> Islands(IEnumerable<StoredRun> runs, TrustRank rankMin)
+    public static List<BlockRun> Islands(IEnumerable<StoredRun> runs, TrustRank rankMin)
     {
-        List<Island> islands = [];
+        List<BlockRun> islands = [];
         StoredRun? last = null;
         foreach (StoredRun run in runs.Where(r => r.Rank >= rankMin))
         {
@@ -28,7 +28,7 @@ internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int 
                 islands.RemoveAt(islands.Count - 1);
             }
 
-            islands.Add(new Island(new BlockRange(first, run.Range.Last), run.LastHash, firstParent));
+            islands.Add(new BlockRun(new BlockRange(first, run.Range.Last), run.LastHash, firstParent));
             last = run;
         }
 

@@ -6,7 +6,7 @@ namespace OpSync.Storage.Schema;
 /// <list type="bullet">
 /// <item><c>blocks</c> is keyed by an id that only grows and is never given twice, so a row always lands at the right edge, where
 /// SQLite need not rebalance. It says where the wire bytes lie. Before version 3 they lay in the row itself, in
-/// <c>wire</c>; such rows have <c>file</c> 0 until <see cref="Sqlite.BlockMover"/> has moved their bytes.</item>
+/// <c>wire</c>; such rows have <c>file</c> 0 until <see cref="Sqlite.PayloadCompactor"/> has moved their bytes.</item>
 /// <item><c>canonical</c> is the index by height. It repeats hash and parent hash, so that links are followed in it alone.</item>
 /// <item><c>runs</c> sums it up; see <see cref="Sqlite.RunTable"/>.</item>
 /// <item><c>files</c> has the payload files: how much of each is indexed, how many bytes of blocks it still holds, and since
@@ -18,7 +18,7 @@ namespace OpSync.Storage.Schema;
 /// <item><c>headers</c> has the header of a block by its id, since version 2. Peers ask for headers first, and one made from its
 /// block costs as much as the block.</item>
 /// <item><c>reorganisations</c> has the latest changes of what readers have, since version 4; see
-/// <see cref="OpSync.Sync.Storing.BranchChange"/>.</item>
+/// <see cref="OpSync.Sync.Storing.StoredReorg"/>.</item>
 /// </list>
 /// </remarks>
 internal static class BlockSchema

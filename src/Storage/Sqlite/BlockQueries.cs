@@ -103,7 +103,7 @@ internal sealed class BlockQueries
     /// <summary>Null for an old file.</summary>
     public Statement? ByHash { get; }
 
-    /// <summary>Finds what an older version stored; see <see cref="OldHashes"/>.</summary>
+    /// <summary>Finds what an older version stored; see <see cref="LegacyHashIndex"/>.</summary>
     public Statement ByOldHash { get; }
 
     public Statement Range { get; }

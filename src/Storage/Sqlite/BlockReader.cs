@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Payloads;
 using OpSync.Storage.Schema;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
@@ -10,7 +10,7 @@ namespace OpSync.Storage.Sqlite;
 internal sealed class BlockReader : IDisposable
 {
     /// <summary>Looks at the index before a payload counts as lost: each may meet a file that was given up meanwhile.</summary>
-    private const int LooksMax = 5;
+    private const int AttemptsMax = 5;
 
     private readonly Database _database;
     private readonly PayloadFiles _files;
@@ -35,8 +35,8 @@ internal sealed class BlockReader : IDisposable
 
     public void Dispose() => _database.Dispose();
 
-    public StoredBlock? Get(ulong number, TrustRank rankMin, BlockRoom? room = null) =>
-        Single(() => _queries.ByNumber.Bind(1, (long)number).Bind(2, (long)rankMin), room);
+    public StoredBlock? Get(ulong number, TrustRank rankMin, BlockBufferScope? buffers = null) =>
+        Single(() => _queries.ByNumber.Bind(1, (long)number).Bind(2, (long)rankMin), buffers);
 
     public StoredBlock? Get(Hash32 hash)
     {
@@ -53,8 +53,8 @@ internal sealed class BlockReader : IDisposable
     public BlockId? GetHead(TrustRank rankMin) => _queries.Head.Bind(1, (long)rankMin).First<BlockId?>(static r => r.Block(0));
 
     public IReadOnlyList<StoredBlock> Read(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockRoom? room,
-            CancellationToken cancellationToken) => Look(() =>
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? buffers,
+            CancellationToken cancellationToken) => ReadWithRetry(() =>
     {
         List<StoredBlock> blocks = [];
         PayloadBatch payloads = new(_files);
@@ -71,7 +71,7 @@ internal sealed class BlockReader : IDisposable
                 cancellationToken.ThrowIfCancellationRequested();
                 bytes += LengthOf(rows);
                 if (blocks.Count > 0 && bytes > bytesMax) break;
-                blocks.Add(Current(rows, room, payloads));
+                blocks.Add(Current(rows, buffers, payloads));
                 next++;
             }
 
@@ -92,27 +92,27 @@ internal sealed class BlockReader : IDisposable
         return [.. headers.TakeWhile((h, i) => h.Id.Number == from - (ulong)i)];
     }
 
-    public IReadOnlyList<Island> GetIslands(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    public IReadOnlyList<BlockRun> GetIslands(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         List<Run> runs = _queries.Runs.Bind(1, (long)range.First).Bind(2, (long)range.Last).Bind(3, (long)rankMin).List(r =>
         {
             cancellationToken.ThrowIfCancellationRequested();
             return Clip(Run.Read(r), range);   // while the read goes on: so it sees the same commit
         });
-        List<Island> islands = [];
+        List<BlockRun> islands = [];
         foreach (Run run in runs)
         {
             if (islands is [.., var below] && run.First == below.Range.Last + 1 && run.Parent == below.LastHash)
                 islands[^1] = below with { Range = new BlockRange(below.Range.First, run.Last), LastHash = run.Hash };
             else
-                islands.Add(new Island(new BlockRange(run.First, run.Last), run.Hash, run.Parent));
+                islands.Add(new BlockRun(new BlockRange(run.First, run.Last), run.Hash, run.Parent));
         }
 
         return islands;
     }
 
-    public IReadOnlyList<BranchChange> ReadChanges(long after) => _queries.Changes is { } rows
-        ? rows.Bind(1, after).List(static r => new BranchChange(r.Int64(0), r.UInt64(1), r.Hash(2), r.Block(3), r.Block(5)))
+    public IReadOnlyList<StoredReorg> ReadChanges(long after) => _queries.Changes is { } rows
+        ? rows.Bind(1, after).List(static r => new StoredReorg(r.Int64(0), r.UInt64(1), r.Hash(2), r.Block(3), r.Block(5)))
         : [];
 
     public long Count() => _database.Scalar(_queries.Count);
@@ -145,45 +145,45 @@ internal sealed class BlockReader : IDisposable
         }
     }
 
-    public string? CheckIntegrity() => new BlockCheck(_database, _files).Run();
+    public string? CheckIntegrity() => new BlockStoreIntegrityCheck(_database, _files).Run();
 
     /// <summary>A block whose wire bytes lie in the row.</summary>
     /// <param name="row">Begins with number, hash, parent, timestamp, signature and wire.</param>
-    /// <param name="room">Buffer for the wire bytes; null for one of their own.</param>
-    public static StoredBlock Inline(Statement row, BlockRoom? room = null)
+    /// <param name="buffers">Buffer for the wire bytes; null for one of their own.</param>
+    public static StoredBlock Inline(Statement row, BlockBufferScope? buffers = null)
     {
         ReadOnlySpan<byte> wire = row.Blob(5);
-        Memory<byte> copy = Take(wire.Length, room);
+        Memory<byte> copy = Take(wire.Length, buffers);
         wire.CopyTo(copy.Span);
-        return Make(row, copy);
+        return Create(row, copy);
     }
 
-    private static StoredBlock Make(Statement row, ReadOnlyMemory<byte> wire) => new(
+    private static StoredBlock Create(Statement row, ReadOnlyMemory<byte> wire) => new(
         row.UInt64(0), row.Hash(1), row.Hash(2), row.UInt64(3), wire, row.IsNull(4) ? null : row.Blob(4).ToArray());
 
-    private static Memory<byte> Take(int length, BlockRoom? room) =>
-        room?.Take(length) ?? GC.AllocateUninitializedArray<byte>(length);
+    private static Memory<byte> Take(int length, BlockBufferScope? buffers) =>
+        buffers?.Take(length) ?? GC.AllocateUninitializedArray<byte>(length);
 
     private static int LengthOf(Statement row) => row.Int64(6) == 0 ? row.Length(5) : (int)row.Int64(8);
 
     /// <summary>The block of a row. Its bytes are there once the payloads are read.</summary>
-    private static StoredBlock Current(Statement row, BlockRoom? room, PayloadBatch payloads)
+    private static StoredBlock Current(Statement row, BlockBufferScope? buffers, PayloadBatch payloads)
     {
-        PayloadPlace place = new((int)row.Int64(6), row.Int64(7), (int)row.Int64(8));
-        if (place.File == 0)
-            return row.Length(5) > 0 ? Inline(row, room) : throw new PayloadGoneException("The payload was moved to a file.");
-        Memory<byte> wire = Take(place.Length, room);
-        payloads.Add(place, wire);
-        return Make(row, wire);
+        PayloadLocation location = new((int)row.Int64(6), row.Int64(7), (int)row.Int64(8));
+        if (location.File == 0)
+            return row.Length(5) > 0 ? Inline(row, buffers) : throw new PayloadGoneException("The payload was moved to a file.");
+        Memory<byte> wire = Take(location.Length, buffers);
+        payloads.Add(location, wire);
+        return Create(row, wire);
     }
 
-    private StoredBlock? Single(Func<Statement?> bind, BlockRoom? room) => Look(() =>
+    private StoredBlock? Single(Func<Statement?> bind, BlockBufferScope? buffers) => ReadWithRetry(() =>
     {
         if (bind() is not { } row) return null;
         PayloadBatch payload = new(_files);
         try
         {
-            StoredBlock? block = row.Step() ? Current(row, room, payload) : null;
+            StoredBlock? block = row.Step() ? Current(row, buffers, payload) : null;
             payload.Read();
             return block;
         }
@@ -194,15 +194,15 @@ internal sealed class BlockReader : IDisposable
     });
 
     /// <summary>Reads again, on the newest commit, if a payload has moved meanwhile.</summary>
-    private T Look<T>(Func<T> read)
+    private T ReadWithRetry<T>(Func<T> read)
     {
-        for (int look = 1; ; look++)
+        for (int attempt = 1; ; attempt++)
         {
             try
             {
                 return read();
             }
-            catch (IOException e) when (look < LooksMax && (e is PayloadGoneException || _queries.IsOld))
+            catch (IOException e) when (attempt < AttemptsMax && (e is PayloadGoneException || _queries.IsOld))
             {
                 if (_queries.IsOld) _queries = new BlockQueries(_database);   // a writer has brought the file up to date
             }

@@ -20,21 +20,21 @@ internal sealed class BlockWriter : IDisposable
         """;
 
     private readonly Database _database;
-    private readonly LogBound _log;
+    private readonly WalSizeLimiter _wal;
     private readonly PayloadFiles _files;
     private readonly PayloadWriter _payloads;
     private readonly FileTable _table;
     private readonly CanonicalTable _canonical;
-    private readonly BlockMover _mover;
-    private readonly FreePages _freePages;
+    private readonly PayloadCompactor _compactor;
+    private readonly FreePageReclaimer _freePages;
     private readonly HashIndex _hashes;
-    private readonly OldHashes _oldHashes;
+    private readonly LegacyHashIndex _legacyHashes;
     private readonly Statement _insertBlock, _addSignature, _insertHeader, _lowest, _bytesBelow, _hashesBelow;
     private readonly Action<DiskStep, int>? _beforeStep;
     private readonly SortedSet<int> _unwanted = [];   // files that the index has given up, until they are deleted
     private bool _isDurable;   // the open transaction
     private long _appendedBytes;   // of the group
-    private bool _isUnrepeatable;   // the group changed what its payload file does not tell
+    private bool _needsIndexSync;   // the group changed what its payload file does not tell
     private long _nextId;
 
     public BlockWriter(string file, PayloadFiles files, StorageOptions options)
@@ -42,8 +42,8 @@ internal sealed class BlockWriter : IDisposable
         (_files, _beforeStep) = (files, options.BeforeStep);
         FlushLog(file);
         _database = Database.OpenWriter(file, options.BusyTimeout);
-        _log = new LogBound(_database, options);
-        _freePages = new FreePages(_database);
+        _wal = new WalSizeLimiter(_database, options);
+        _freePages = new FreePageReclaimer(_database);
         try
         {
             BlockSchema.Definition.Check(_database);
@@ -73,17 +73,17 @@ internal sealed class BlockWriter : IDisposable
                   SELECT block FROM canonical WHERE number < ?1 UNION ALL SELECT block FROM side WHERE number < ?1)
                 """);
             _hashes = new HashIndex(_database, options.HashLevelLength);
-            _oldHashes = new OldHashes(_database, _hashes);
+            _legacyHashes = new LegacyHashIndex(_database, _hashes);
             _table = new FileTable(_database);
             _canonical = new CanonicalTable(_database);
-            _mover = new BlockMover(_database, _table, _payloads);
+            _compactor = new PayloadCompactor(_database, _table, _payloads);
             TransactDurably(() =>
             {
                 _canonical.FillRuns();
                 return 0;
             });
             Recover();
-            IsTidy = !_mover.HasWork && !_freePages.HasMany && _database.Scalar("SELECT EXISTS (SELECT 1 FROM old_hashes)") == 0;
+            IsCompacted = !_compactor.HasWork && !_freePages.HasMany && _database.Scalar("SELECT EXISTS (SELECT 1 FROM old_hashes)") == 0;
         }
         catch
         {
@@ -94,19 +94,19 @@ internal sealed class BlockWriter : IDisposable
 
     /// <summary>True if nothing is to be moved here and no space is to be given back: an older version leaves that, and a prune
     /// that was cut short.</summary>
-    public bool IsTidy { get; }
+    public bool IsCompacted { get; }
 
     public void Dispose()
     {
-        _log.Dispose();
-        _mover?.Dispose();
+        _wal.Dispose();
+        _compactor?.Dispose();
         _payloads?.Dispose();
         _database.Dispose();
         _freePages.Dispose();
     }
 
     /// <summary>Binds the values of <see cref="InsertBlock"/>.</summary>
-    public static Statement Bind(Statement insert, long id, StoredBlock block, PayloadPlace place)
+    public static Statement Bind(Statement insert, long id, StoredBlock block, PayloadLocation place)
     {
         if (block.Signature is null) insert.BindNull(6);
         else insert.Bind(6, block.Signature);
@@ -128,7 +128,7 @@ internal sealed class BlockWriter : IDisposable
                         results[i] = Append(items[i], _payloads.Add);
                     _payloads.Write();
                 });
-            _payloads.Keep();
+            _payloads.Commit();
         }
         finally
         {
@@ -136,10 +136,10 @@ internal sealed class BlockWriter : IDisposable
         }
 
         // The signature or the rank of a block that was there already stands in the index alone.
-        if (_isUnrepeatable) TransactDurably(Flush);
+        if (_needsIndexSync) TransactDurably(Flush);
         StorageMetrics.CommitDuration.Record(Stopwatch.GetElapsedTime(started).TotalSeconds);
         StorageMetrics.BlocksStored.Add(results.Count(static r => r.Inserted));
-        _log.Keep();
+        _wal.Enforce();
         return results;
     }
 
@@ -164,7 +164,7 @@ internal sealed class BlockWriter : IDisposable
             if (heights.Count == 0) return (0, false, []);
             ulong end = heights[^1] + 1;
             foreach ((int file, long bytes) in _bytesBelow.Bind(1, (long)end).List(static r => ((int)r.Int64(0), r.Int64(1))))
-                _table.Lost(file, bytes);
+                _table.RecordRemoval(file, bytes);
             _hashes.Load();
             foreach ((long id, Hash32 hash) in _hashesBelow.Bind(1, (long)end).List(static r => (r.Int64(0), r.Hash(1))))
                 _hashes.Remove(StoreRules.Prefix(hash), id);
@@ -183,19 +183,19 @@ internal sealed class BlockWriter : IDisposable
             return (deleted, heights.Count == countMax, _table.DropEmpty(_payloads.File));
         });
         Delete(pruned.Files);
-        _log.Keep();
+        _wal.Enforce();
         return (pruned.Deleted, pruned.More);
     }
 
     /// <summary>Moves some payloads together, and gives back the space that this frees.</summary>
     /// <param name="isPrune">True for what a prune has left alone. What an older version left may take hours.</param>
     /// <returns>False if there is nothing to move.</returns>
-    public bool Tidy(bool isPrune = false)
+    public bool Compact(bool isPrune = false)
     {
         _freePages.Release();   // first: a move needs room
-        bool more = _mover.Step(isPrune) || (!isPrune && _oldHashes.Move());
+        bool more = _compactor.Step(isPrune) || (!isPrune && _legacyHashes.Move());
         Delete(TransactDurably(() => _table.DropEmpty(_payloads.File)));
-        _log.Keep();
+        _wal.Enforce();
         return more;
     }
 
@@ -204,17 +204,17 @@ internal sealed class BlockWriter : IDisposable
     private void Recover()
     {
         List<(int File, long End)> known = _table.List();
-        (int newest, long end) = known.Count > 0 ? known[^1] : default;
-        foreach (IReadOnlyList<PayloadEntry> group in _payloads.ReadFrom(newest, end))
+        (int latest, long end) = known.Count > 0 ? known[^1] : default;
+        foreach (IReadOnlyList<PayloadEntry> group in _payloads.ReadFrom(latest, end))
         {
             Commit(() =>
             {
-                foreach (PayloadEntry entry in group) Append(entry.Item, (_, _) => entry.Place);
+                foreach (PayloadEntry entry in group) Append(entry.Item, (_, _) => entry.Location);
             });
         }
 
         HashSet<int> wanted = [.. known.Select(static k => k.File)];
-        Delete([.. _files.List().Where(f => f < newest && !wanted.Contains(f))]);
+        Delete([.. _files.List().Where(f => f < latest && !wanted.Contains(f))]);
     }
 
     /// <summary>Deletes these, and those that could not be deleted before. Only a first failure is told: a file that never goes
@@ -250,50 +250,50 @@ internal sealed class BlockWriter : IDisposable
     /// <summary>Commits a group of appended blocks to the index. Its bytes are durable before.</summary>
     private void Commit(Action append)
     {
-        _canonical.Forget();
-        (_isUnrepeatable, _appendedBytes) = (false, 0);
+        _canonical.DiscardChanges();
+        (_needsIndexSync, _appendedBytes) = (false, 0);
         _database.Transact(() =>
         {
             _hashes.Load();
             append();
             _hashes.Save();
             _canonical.Refresh();
-            if (_payloads.File > 0) _table.Grew(_payloads.File, _payloads.End, _appendedBytes);
+            if (_payloads.File > 0) _table.RecordAppend(_payloads.File, _payloads.End, _appendedBytes);
         });
     }
 
-    private AppendResult Append(AppendItem item, Func<StoredBlock, TrustRank, PayloadPlace> place)
+    private AppendResult Append(AppendItem item, Func<StoredBlock, TrustRank, PayloadLocation> place)
     {
-        (StoredBlock block, TrustRank asked) = item;
-        (CanonicalRow Row, long Id)? stands = _canonical.Find(block.Number);
-        Placement put = LinkRules.Place(
-            block.Hash, block.ParentHash, asked, stands?.Row, block.Number == 0 ? null : _canonical.Find(block.Number - 1)?.Row,
+        (StoredBlock block, TrustRank requestedRank) = item;
+        (CanonicalRow Row, long Id)? existing = _canonical.Find(block.Number);
+        Placement put = CanonicalAppendRules.Place(
+            block.Hash, block.ParentHash, requestedRank, existing?.Row, block.Number == 0 ? null : _canonical.Find(block.Number - 1)?.Row,
             _canonical.Find(block.Number + 1)?.Row);
-        if (stands is not { } row)
+        if (existing is not { } row)
         {
-            _canonical.Insert(block.Id, block.ParentHash, put.Rank, Insert(block, place(block, asked)));
+            _canonical.Insert(block.Id, block.ParentHash, put.Rank, Insert(block, place(block, requestedRank)));
             return new AppendResult(block.Id, Inserted: true, put.Conflict, put.Replaced);
         }
 
         long id = row.Row.Hash == block.Hash ? row.Id : _canonical.FindSide(block.Id);
         bool isKnown = id != 0;
         if (isKnown) AddSignature(id, block);
-        else id = Insert(block, place(block, asked));
+        else id = Insert(block, place(block, requestedRank));
         if (put.IsCanonical)
         {
             if (row.Row.Hash == block.Hash) _canonical.SetRank(block.Number, put.Rank);
             else _canonical.Point(block.Id, block.ParentHash, put.Rank, id);
-            _isUnrepeatable |= isKnown;
+            _needsIndexSync |= isKnown;
         }
         else if (!isKnown)
         {
-            _canonical.PutAside(block.Id, id);
+            _canonical.AddSide(block.Id, id);
         }
 
         return new AppendResult(block.Id, !isKnown, put.Conflict, put.Replaced);
     }
 
-    private long Insert(StoredBlock block, PayloadPlace place)
+    private long Insert(StoredBlock block, PayloadLocation place)
     {
         long id = _nextId++;
         Bind(_insertBlock, id, block, place).Run();
@@ -307,14 +307,14 @@ internal sealed class BlockWriter : IDisposable
     {
         if (block.Signature is null) return;
         _addSignature.Bind(1, id).Bind(2, block.Signature).Run();
-        _isUnrepeatable |= _database.Changes > 0;
+        _needsIndexSync |= _database.Changes > 0;
     }
 
     private T Change<T>(Func<T> change)
     {
-        _canonical.Forget();
+        _canonical.DiscardChanges();
         T result = TransactDurably(change);
-        _log.Keep();
+        _wal.Enforce();
         return result;
     }
 

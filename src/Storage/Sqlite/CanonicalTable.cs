@@ -11,7 +11,7 @@ internal sealed class CanonicalTable
     private readonly RunTable _runs;
     private readonly List<ulong> _changed = [];   // heights whose row is new or other since the last refresh
     private readonly Statement _row, _upwards, _downwards, _insert, _point, _raise, _setRank, _raiseSpan, _above;
-    private readonly Statement _side, _insertSide, _deleteSide, _parent, _note, _forget;
+    private readonly Statement _side, _insertSide, _deleteSide, _parent, _insertReorg, _trimReorgs;
 
     public CanonicalTable(Database database)
     {
@@ -36,12 +36,12 @@ internal sealed class CanonicalTable
         _insertSide = database.Prepare("INSERT INTO side (number, hash, block) VALUES (?1, ?2, ?3)");
         _deleteSide = database.Prepare("DELETE FROM side WHERE number = ?1 AND hash = ?2");
         _parent = database.Prepare("SELECT parent FROM blocks WHERE id = ?1");
-        _note = database.Prepare("""
+        _insertReorg = database.Prepare("""
             INSERT INTO reorganisations (first, parent, left_number, left_hash, taken_number, taken_hash)
             VALUES (?1, ?2, ?3, ?4, ?5, ?6)
             """);
-        _forget = database.Prepare($"""
-            DELETE FROM reorganisations WHERE sequence <= (SELECT max(sequence) FROM reorganisations) - {BranchChange.KeptMax}
+        _trimReorgs = database.Prepare($"""
+            DELETE FROM reorganisations WHERE sequence <= (SELECT max(sequence) FROM reorganisations) - {StoredReorg.KeptMax}
             """);
     }
 
@@ -54,7 +54,7 @@ internal sealed class CanonicalTable
         _side.Bind(1, (long)block.Number).Bind(2, block.Hash.Bytes).First(static r => r.Int64(0));
 
     /// <summary>Keeps a block beside the one of its height.</summary>
-    public void PutAside(BlockId block, long id) =>
+    public void AddSide(BlockId block, long id) =>
         _insertSide.Bind(1, (long)block.Number).Bind(2, block.Hash.Bytes).Bind(3, id).Run();
 
     /// <summary>Gives a height that has no row its first block.</summary>
@@ -65,7 +65,7 @@ internal sealed class CanonicalTable
     {
         (CanonicalRow other, long otherId) = Find(block.Number)!.Value;
         _deleteSide.Bind(1, (long)block.Number).Bind(2, block.Hash.Bytes).Run();
-        PutAside(new BlockId(block.Number, other.Hash), otherId);
+        AddSide(new BlockId(block.Number, other.Hash), otherId);
         Write(_point, block, parent, rank, id);
     }
 
@@ -81,10 +81,10 @@ internal sealed class CanonicalTable
     public BlockId? RaiseRank(BlockId from, TrustRank rank, ulong first, int countMax)
     {
         ulong lowest = from.Number - first < (ulong)countMax ? first : from.Number - (ulong)countMax + 1;
-        RankRaise raise = new(from, lowest);
+        RankPropagation raise = new(from, lowest);
         _downwards.Bind(1, (long)lowest - (lowest > 0 ? 1 : 0))
             .Bind(2, (long)from.Number + (from.Number < long.MaxValue ? 1 : 0));
-        while (_downwards.Step() && raise.Take(_downwards.UInt64(0), Read(_downwards)))
+        while (_downwards.Step() && raise.Visit(_downwards.UInt64(0), Read(_downwards)))
         {
         }
 
@@ -103,7 +103,7 @@ internal sealed class CanonicalTable
             .Bind(1, (long)range.First).Bind(2, (long)range.Last).Bind(3, (long)most).Bind(4, countMax)
             .List(static r => (r.Block(0), Read(r)));
         foreach ((BlockId block, _) in lowered) SetRank(block.Number, most);
-        if (most < TrustRank.Signed) Note(BranchChange.OfLowered(lowered));
+        if (most < TrustRank.Signed) RecordReorg(StoredReorg.FromLowered(lowered));
         Refresh();
         return lowered.Count == countMax;
     }
@@ -115,23 +115,23 @@ internal sealed class CanonicalTable
         Dictionary<BlockId, long> ids = [];
         foreach (BlockId block in blocks)
         {
-            if (Find(block.Number) is not { } stands) return false;
-            long id = stands.Row.Hash == block.Hash ? stands.Id : FindSide(block);
+            if (Find(block.Number) is not { } existing) return false;
+            long id = existing.Row.Hash == block.Hash ? existing.Id : FindSide(block);
             if (id == 0) return false;
             ids[block] = id;
             linked.Add((block, _parent.Bind(1, id).First(static r => r.Hash(0))));
         }
 
-        Takeover change = new(linked, rank);
+        CanonicalSwitch change = new(linked, rank);
         _upwards.Bind(1, (long)change.From);
-        while (_upwards.Step() && change.Take(_upwards.UInt64(0), Read(_upwards)))
+        while (_upwards.Step() && change.Visit(_upwards.UInt64(0), Read(_upwards)))
         {
         }
 
         _upwards.Reset();
         if (!change.IsAllowed) return false;
         foreach (BlockId block in change.Raised) SetRank(block.Number, rank);
-        foreach ((BlockId block, Hash32 parent) in change.Taken) Point(block, parent, rank, ids[block]);
+        foreach ((BlockId block, Hash32 parent) in change.Replacements) Point(block, parent, rank, ids[block]);
         if (change.Doubted is { } below) SetRank(below, TrustRank.Doubted);
         Refresh();
         if (change.Above is { } above)
@@ -140,7 +140,7 @@ internal sealed class CanonicalTable
             _runs.Refresh(above.Heights.First, above.Heights.Last);
         }
 
-        Note(change.Change);
+        RecordReorg(change.Change);
         return true;
     }
 
@@ -158,7 +158,7 @@ internal sealed class CanonicalTable
     public void FillRuns() => _runs.Fill();
 
     /// <summary>Forgets what a transaction had changed that was taken back.</summary>
-    public void Forget() => _changed.Clear();
+    public void DiscardChanges() => _changed.Clear();
 
     private static CanonicalRow Read(Statement row) => new(row.Hash(1), row.Hash(2), (TrustRank)row.Int64(3));
 
@@ -169,11 +169,11 @@ internal sealed class CanonicalTable
         _changed.Add(block.Number);
     }
 
-    private void Note(BranchChange? change)
+    private void RecordReorg(StoredReorg? change)
     {
         if (change is not { } c) return;
-        _note.Bind(1, (long)c.First).Bind(2, c.Parent.Bytes).Bind(3, (long)c.Left.Number).Bind(4, c.Left.Hash.Bytes)
-            .Bind(5, (long)c.Taken.Number).Bind(6, c.Taken.Hash.Bytes).Run();
-        _forget.Run();
+        _insertReorg.Bind(1, (long)c.First).Bind(2, c.Parent.Bytes).Bind(3, (long)c.OldHead.Number).Bind(4, c.OldHead.Hash.Bytes)
+            .Bind(5, (long)c.NewHead.Number).Bind(6, c.NewHead.Hash.Bytes).Run();
+        _trimReorgs.Run();
     }
 }

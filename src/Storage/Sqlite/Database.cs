@@ -186,5 +186,5 @@ internal sealed class Database : IDisposable
     }
 
     private static bool IsFull(int extended, string directory) => (extended & 0xff) == raw.SQLITE_FULL
-        || ((extended & 0xff) == raw.SQLITE_IOERR && DiskFull.HasNoRoom(directory));
+        || ((extended & 0xff) == raw.SQLITE_IOERR && DiskFull.IsOutOfSpace(directory));
 }

@@ -24,10 +24,10 @@ internal sealed class FileTable(Database database)
     private readonly Statement _all = database.Prepare("SELECT file, end FROM files ORDER BY file");
 
     /// <summary>A file was indexed up to its end, with so many new bytes of blocks.</summary>
-    public void Grew(int file, long end, long live) => _grew.Bind(1, file).Bind(2, end).Bind(3, live).Run();
+    public void RecordAppend(int file, long end, long live) => _grew.Bind(1, file).Bind(2, end).Bind(3, live).Run();
 
     /// <summary>Blocks of a file were deleted or moved.</summary>
-    public void Lost(int file, long live) => _lost.Bind(1, file).Bind(2, live).Run();
+    public void RecordRemoval(int file, long live) => _lost.Bind(1, file).Bind(2, live).Run();
 
     /// <summary>The file with the fewest wanted bytes, of those where they are less than a share; 0 if there is none.</summary>
     /// <param name="newest">The highest file that counts.</param>
@@ -35,7 +35,7 @@ internal sealed class FileTable(Database database)
         _sparse.Bind(1, newest).Bind(2, percent).First(static r => ((int)r.Int64(0), r.Int64(1)));
 
     /// <summary>What is left of a file cannot be moved: it counts as full from now on.</summary>
-    public void Stay(int file) => _stay.Bind(1, file).Run();
+    public void MarkUnmovable(int file) => _stay.Bind(1, file).Run();
 
     /// <summary>Forgets the files below the newest one that hold no block any more.</summary>
     /// <returns>Files to delete once that is durable.</returns>

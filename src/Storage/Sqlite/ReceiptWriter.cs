@@ -9,15 +9,15 @@ namespace OpSync.Storage.Sqlite;
 internal sealed class ReceiptWriter : IDisposable
 {
     private readonly Database _database;
-    private readonly LogBound _log;
-    private readonly FreePages _freePages;
+    private readonly WalSizeLimiter _wal;
+    private readonly FreePageReclaimer _freePages;
     private readonly Statement _has, _insert, _count, _lead, _lowest, _oldest, _delete, _discount;
 
     public ReceiptWriter(string file, StorageOptions options)
     {
         _database = Database.OpenWriter(file, options.BusyTimeout);
-        _log = new LogBound(_database, options);
-        _freePages = new FreePages(_database);
+        _wal = new WalSizeLimiter(_database, options);
+        _freePages = new FreePageReclaimer(_database);
         try
         {
             ReceiptSchema.Definition.Check(_database);
@@ -49,7 +49,7 @@ internal sealed class ReceiptWriter : IDisposable
 
     public void Dispose()
     {
-        _log.Dispose();
+        _wal.Dispose();
         _database.Dispose();
         _freePages.Dispose();
     }
@@ -57,7 +57,7 @@ internal sealed class ReceiptWriter : IDisposable
     public int Append(IReadOnlyList<StoredReceipts> items, ulong head)
     {
         int added = _database.Transact(() => items.Count(i => Append(i, head)));
-        _log.Keep();
+        _wal.Enforce();
         return added;
     }
 
@@ -87,7 +87,7 @@ internal sealed class ReceiptWriter : IDisposable
             }
             return gone.Count;
         });
-        _log.Keep();
+        _wal.Enforce();
         if (count < ReceiptRules.StepLength) _freePages.Release();
         return count >= ReceiptRules.StepLength;
     }

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Payloads;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
@@ -16,23 +16,23 @@ public sealed class SqliteBlockStore : IBlockStore
     private const int PageLength = 1_024;
 
     /// <summary>Pause after payloads could not be moved.</summary>
-    private static readonly TimeSpan TidyRetry = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CompactionRetryDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>Time for a look at the size of the receipts.</summary>
-    private static readonly TimeSpan ReceiptPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReceiptSizeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly StoreThreads<BlockWriter, BlockReader> _threads;
     private readonly PayloadFiles _files;
     private readonly SqliteReceiptStore _receipts;
     private readonly StorageOptions _options;
     private readonly CancellationTokenSource _closing = new();
-    private readonly SemaphoreSlim _tidyWanted;
-    private readonly Task _tidying;
+    private readonly SemaphoreSlim _compactionRequested;
+    private readonly Task _compaction;
     private long _receiptBytes;   // when they were last looked at
 
     private SqliteBlockStore(
         ChainIdentity chain, StoreThreads<BlockWriter, BlockReader> threads, PayloadFiles files,
-        SqliteReceiptStore receipts, StorageOptions options, bool isTidy, bool mayTidy)
+        SqliteReceiptStore receipts, StorageOptions options, bool isCompacted, bool mayCompact)
     {
         ChainId = chain.ChainId;
         GenesisHash = chain.GenesisHash;
@@ -40,8 +40,8 @@ public sealed class SqliteBlockStore : IBlockStore
         _files = files;
         _receipts = receipts;
         _options = options;
-        _tidyWanted = new SemaphoreSlim(isTidy ? 0 : 1);
-        _tidying = !mayTidy ? Task.CompletedTask : Task.Run(KeepTidyAsync);
+        _compactionRequested = new SemaphoreSlim(isCompacted ? 0 : 1);
+        _compaction = !mayCompact ? Task.CompletedTask : Task.Run(RunCompactionAsync);
     }
 
     public ulong ChainId { get; }
@@ -79,18 +79,18 @@ public sealed class SqliteBlockStore : IBlockStore
         }
     }
 
-    public async ValueTask<bool> RepointAsync(
+    public async ValueTask<bool> SetCanonicalAsync(
         IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
         blocks.Count == 0 || await _threads.WriteAsync(w => w.Repoint(blocks, rank), cancellationToken).ConfigureAwait(false);
 
-    public ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
+    public ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.ReadChanges(after), cancellationToken);
 
     public ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.Get(number, rankMin), cancellationToken);
 
     public ValueTask<StoredBlock?> GetAsync(
-        ulong number, TrustRank rankMin, BlockRoom room, CancellationToken cancellationToken) =>
+        ulong number, TrustRank rankMin, BlockBufferScope room, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.Get(number, rankMin, room), cancellationToken);
 
     public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) =>
@@ -107,7 +107,7 @@ public sealed class SqliteBlockStore : IBlockStore
         ReadAsync(range, rankMin, countMax, bytesMax, null, cancellationToken);
 
     public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockRoom? room, CancellationToken cancellationToken)
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? room, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(countMax);
         return StoreRules.TryClip(range, out BlockRange clipped)
@@ -119,27 +119,27 @@ public sealed class SqliteBlockStore : IBlockStore
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.ReadHeaders(from, rankMin, countMax), cancellationToken);
 
-    public ValueTask<IReadOnlyList<Island>> GetIslandsAsync(
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
         BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         StoreRules.TryClip(range, out BlockRange clipped)
             ? _threads.ReadAsync(r => r.GetIslands(clipped, rankMin, cancellationToken), cancellationToken)
-            : new ValueTask<IReadOnlyList<Island>>([]);
+            : new ValueTask<IReadOnlyList<BlockRun>>([]);
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.Count(), cancellationToken);
 
-    public async ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken)
+    public async ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken)
     {
         (long blocks, long bytes) =
             await _threads.ReadAsync(static r => (r.Count(), r.Size()), cancellationToken).ConfigureAwait(false);
         string directory = Path.GetDirectoryName(_files.Directory)!;
-        long? free = DiskFull.Room(directory, _options.ReserveBytes);
-        bool isFull = free < DiskFull.RoomMin(directory);
-        return new StoreRoom(blocks, bytes, free, isFull ? DiskFull.At(directory, "the disk is full").Message : null)
+        long? free = DiskFull.AvailableBytes(directory, _options.ReserveBytes);
+        bool isFull = free < DiskFull.AvailableBytesMin(directory);
+        return new StoreUsage(blocks, bytes, free, isFull ? DiskFull.At(directory, "the disk is full").Message : null)
         {
             Disk = free is null ? null : DiskFull.RootOf(directory),
             ReceiptBytes = await SizeReceiptsAsync(cancellationToken).ConfigureAwait(false),
-            Reserve = isFull && DiskFull.Room(directory, _options.ReserveBytes, PayloadWriter.TipShare) is > 1 << 20 and var left
+            Reserve = isFull && DiskFull.AvailableBytes(directory, _options.ReserveBytes, PayloadWriter.TipShare) is > 1 << 20 and var left
                 ? left : null,
         };
     }
@@ -169,7 +169,7 @@ public sealed class SqliteBlockStore : IBlockStore
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            WantTidy();
+            RequestCompaction();
         }
 
         try
@@ -186,11 +186,11 @@ public sealed class SqliteBlockStore : IBlockStore
 
     /// <summary>Moves payloads until nothing is left to move: those of an older version to files, and what mostly empty files
     /// still hold to the newest. Appends get their turn between.</summary>
-    internal Task TidyAsync(CancellationToken cancellationToken) => MoveAsync(isPrune: false, cancellationToken);
+    internal Task CompactAsync(CancellationToken cancellationToken) => MoveAsync(isPrune: false, cancellationToken);
 
-    /// <summary>One step of <see cref="TidyAsync"/>. False if nothing was left to move.</summary>
-    internal async Task<bool> TidyOnceAsync(CancellationToken cancellationToken) =>
-        await _threads.WriteAsync(static w => w.Tidy(), cancellationToken).ConfigureAwait(false);
+    /// <summary>One step of <see cref="CompactAsync"/>. False if nothing was left to move.</summary>
+    internal async Task<bool> CompactOnceAsync(CancellationToken cancellationToken) =>
+        await _threads.WriteAsync(static w => w.Compact(), cancellationToken).ConfigureAwait(false);
 
     /// <summary>Reads the whole file and checks its structure and the agreement of indices and blocks. Takes as long as reading
     /// all of it.</summary>
@@ -202,7 +202,7 @@ public sealed class SqliteBlockStore : IBlockStore
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync().ConfigureAwait(false);
-        await _tidying.ConfigureAwait(false);
+        await _compaction.ConfigureAwait(false);
         await _receipts.DisposeAsync().ConfigureAwait(false);
         await _threads.DisposeAsync().ConfigureAwait(false);
         _files.Dispose();
@@ -213,13 +213,13 @@ public sealed class SqliteBlockStore : IBlockStore
     {
         PayloadFiles files = new(Path.Combine(Path.GetDirectoryName(file)!, PayloadFiles.DirectoryName));
         BlockWriter? writer = readOnly ? null : new BlockWriter(file, files, options);
-        bool isTidy = writer?.IsTidy ?? true;
+        bool isCompacted = writer?.IsCompacted ?? true;
         StoreThreads<BlockWriter, BlockReader> threads = new(
             "block", writer, () => new BlockReader(file, files, options), options);
         SqliteReceiptStore receipts = new(
             Path.Combine(Path.GetDirectoryName(file)!, DataDirectory.ReceiptsFile), chain, readOnly, options);
         return new SqliteBlockStore(
-            chain, threads, files, receipts, options, isTidy, mayTidy: !readOnly && options.MovesPayloads);
+            chain, threads, files, receipts, options, isCompacted, mayCompact: !readOnly && options.MovesPayloads);
     }
 
     /// <summary>The blocks need no receipts: where these cannot be read, or not soon, their last known size counts.</summary>
@@ -228,7 +228,7 @@ public sealed class SqliteBlockStore : IBlockStore
         try
         {
             return _receiptBytes = await _receipts.SizeFromAsync(0, cancellationToken).AsTask()
-                .WaitAsync(ReceiptPatience, cancellationToken).ConfigureAwait(false);
+                .WaitAsync(ReceiptSizeTimeout, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -239,7 +239,7 @@ public sealed class SqliteBlockStore : IBlockStore
     private async Task MoveAsync(bool isPrune, CancellationToken cancellationToken)
     {
         long started = Stopwatch.GetTimestamp();
-        while (await _threads.WriteAsync(w => w.Tidy(isPrune), cancellationToken).ConfigureAwait(false))
+        while (await _threads.WriteAsync(w => w.Compact(isPrune), cancellationToken).ConfigureAwait(false))
         {
             // Half of the writer's time at most: whoever waits for a block goes first.
             await Task.Delay(Stopwatch.GetElapsedTime(started), cancellationToken).ConfigureAwait(false);
@@ -249,20 +249,20 @@ public sealed class SqliteBlockStore : IBlockStore
 
     /// <summary>If it fails, the disk is full or broken, which the next append tells. All payloads are read where they
     /// lie.</summary>
-    private Task KeepTidyAsync() =>
-        Loop.EveryAsync(TidyRetry, TimeProvider.System, TidyWhenWantedAsync, _ => WantTidy(), _closing.Token);
+    private Task RunCompactionAsync() =>
+        Loop.RunPeriodicAsync(CompactionRetryDelay, TimeProvider.System, CompactOnRequestAsync, _ => RequestCompaction(), _closing.Token);
 
-    private async Task TidyWhenWantedAsync(CancellationToken closing)
+    private async Task CompactOnRequestAsync(CancellationToken closing)
     {
         while (true)
         {
-            await _tidyWanted.WaitAsync(closing).ConfigureAwait(false);
-            await TidyAsync(closing).ConfigureAwait(false);
+            await _compactionRequested.WaitAsync(closing).ConfigureAwait(false);
+            await CompactAsync(closing).ConfigureAwait(false);
         }
     }
 
-    private void WantTidy()
+    private void RequestCompaction()
     {
-        if (_tidyWanted.CurrentCount == 0) _tidyWanted.Release();
+        if (_compactionRequested.CurrentCount == 0) _compactionRequested.Release();
     }
 }

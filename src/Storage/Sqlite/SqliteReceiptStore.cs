@@ -30,32 +30,32 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(items.Count, StoreRules.CountMax);
         string directory = Path.GetDirectoryName(_file)!;
-        if (items.Count == 0 || DiskFull.Room(directory, ReserveTimes * _options.ReserveBytes) < DiskFull.RoomMin(directory))
+        if (items.Count == 0 || DiskFull.AvailableBytes(directory, ReserveTimes * _options.ReserveBytes) < DiskFull.AvailableBytesMin(directory))
             return;
-        await Open(make: true)!.WriteAsync(w => w.Append(items, head), cancellationToken).ConfigureAwait(false);
+        await Open(create: true)!.WriteAsync(w => w.Append(items, head), cancellationToken).ConfigureAwait(false);
     }
 
     public ValueTask<IReadOnlyList<byte[]?>> ReadAsync(
         IReadOnlyList<BlockId> blocks, long bytesMax, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Count, StoreRules.CountMax);
-        return Open(make: false)?.ReadAsync(r => r.Read(blocks, bytesMax), cancellationToken) ?? new(new byte[]?[blocks.Count]);
+        return Open(create: false)?.ReadAsync(r => r.Read(blocks, bytesMax), cancellationToken) ?? new(new byte[]?[blocks.Count]);
     }
 
     public ValueTask<IReadOnlyList<BlockId>> FindAsync(Hash32 transaction, CancellationToken cancellationToken) =>
-        Open(make: false)?.ReadAsync(r => r.Find(transaction), cancellationToken) ?? new([]);
+        Open(create: false)?.ReadAsync(r => r.Find(transaction), cancellationToken) ?? new([]);
 
     public async ValueTask DeleteAsync(ulong blocksBelow, ulong fetchedBelow, CancellationToken cancellationToken)
     {
         (blocksBelow, fetchedBelow) = (Math.Min(blocksBelow, StoreRules.NumberMax), Math.Min(fetchedBelow, StoreRules.NumberMax));
-        if (Open(make: false) is not { } threads) return;
+        if (Open(create: false) is not { } threads) return;
         while (await threads.WriteAsync(w => w.Delete(blocksBelow, fetchedBelow), cancellationToken).ConfigureAwait(false))
         {
         }
     }
 
     public ValueTask<long> SizeFromAsync(ulong number, CancellationToken cancellationToken) =>
-        Open(make: false)?.ReadAsync(r => r.SizeFrom(Math.Min(number, StoreRules.NumberMax)), cancellationToken) ?? new(0);
+        Open(create: false)?.ReadAsync(r => r.SizeFrom(Math.Min(number, StoreRules.NumberMax)), cancellationToken) ?? new(0);
 
     public async ValueTask DisposeAsync()
     {
@@ -63,7 +63,7 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
         if (_threads is not null) await _threads.DisposeAsync().ConfigureAwait(false);
     }
 
-    private StoreThreads<ReceiptWriter, ReceiptReader>? Open(bool make)
+    private StoreThreads<ReceiptWriter, ReceiptReader>? Open(bool create)
     {
         if (_threads is { } open) return open;
         lock (_gate)
@@ -72,7 +72,7 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
             if (_threads is not null) return _threads;
             if (!File.Exists(_file))
             {
-                if (!make) return null;
+                if (!create) return null;
                 if (_isReadOnly) throw new InvalidOperationException("The store was opened read-only.");
                 ReceiptSchema.Definition.Create(_file, _chain);
             }

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
@@ -35,16 +35,16 @@ public sealed class SqliteTrieStore : ITrieStore
     }
 
     public ValueTask WantRootAsync(StateRoot root, CancellationToken cancellationToken) =>
-        SetRootAsync(root, isWhole: false, cancellationToken);
+        SetRootAsync(root, isComplete: false, cancellationToken);
 
     public ValueTask AddRootAsync(StateRoot root, CancellationToken cancellationToken) =>
-        SetRootAsync(root, isWhole: true, cancellationToken);
+        SetRootAsync(root, isComplete: true, cancellationToken);
 
     public ValueTask<IReadOnlyList<StateRoot>> GetWantedRootsAsync(CancellationToken cancellationToken) =>
-        _threads.ReadAsync(r => r.GetRoots(isWhole: false), cancellationToken);
+        _threads.ReadAsync(r => r.GetRoots(isComplete: false), cancellationToken);
 
     public ValueTask<IReadOnlyList<StateRoot>> GetRootsAsync(CancellationToken cancellationToken) =>
-        _threads.ReadAsync(r => r.GetRoots(isWhole: true), cancellationToken);
+        _threads.ReadAsync(r => r.GetRoots(isComplete: true), cancellationToken);
 
     /// <remarks>Looks at every item once, two thousand in a commit. A full disk may refuse it, since the log needs room
     /// first.</remarks>
@@ -68,14 +68,14 @@ public sealed class SqliteTrieStore : ITrieStore
 
     /// <summary>Opens an existing trie.db.</summary>
     internal static SqliteTrieStore Open(
-        string file, bool readOnly, StorageOptions options, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below) => new(
+        string file, bool readOnly, StorageOptions options, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf) => new(
         new StoreThreads<TrieWriter, TrieReader>(
-            "trie", readOnly ? null : new TrieWriter(file, options, below), () => new TrieReader(file, options), options));
+            "trie", readOnly ? null : new TrieWriter(file, options, childrenOf), () => new TrieReader(file, options), options));
 
-    private async ValueTask SetRootAsync(StateRoot root, bool isWhole, CancellationToken cancellationToken)
+    private async ValueTask SetRootAsync(StateRoot root, bool isComplete, CancellationToken cancellationToken)
     {
         TrieRules.Validate(root);
-        await WriteAsync(w => w.SetRoot(root, isWhole), cancellationToken).ConfigureAwait(false);
+        await WriteAsync(w => w.SetRoot(root, isComplete), cancellationToken).ConfigureAwait(false);
     }
 
     private async ValueTask WriteAsync(Action<TrieWriter> work, CancellationToken cancellationToken) => await _threads.WriteAsync(

@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Schema;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage.Sqlite;
 
@@ -40,8 +40,8 @@ internal sealed class TrieReader : IDisposable
 
     public IReadOnlyList<bool> Has(IReadOnlyList<Hash32> hashes) => Each(_any, hashes, static _ => true);
 
-    public IReadOnlyList<StateRoot> GetRoots(bool isWhole) =>
-        _roots.Bind(1, isWhole ? 1 : 0).List(static r => new StateRoot(r.Block(0), r.Hash(2)));
+    public IReadOnlyList<StateRoot> GetRoots(bool isComplete) =>
+        _roots.Bind(1, isComplete ? 1 : 0).List(static r => new StateRoot(r.Block(0), r.Hash(2)));
 
     public string? CheckIntegrity()
     {

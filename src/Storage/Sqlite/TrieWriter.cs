@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Schema;
-using OpSync.Sync.Accounts;
+using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage.Sqlite;
 
@@ -9,20 +9,20 @@ namespace OpSync.Storage.Sqlite;
 internal sealed class TrieWriter : IDisposable
 {
     private readonly Database _database;
-    private readonly LogBound _log;
-    private readonly FreePages _freePages;
-    private readonly Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> _below;
+    private readonly WalSizeLimiter _wal;
+    private readonly FreePageReclaimer _freePages;
+    private readonly Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> _childrenOf;
     private readonly HashIndex _index;
     private readonly Statement _same, _insert, _delete;
     private readonly Statement _addRoot, _forgetRoot, _roots, _hasNode;
     private readonly Statement _older, _isNeeded, _need, _met;
 
-    public TrieWriter(string file, StorageOptions options, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> below)
+    public TrieWriter(string file, StorageOptions options, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
     {
-        _below = below;
+        _childrenOf = childrenOf;
         _database = Database.OpenWriter(file, options.BusyTimeout);
-        _log = new LogBound(_database, options);
-        _freePages = new FreePages(_database);
+        _wal = new WalSizeLimiter(_database, options);
+        _freePages = new FreePageReclaimer(_database);
         try
         {
             TrieSchema.Definition.Check(_database);
@@ -61,7 +61,7 @@ internal sealed class TrieWriter : IDisposable
 
     public void Dispose()
     {
-        _log.Dispose();
+        _wal.Dispose();
         _database.Dispose();
         _freePages.Dispose();
     }
@@ -92,12 +92,12 @@ internal sealed class TrieWriter : IDisposable
         return inserted;
     }
 
-    public void SetRoot(StateRoot root, bool isWhole) => Change(() =>
+    public void SetRoot(StateRoot root, bool isComplete) => Change(() =>
     {
         bool hasNode = _hasNode.Bind(1, StoreRules.Prefix(root.Root)).Bind(2, root.Root.Bytes).Any();
-        if (isWhole && !hasNode) throw TrieRules.NotStored(root);
+        if (isComplete && !hasNode) throw TrieRules.NotStored(root);
         _addRoot.Bind(1, root.Root.Bytes).Bind(2, root.Block.Hash.Bytes).Bind(3, (long)root.Block.Number)
-            .Bind(4, isWhole ? 1 : 0).Run();
+            .Bind(4, isComplete ? 1 : 0).Run();
         if (_database.Scalar("SELECT count(*) FROM roots") > TrieRules.RootsMax) throw TrieRules.TooManyRoots();
         EndSweep();
         return 0;
@@ -133,7 +133,7 @@ internal sealed class TrieWriter : IDisposable
         long next = _database.Scalar("SELECT next FROM sweep");
         if (next == 0 || HasWanted) return (0, 0);
         List<TrieSweep.Item> items = Older(next);
-        TrieSweep sweep = new(_below, _database.Scalar("SELECT count(*) FROM roots") > 0);
+        TrieSweep sweep = new(_childrenOf, _database.Scalar("SELECT count(*) FROM roots") > 0);
         foreach (TrieSweep.Item item in items) sweep.Visit(item, _isNeeded.Bind(1, item.Prefix).Any());
 
         _index.Load();
@@ -143,8 +143,8 @@ internal sealed class TrieWriter : IDisposable
             _index.Remove(item.Prefix, item.Id);
         }
         _index.Save();
-        foreach (long prefix in sweep.Met) _met.Bind(1, prefix).Run();
-        foreach (long prefix in sweep.Named) _need.Bind(1, prefix).Run();
+        foreach (long prefix in sweep.Visited) _met.Bind(1, prefix).Run();
+        foreach (long prefix in sweep.Referenced) _need.Bind(1, prefix).Run();
         long left = items.Count == TrieSweep.StepLength ? items[^1].Id - 1 : 0;
         if (left > 0) _database.Execute($"UPDATE sweep SET next = {left}");
         else EndSweep();
@@ -163,7 +163,7 @@ internal sealed class TrieWriter : IDisposable
     private T Change<T>(Func<T> work)
     {
         T result = _database.Transact(work);
-        _log.Keep();
+        _wal.Enforce();
         return result;
     }
 }

@@ -7,7 +7,7 @@ namespace OpSync.Storage.Sqlite;
 internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : class, IDisposable
 {
     private readonly Queue<Job> _queue = [];   // also the lock for itself and _isClosed
-    private readonly SemaphoreSlim _room;   // bounds the queue: a job enters only after it took a place here
+    private readonly SemaphoreSlim _slots;   // bounds the queue: a job enters only after it took a place here
     private readonly int _batchMax;
     private readonly Action<TState, Action>? _around;
     private readonly Task[] _ended;
@@ -21,7 +21,7 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
     public WorkerThreads(
         string name, IReadOnlyList<TState> states, int queueMax, int batchMax = 1, Action<TState, Action>? around = null)
     {
-        _room = new SemaphoreSlim(queueMax, queueMax);
+        _slots = new SemaphoreSlim(queueMax, queueMax);
         _batchMax = batchMax;
         _around = around;
         _ended = new Task[states.Count];
@@ -39,11 +39,11 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
     /// <param name="cancellationToken">Honoured until the work starts.</param>
     public async ValueTask<T> RunAsync<T>(Func<TState, T> work, CancellationToken cancellationToken)
     {
-        await _room.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
         Job<T> job = new(work, cancellationToken);
         if (!TryAdd(job))
         {
-            _room.Release();
+            _slots.Release();
             throw new ObjectDisposedException(GetType().FullName);
         }
 
@@ -68,7 +68,7 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
             List<Job> batch = new(_batchMax);
             while (Take(batch))
             {
-                _room.Release(batch.Count);
+                _slots.Release(batch.Count);
                 RunBatch(state, batch);
                 batch.Clear();
             }

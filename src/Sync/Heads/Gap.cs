@@ -6,19 +6,19 @@ namespace OpSync.Sync.Heads;
 /// <param name="Last">Hash of the highest block.</param>
 /// <param name="Below">The stored block to which the lowest one must attach, or null.</param>
 /// <param name="IsClaim">True if nobody may have these blocks before it is shown that they hang on the chain.</param>
-/// <param name="Wish">What the blocks are wanted for.</param>
+/// <param name="Purpose">What the blocks are wanted for.</param>
 public readonly record struct Gap(
-    BlockRange Range, Hash32 Last, BlockId? Below = null, bool IsClaim = false, GapWish Wish = GapWish.Chain)
+    BlockRange Range, Hash32 Last, BlockId? Below = null, bool IsClaim = false, GapPurpose Purpose = GapPurpose.Chain)
 {
     /// <summary>The highest block.</summary>
     public BlockId Top => new(Range.Last, Last);
 
     /// <summary>True if one range has to do for both.</summary>
-    public bool IsSameWish(Gap other) => (Wish, IsClaim) == (other.Wish, other.IsClaim);
+    public bool HasSamePurpose(Gap other) => (Purpose, IsClaim) == (other.Purpose, other.IsClaim);
 }
 
 /// <summary>What the blocks of a gap are wanted for.</summary>
-public enum GapWish : byte
+public enum GapPurpose : byte
 {
     /// <summary>Nothing any more.</summary>
     None = 0,

@@ -25,7 +25,7 @@ public sealed class SeenBlocks(int heights = SeenBlocks.HeightsMin)
     }
 
     /// <summary>Judges a block that broke no other rule, and remembers it if it is taken.</summary>
-    public GossipRule Take(BlockId block)
+    public GossipRule Validate(BlockId block)
     {
         if (!_heights.TryGetValue(block.Number, out LinkedListNode<(ulong Number, List<Hash32> Hashes)>? height))
         {

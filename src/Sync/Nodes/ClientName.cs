@@ -25,7 +25,7 @@ public static class ClientName
     }
 
     /// <summary>The name in what a client says of its version, for instance <c>reth/v1.10.2-8e3b5e6/x86_64</c>.</summary>
-    public static string Of(string version)
+    public static string Parse(string version)
     {
         ArgumentNullException.ThrowIfNull(version);
         if (version.Contains("reth", StringComparison.OrdinalIgnoreCase)) return Reth;

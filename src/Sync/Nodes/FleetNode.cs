@@ -10,7 +10,7 @@ public sealed record FleetNode(string Name, ulong ChainId)
 
     /// <summary>True if it has every block that it is to have. One that is kept behind on purpose is in its place, and not at the
     /// tip.</summary>
-    public bool IsInPlace { get => field || IsAtTip; init; }
+    public bool IsAtTarget { get => field || IsAtTip; init; }
 
     /// <summary>True if it is kept behind on purpose: no reader is ever sent to it.</summary>
     public bool IsKeptBehind { get; init; }

@@ -3,28 +3,28 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What <see cref="NodeSteps"/> asks of one node.</summary>
+/// <summary>What <see cref="NodeStepExecutor"/> asks of one node.</summary>
 public interface INodeCalls
 {
     /// <summary>The heads that it has; neither heads nor trouble if it knows none until a block comes.</summary>
-    Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync();
+    Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync();
 
     /// <summary>Its block of a height. If it has none there, the trouble is <see cref="NodeStatusCode.Lacking"/>, and nothing
     /// else.</summary>
     /// <param name="number">Null for its newest block.</param>
-    Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong? number);
+    Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number);
 
     /// <summary>Hands a block over.</summary>
     /// <param name="following">The block that comes next if this one is taken, or null. Its call can be written while the node
     /// works.</param>
-    Task<NodeAnswer> PushAsync(StoredBlock block, StoredBlock? following);
+    Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following);
 
     /// <summary>Does what only one kind of node knows: <see cref="NodeStep.Choose"/> or
     /// <see cref="NodeStep.Reset"/>.</summary>
-    Task<NodeReply> DoAsync(NodeStep step);
+    Task<NodeStepResult> DoAsync(NodeStep step);
 }
 
-/// <summary>What <see cref="NodeSteps"/> reads of the stored chain. It may change between two reads.</summary>
+/// <summary>What <see cref="NodeStepExecutor"/> reads of the stored chain. It may change between two reads.</summary>
 public interface INodeStore
 {
     /// <summary>The first block of the chain. It is never stored, and always right.</summary>

@@ -14,14 +14,14 @@ public interface INodeLinks
     /// <param name="safe">What the trusted source calls safe now, or null.</param>
     /// <param name="finalized">What it calls finalized, or null.</param>
     /// <returns>Null if nothing is stored.</returns>
-    Task<NodeTip?> FindTipAsync(
+    Task<NodeSyncTarget?> FindTipAsync(
         ulong chainId, BlockId? top, BlockId? safe, BlockId? finalized, CancellationToken cancellationToken);
 
     /// <summary>How far a node can be brought that is kept at an older block.</summary>
     /// <param name="tip">How far others can be brought.</param>
     /// <param name="height">Where it is kept.</param>
     /// <returns>Null if no block of that height is stored.</returns>
-    Task<NodeTip?> FindTipAsync(ulong chainId, NodeTip tip, ulong height, CancellationToken cancellationToken);
+    Task<NodeSyncTarget?> FindTipAsync(ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken);
 
     /// <summary>An execution client at the tip may get the next block as soon as the sequencer's signature is checked, until the
     /// result is disposed. It hears of its head as always.</summary>
@@ -31,7 +31,7 @@ public interface INodeLinks
 
     /// <summary>Does one thing for a node: calls it, and reads the store where it takes blocks.</summary>
     /// <param name="step">What to do; no <see cref="NodeStep.Wait"/> and no <see cref="NodeStep.Fetch"/>.</param>
-    Task<NodeReply> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken);
+    Task<NodeStepResult> DoAsync(NodeAddress node, NodeStep step, CancellationToken cancellationToken);
 }
 
 /// <summary>Where a node is, and how it is spoken to.</summary>

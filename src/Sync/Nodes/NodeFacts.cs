@@ -4,25 +4,25 @@ namespace OpSync.Sync.Nodes;
 
 /// <summary>What is known of a node. These are four facts, and none stands for another: a block that it names need not be
 /// executed, and what it does not tell is no "no".</summary>
-/// <param name="Named">The newest block that it names. It ends with another one, or when it names none.</param>
+/// <param name="Reported">The newest block that it names. It ends with another one, or when it names none.</param>
 /// <param name="Executed">The newest block that it has executed. It ends with another one, also with a lower one.</param>
 /// <param name="Refused">The block that it calls invalid. It ends when the node has executed it, when the chain has another one
 /// there, or when a person resumes the node.</param>
-/// <param name="Untold">What it does not tell. It ends with an answer.</param>
-public sealed record NodeFacts(NodeFact? Named, NodeFact? Executed, NodeFact? Refused, NodeFact? Untold)
+/// <param name="Unavailable">What it does not tell. It ends with an answer.</param>
+public sealed record NodeFacts(NodeFact? Reported, NodeFact? Executed, NodeFact? Refused, NodeFact? Unavailable)
 {
     public static readonly NodeFacts None = new(null, null, null, null);
 
     /// <summary>What is known after an answer. What was known before keeps its time.</summary>
-    internal NodeFacts Become(
-        BlockId? named, BlockId? executed, (BlockId Block, string Why)? refused, string? untold, Instant now)
+    internal NodeFacts Update(
+        BlockId? reported, BlockId? executed, (BlockId Block, string Why)? refused, string? unavailable, Instant now)
     {
         NodeFacts next = new(
-            named is null ? null : new NodeFact(named, now), executed is null ? null : new NodeFact(executed, now),
+            reported is null ? null : new NodeFact(reported, now), executed is null ? null : new NodeFact(executed, now),
             refused is { } bad ? new NodeFact(bad.Block, now, bad.Why) : null,
-            untold is null ? null : new NodeFact(null, now, untold));
+            unavailable is null ? null : new NodeFact(null, now, unavailable));
         return new NodeFacts(
-            Keep(Named, next.Named), Keep(Executed, next.Executed), Keep(Refused, next.Refused), Keep(Untold, next.Untold));
+            Keep(Reported, next.Reported), Keep(Executed, next.Executed), Keep(Refused, next.Refused), Keep(Unavailable, next.Unavailable));
     }
 
     private static NodeFact? Keep(NodeFact? before, NodeFact? next) =>

@@ -6,4 +6,4 @@ namespace OpSync.Sync.Nodes;
 public readonly record struct NodeStatus(NodeState State, string Text, Instant Since);
 
 /// <summary>A <see cref="NodeStatus"/> as reports have it, with the time of day.</summary>
-public readonly record struct ShownStatus(NodeState State, string Text, DateTimeOffset Since);
+public readonly record struct NodeStatusView(NodeState State, string Text, DateTimeOffset Since);

@@ -19,13 +19,13 @@ public enum NodeStatusCode
     BadHeads,
 
     /// <summary>The node does not know the layout: it follows other forks.</summary>
-    OtherForks,
+    HardforkMismatch,
 
     /// <summary>Nobody answers at its address.</summary>
     Unreachable,
 
     /// <summary>No answer in time.</summary>
-    Late,
+    Timeout,
 
     /// <summary>It does not let us in.</summary>
     Forbidden,
@@ -34,10 +34,10 @@ public enum NodeStatusCode
     NoMethod,
 
     /// <summary>It is a node of another chain, or of another kind. The text says so.</summary>
-    OtherChain,
+    ChainMismatch,
 
     /// <summary>It does not answer to the host name of its URL.</summary>
-    OtherHost,
+    HostRejected,
 
     /// <summary>It does not take requests of this size.</summary>
     TooLarge,

@@ -40,8 +40,8 @@ public abstract record NodeStep
     public sealed record Fetch(ulong First, ulong Last) : NodeStep;
 
     /// <summary>Do nothing until the chain has news, or until the time is over.</summary>
-    /// <param name="IsForNews">False if news of the chain change nothing.</param>
-    /// <param name="Taken">The node has all blocks up to this one, and may get the next one before it is stored; null if it
+    /// <param name="WakesOnUpdate">False if news of the chain change nothing.</param>
+    /// <param name="Delivered">The node has all blocks up to this one, and may get the next one before it is stored; null if it
     /// may not.</param>
-    public sealed record Wait(TimeSpan Most, bool IsForNews, BlockId? Taken = null) : NodeStep;
+    public sealed record Wait(TimeSpan Timeout, bool WakesOnUpdate, BlockId? Delivered = null) : NodeStep;
 }

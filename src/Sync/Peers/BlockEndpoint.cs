@@ -5,7 +5,7 @@ namespace OpSync.Sync.Peers;
 /// <param name="Url">Where: http, https, ws or wss. A user and password in it are sent as such.</param>
 /// <param name="Order">When it is asked, compared with the peers.</param>
 /// <param name="Headers">Headers that each request carries.</param>
-public sealed record BlockEndpoint(Uri Url, AskOrder Order, IReadOnlyList<(string Name, string Value)> Headers)
+public sealed record BlockEndpoint(Uri Url, PeerPreference Order, IReadOnlyList<(string Name, string Value)> Headers)
 {
     /// <summary>Its name among the peers.</summary>
     public PeerKey Key { get; } = EndpointKey.Of(Url);

@@ -7,7 +7,7 @@ namespace OpSync.Sync.Peers;
 public sealed class BucketTable<TKey>(double rate, int burst, int max)
     where TKey : notnull
 {
-    private readonly RecentTable<TKey, TokenBucket> _buckets = new(max);
+    private readonly LruTable<TKey, TokenBucket> _buckets = new(max);
 
     public int Count => _buckets.Count;
 

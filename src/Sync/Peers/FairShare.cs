@@ -6,7 +6,7 @@ namespace OpSync.Sync.Peers;
 /// furthest behind. Nobody waits in a queue. A claimant that got less than it wanted is remembered for a while, and its share is
 /// kept until it asks again. So an urgent claim overtakes at once, and each claim gets its share however many others ask.
 ///
-/// Of a crowd, most ask in vain (<see cref="PeerClaim.IsInVain"/>). So whoever gets something goes first:
+/// Of a crowd, most ask in vain (<see cref="PeerRequester.IsUnproductive"/>). So whoever gets something goes first:
 /// <code>
 /// gets something       by weight, as above
 /// is new               unless it is urgent: beside those, one request after three of theirs, for all newcomers together
@@ -40,7 +40,7 @@ internal sealed class FairShare
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(250);
 
     private readonly Dictionary<string, Claimant> _claimants = [];
-    private readonly List<Claimant> _rivals = [];
+    private readonly List<Claimant> _competitors = [];
     private double _pass;
     private int _sinceLast;   // requests of others since one who asks in vain got one
     private int _forNew = NewTurnsMax * NewOneIn;   // requests of those who get something, less those that newcomers' turns took
@@ -56,31 +56,31 @@ internal sealed class FairShare
     /// <summary>How many requests the claimant may make now.</summary>
     /// <param name="wanted">How many it wants.</param>
     /// <param name="tokens">How many the rate allows.</param>
-    /// <param name="room">How many may be open besides those that are.</param>
+    /// <param name="freeSlots">How many may be open besides those that are.</param>
     /// <returns>Never more than wanted, or than there is room for. One more than the rate allows, at most.</returns>
-    public int Grant(in PeerClaim who, int wanted, int tokens, int room, TimeSpan now)
+    public int Grant(in PeerRequester requester, int wanted, int tokens, int freeSlots, TimeSpan now)
     {
-        int available = Math.Min(tokens, room);
-        Claimant self = Find(who, now);
-        self.AskedAt = now;
-        _rivals.Clear();
-        bool isBeside = false;
+        int available = Math.Min(tokens, freeSlots);
+        Claimant self = Find(requester, now);
+        self.RequestedAt = now;
+        _competitors.Clear();
+        bool isOutranked = false;
         foreach (Claimant other in _claimants.Values)
         {
-            if (ReferenceEquals(other, self) || !other.IsThere(now)) continue;
-            isBeside |= other.Rank < self.Rank;
+            if (ReferenceEquals(other, self) || !other.IsActive(now)) continue;
+            isOutranked |= other.Rank < self.Rank;
             if (!other.IsWaiting(now) || other.Rank != self.Rank) continue;
-            _rivals.Add(other);
-            other.Simulated = (other.Pass, other.Lacks);
+            _competitors.Add(other);
+            other.Simulated = (other.Pass, other.Shortfall);
         }
 
         // To keep a token for a newcomer until it comes would hold the others up. So it gets one in advance.
-        bool isPossible = wanted > 0 && (self.Rank == Rank.New ? room : available) > 0;
-        if (isBeside) return isPossible && TryTakeTurn(self) ? Count(1) : 0;
+        bool isPossible = wanted > 0 && (self.Rank == Rank.New ? freeSlots : available) > 0;
+        if (isOutranked) return isPossible && TryTakeTurn(self) ? Count(1) : 0;
 
         // A pause saves nothing up, and requests that nobody else wanted cost nothing.
         if (self.Pass < _pass) self.Pass = _pass;
-        if (_rivals.Count == 0)
+        if (_competitors.Count == 0)
         {
             _pass = self.Pass;
             return Count(Math.Min(wanted, available));
@@ -90,9 +90,9 @@ internal sealed class FairShare
         double pass = self.Pass;
         for (int left = available; left > 0 && granted < most; left--)
         {
-            if (Next(pass + self.Stride) is { } rival)
+            if (Next(pass + self.Stride) is { } competitor)
             {
-                rival.Simulated = (rival.Simulated.Pass + rival.Stride, rival.Simulated.Lacks - 1);
+                competitor.Simulated = (competitor.Simulated.Pass + competitor.Stride, competitor.Simulated.Lacks - 1);
                 continue;
             }
 
@@ -101,7 +101,7 @@ internal sealed class FairShare
         }
 
         self.Pass = pass;
-        _pass = _rivals.Min(r => r.Pass);
+        _pass = _competitors.Min(r => r.Pass);
         if (pass < _pass) _pass = pass;
         return Count(granted);
 
@@ -118,40 +118,40 @@ internal sealed class FairShare
 
     /// <summary>Whether a claimant may ask for something small besides its requests. No share is kept for that.</summary>
     /// <param name="isSpare">True if what it takes is there.</param>
-    public bool MayAskBesides(string who, bool isSpare, TimeSpan now)
+    public bool AllowsAuxiliary(string requester, bool isSpare, TimeSpan now)
     {
         if (!isSpare) return false;
-        if (_claimants.GetValueOrDefault(who) is { IsNew: false, Rank: Rank.Served }) return true;
-        bool isBeside = _claimants.Any(c => c.Key != who && c.Value.Rank != Rank.InVain && c.Value.IsThere(now));
-        return !isBeside || IsTurnOfLast();
+        if (_claimants.GetValueOrDefault(requester) is { IsNew: false, Rank: Rank.Served }) return true;
+        bool isOutranked = _claimants.Any(c => c.Key != requester && c.Value.Rank != Rank.InVain && c.Value.IsActive(now));
+        return !isOutranked || TryTakeLowestTurn();
     }
 
     /// <summary>How many others like it wait, if the claimant is new or asks in vain. Of a crowd nobody needs to come back
     /// soon.</summary>
-    public int CountCrowd(in PeerClaim who, TimeSpan now)
+    public int CountWaiting(in PeerRequester requester, TimeSpan now)
     {
-        Claimant self = Find(who, now);
+        Claimant self = Find(requester, now);
         return self.Rank == Rank.Served ? 0 : _claimants.Values.Count(c => c != self && c.Rank == self.Rank && c.IsWaiting(now));
     }
 
     /// <summary>Remembers what the claimant did not get, and until when that is kept.</summary>
-    public void Remember(in PeerClaim who, int lacks, TimeSpan retryAfter, TimeSpan now)
+    public void RecordShortfall(in PeerRequester requester, int shortfall, TimeSpan retryAfter, TimeSpan now)
     {
-        Claimant self = Find(who, now);
-        self.Lacks = lacks;
+        Claimant self = Find(requester, now);
+        self.Shortfall = shortfall;
         self.Until = now + retryAfter + Grace;
     }
 
     /// <summary>Whether it is the turn of one who stands back.</summary>
     private bool TryTakeTurn(Claimant self)
     {
-        if (self.Rank == Rank.InVain) return IsTurnOfLast();
+        if (self.Rank == Rank.InVain) return TryTakeLowestTurn();
         if (_forNew < NewOneIn) return false;
         _forNew -= NewOneIn;
         return true;
     }
 
-    private bool IsTurnOfLast()
+    private bool TryTakeLowestTurn()
     {
         if (_sinceLast < LastOneIn) return false;
         _sinceLast = 0;
@@ -162,28 +162,28 @@ internal sealed class FairShare
     private Claimant? Next(double finish)
     {
         Claimant? first = null;
-        foreach (Claimant rival in _rivals)
+        foreach (Claimant competitor in _competitors)
         {
-            if (rival.Simulated.Lacks == 0) continue;
-            double done = rival.Simulated.Pass + rival.Stride;
+            if (competitor.Simulated.Lacks == 0) continue;
+            double done = competitor.Simulated.Pass + competitor.Stride;
             if (done >= finish) continue;
             finish = done;
-            first = rival;
+            first = competitor;
         }
 
         return first;
     }
 
-    private Claimant Find(in PeerClaim who, TimeSpan now)
+    private Claimant Find(in PeerRequester requester, TimeSpan now)
     {
-        if (!_claimants.TryGetValue(who.Who, out Claimant? claimant))
+        if (!_claimants.TryGetValue(requester.Id, out Claimant? claimant))
         {
-            if (_claimants.Count >= ClaimantsMax) _claimants.Remove(_claimants.MinBy(c => c.Value.AskedAt).Key);
-            _claimants.Add(who.Who, claimant = new Claimant { AskedAt = now, Pass = _pass });
+            if (_claimants.Count >= ClaimantsMax) _claimants.Remove(_claimants.MinBy(c => c.Value.RequestedAt).Key);
+            _claimants.Add(requester.Id, claimant = new Claimant { RequestedAt = now, Pass = _pass });
         }
 
-        int priority = who.IsInVain ? who.Priority - PeerClaim.Last + PriorityMax : who.Priority;
-        claimant.Rank = !who.IsInVain || (claimant.IsNew && priority > 0) ? Rank.Served
+        int priority = requester.IsUnproductive ? requester.Priority - PeerRequester.LowestPriority + PriorityMax : requester.Priority;
+        claimant.Rank = !requester.IsUnproductive || (claimant.IsNew && priority > 0) ? Rank.Served
             : claimant.IsNew ? Rank.New : Rank.InVain;
         claimant.Stride = Math.Pow(4, -Math.Clamp(priority, -PriorityMax, PriorityMax));
         return claimant;
@@ -199,15 +199,15 @@ internal sealed class FairShare
 
         public Rank Rank;
         public double Pass;
-        public int Lacks;
+        public int Shortfall;
         public TimeSpan Until;
-        public TimeSpan AskedAt;
+        public TimeSpan RequestedAt;
         public (double Pass, int Lacks) Simulated;
 
         /// <summary>True if it got less than it wanted, and may come back.</summary>
-        public bool IsWaiting(TimeSpan now) => Lacks > 0 && Until > now;
+        public bool IsWaiting(TimeSpan now) => Shortfall > 0 && Until > now;
 
         /// <summary>True if it waits, or asked a moment ago.</summary>
-        public bool IsThere(TimeSpan now) => IsWaiting(now) || now - AskedAt < Grace;
+        public bool IsActive(TimeSpan now) => IsWaiting(now) || now - RequestedAt < Grace;
     }
 }

@@ -37,24 +37,24 @@ internal sealed class InFlightWindow(int start, int max)
 
     /// <summary>An answer came.</summary>
     /// <param name="ceiling">No growth beyond this for now.</param>
-    /// <param name="least">The peer can surely use this many: the limit grows up to that even after a timeout.</param>
-    public void OnAnswer(int ceiling, TimeSpan now, int least = 0)
+    /// <param name="floor">The peer can surely use this many: the limit grows up to that even after a timeout.</param>
+    public void OnResponse(int ceiling, TimeSpan now, int floor = 0)
     {
         if (_silent && Limit < _start) Limit = _start;
         _silent = false;
-        bool mayGrow = now >= _refusedUntil && (now >= _frozenUntil || Limit < least);
+        bool mayGrow = now >= _refusedUntil && (now >= _frozenUntil || Limit < floor);
         if (_full && mayGrow && Limit < Math.Min(max, ceiling)) Limit++;
     }
 
     /// <summary>A request timed out.</summary>
-    /// <param name="least">The limit does not shrink below this: 0 for a silent peer, else what its rate can use. Otherwise one
+    /// <param name="floor">The limit does not shrink below this: 0 for a silent peer, else what its rate can use. Otherwise one
     /// slow answer in ten would stop all the others.</param>
-    public void OnTimeout(TimeSpan now, int least)
+    public void OnTimeout(TimeSpan now, int floor)
     {
-        _silent |= least == 0;
+        _silent |= floor == 0;
         if (now < _frozenUntil) return;
         _frozenUntil = now + Freeze;
-        Limit = Math.Max(Math.Max(1, Math.Min(least, Limit)), Limit - ShrinkBy);
+        Limit = Math.Max(Math.Max(1, Math.Min(floor, Limit)), Limit - ShrinkBy);
     }
 
     /// <summary>The peer did not take a request, or broke it off: perhaps it has too many of ours.</summary>

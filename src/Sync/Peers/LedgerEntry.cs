@@ -5,8 +5,8 @@ namespace OpSync.Sync.Peers;
 /// <param name="Outcome">What happened; 0 where <paramref name="Act"/> says it.</param>
 /// <param name="Amount">What it did to the score at that time; decays afterwards.</param>
 /// <param name="Act">What was decided about the peer, if the line is a decision.</param>
-public sealed record LedgerEntry(DateTimeOffset When, FetchOutcome Outcome, double Amount, int Count = 1, LedgerAct Act = LedgerAct.None)
+public sealed record LedgerEntry(DateTimeOffset When, FetchOutcome Outcome, double Amount, int Count = 1, LedgerAction Act = LedgerAction.None)
 {
     /// <summary>What happened, in a word.</summary>
-    public string Reason => Act == LedgerAct.None ? Outcome.ToString() : Act.ToString();
+    public string Reason => Act == LedgerAction.None ? Outcome.ToString() : Act.ToString();
 }

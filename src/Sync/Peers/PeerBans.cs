@@ -14,10 +14,10 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     public int Bans { get; private set; }
 
     /// <summary>Time left of the rest after a lie.</summary>
-    public TimeSpan LieRestLeft { get; private set; }
+    public TimeSpan CooldownLeft { get; private set; }
 
     /// <summary>The lie that the rest or the ban is for; null if that is not known.</summary>
-    public Lie? Offence { get; private set; }
+    public ProvenMisbehavior? Offense { get; private set; }
 
     /// <summary>An operator protects the peer from bans.</summary>
     public bool IsProtected { get; private set; }
@@ -26,13 +26,13 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     public bool IsBlocked => _blockedUntil > _wall;
 
     /// <summary>True if the peer may not be asked at all.</summary>
-    public bool IsAway => _banLeft > TimeSpan.Zero || IsBlocked;
+    public bool IsExcluded => _banLeft > TimeSpan.Zero || IsBlocked;
 
     /// <summary>True if it rests or is banned for a lie.</summary>
-    public bool IsPunished => LieRestLeft > TimeSpan.Zero || _banLeft > TimeSpan.Zero;
+    public bool IsPenalized => CooldownLeft > TimeSpan.Zero || _banLeft > TimeSpan.Zero;
 
     /// <summary>Time left of the ban or of the block, whichever is longer.</summary>
-    public TimeSpan AwayLeft
+    public TimeSpan ExclusionLeft
     {
         get
         {
@@ -42,26 +42,26 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     }
 
     /// <summary>End of the ban or of the block, whichever is later; null if there is none.</summary>
-    public DateTimeOffset? AwayUntil => !IsAway ? null : _blockedUntil > _wall + _banLeft ? _blockedUntil : _wall + _banLeft;
+    public DateTimeOffset? ExcludedUntil => !IsExcluded ? null : _blockedUntil > _wall + _banLeft ? _blockedUntil : _wall + _banLeft;
 
     /// <summary>The peer lied.</summary>
-    /// <param name="lie">How; null if that is not known.</param>
+    /// <param name="misbehavior">How; null if that is not known.</param>
     /// <param name="isBanned">Whether it lied often enough for a ban.</param>
-    public Standing OnLie(Lie? lie, bool isBanned)
+    public PeerSanction OnMisbehavior(ProvenMisbehavior? misbehavior, bool isBanned)
     {
-        Offence = lie;
-        bool restsAlready = LieRestLeft > TimeSpan.Zero;
-        LieRestLeft = PeerPolicyOptions.LieRest;
-        if (_banLeft > TimeSpan.Zero) return Standing.Same;
-        if (!isBanned || options.Configured || IsProtected) return restsAlready ? Standing.Same : Standing.Rested;
+        Offense = misbehavior;
+        bool wasCoolingDown = CooldownLeft > TimeSpan.Zero;
+        CooldownLeft = PeerPolicyOptions.MisbehaviorCooldown;
+        if (_banLeft > TimeSpan.Zero) return PeerSanction.None;
+        if (!isBanned || options.Configured || IsProtected) return wasCoolingDown ? PeerSanction.None : PeerSanction.CooledDown;
 
-        if (_sinceBan > PeerPolicyOptions.BanMemory) Bans = 0;
+        if (_sinceBan > PeerPolicyOptions.BanHistoryRetention) Bans = 0;
         double factor = Math.Pow(2, Math.Min(Bans, 30));
         TimeSpan ban = PeerPolicyOptions.BanFirst * factor;
         _banLeft = ban < PeerPolicyOptions.BanMax ? ban : PeerPolicyOptions.BanMax;
         _sinceBan = TimeSpan.Zero;
         Bans++;
-        return Standing.Banned;
+        return PeerSanction.Banned;
     }
 
     /// <summary>An operator blocks the peer until a time.</summary>
@@ -72,7 +72,7 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     {
         _blockedUntil = DateTimeOffset.MinValue;
         if (_banLeft > TimeSpan.Zero) _sinceBan = TimeSpan.Zero;
-        (_banLeft, LieRestLeft, Offence) = (TimeSpan.Zero, TimeSpan.Zero, null);
+        (_banLeft, CooldownLeft, Offense) = (TimeSpan.Zero, TimeSpan.Zero, null);
     }
 
     /// <summary>An operator protects the peer, or not any more.</summary>
@@ -85,10 +85,10 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     }
 
     /// <summary>The lies were none: it is as if there had been no rest and no ban for them.</summary>
-    public void Annul()
+    public void RevertPenalties()
     {
         if (_banLeft > TimeSpan.Zero) Bans--;
-        (_banLeft, LieRestLeft, Offence) = (TimeSpan.Zero, TimeSpan.Zero, null);
+        (_banLeft, CooldownLeft, Offense) = (TimeSpan.Zero, TimeSpan.Zero, null);
     }
 
     /// <summary>Lets wall time pass.</summary>
@@ -97,7 +97,7 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     {
         _wall = wall;
         if (passed <= TimeSpan.Zero) return;
-        LieRestLeft = passed < LieRestLeft ? LieRestLeft - passed : TimeSpan.Zero;
+        CooldownLeft = passed < CooldownLeft ? CooldownLeft - passed : TimeSpan.Zero;
         TimeSpan afterBan = passed - _banLeft;
         _banLeft = passed < _banLeft ? _banLeft - passed : TimeSpan.Zero;
         if (afterBan <= TimeSpan.Zero || Bans == 0) return;
@@ -108,13 +108,13 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     public void Restore(PeerState state)
     {
         _wall = state.UpdatedAt;
-        LieRestLeft = Left(state.RestingUntil, PeerPolicyOptions.LieRest);
+        CooldownLeft = Left(state.RestingUntil, PeerPolicyOptions.MisbehaviorCooldown);
         _banLeft = Left(state.BannedUntil, PeerPolicyOptions.BanMax);
         _blockedUntil = state.BlockedUntil ?? DateTimeOffset.MinValue;
         IsProtected = state.Protected;
         Bans = Math.Max(0, state.Bans);
         _sinceBan = state.LastBanEnd is { } end && end < _wall ? _wall - end : TimeSpan.Zero;
-        Offence = state.Lie;
+        Offense = state.Lie;
 
         TimeSpan Left(DateTimeOffset? until, TimeSpan max)
         {
@@ -126,12 +126,12 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     /// <summary>Adds what must outlive the process.</summary>
     public PeerState Persist(PeerState state) => state with
     {
-        RestingUntil = LieRestLeft > TimeSpan.Zero ? _wall + LieRestLeft : null,
+        RestingUntil = CooldownLeft > TimeSpan.Zero ? _wall + CooldownLeft : null,
         BannedUntil = _banLeft > TimeSpan.Zero ? _wall + _banLeft : null,
         BlockedUntil = IsBlocked ? _blockedUntil : null,
         Protected = IsProtected,
         Bans = Bans,
         LastBanEnd = Bans > 0 && _banLeft == TimeSpan.Zero ? _wall - _sinceBan : null,
-        Lie = Offence,
+        Lie = Offense,
     };
 }

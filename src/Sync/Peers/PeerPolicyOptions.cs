@@ -12,7 +12,7 @@ public sealed record PeerPolicyOptions
     public bool LearnsRate { get; init; } = true;
 
     /// <summary>Whether the server says at once that it is asked too much. An op-node does not: it lets requests wait. Who calls
-    /// such a server finds its limit (<see cref="EndpointPace"/>), and tells it by <see cref="PeerPolicy.SetLimit"/>.</summary>
+    /// such a server finds its limit (<see cref="EndpointRateController"/>), and tells it by <see cref="PeerPolicy.SetLimit"/>.</summary>
     public bool SaysLimits { get; init; }
 
     /// <summary>Highest rate to try with a peer that may grant more than op-node does: another OpSync. Only where the rate is
@@ -31,15 +31,15 @@ public sealed record PeerPolicyOptions
 
     /// <summary>If the end of a request is never reported, its slot is free again after this time. Longer than any deadline of a
     /// request.</summary>
-    public static readonly TimeSpan InFlightLost = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan InFlightTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The operator named this peer: it rests where others are banned.</summary>
     public bool Configured { get; init; }
 
     /// <summary>No new work for this long after a lie.</summary>
-    public static readonly TimeSpan LieRest = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan MisbehaviorCooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>This many lies within about one <see cref="LieHalfLife"/> ban a peer.</summary>
+    /// <summary>This many lies within about one <see cref="MisbehaviorHalfLife"/> ban a peer.</summary>
     public int BanLies { get; init; } = 3;
 
     /// <summary>A score below this bans.</summary>
@@ -52,22 +52,22 @@ public sealed record PeerPolicyOptions
     public static readonly TimeSpan BanMax = TimeSpan.FromHours(24);
 
     /// <summary>Earlier bans are forgotten this long after the last one ended.</summary>
-    public static readonly TimeSpan BanMemory = TimeSpan.FromDays(7);
+    public static readonly TimeSpan BanHistoryRetention = TimeSpan.FromDays(7);
 
     /// <summary>Half of a lie's weight is gone after this time.</summary>
-    public static readonly TimeSpan LieHalfLife = TimeSpan.FromHours(6);
+    public static readonly TimeSpan MisbehaviorHalfLife = TimeSpan.FromHours(6);
 
     /// <summary>Half of any other weight is gone after this time.</summary>
     public static readonly TimeSpan OtherHalfLife = TimeSpan.FromMinutes(2);
 
     /// <summary>Rest after a first timeout; doubles with each that follows without an answer between.</summary>
-    public static readonly TimeSpan TimeoutRestFirst = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan TimeoutCooldownFirst = TimeSpan.FromSeconds(1);
 
     /// <summary>Longest rest after timeouts.</summary>
-    public static readonly TimeSpan TimeoutRestMax = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan TimeoutCooldownMax = TimeSpan.FromSeconds(30);
 
     /// <summary>The policy for execution clients. They limit nobody, and give up to 128 blocks at once.</summary>
-    public PeerPolicyOptions OfClients() =>
+    public PeerPolicyOptions ForExecutionClients() =>
         this with { Rate = 20_000, LearnsRate = false, Burst = 512, InFlightMax = 512, InFlightStart = 32 };
 
     /// <summary>Checks the bounds.</summary>

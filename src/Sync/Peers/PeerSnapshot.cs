@@ -14,7 +14,7 @@ public sealed record PeerSnapshot
     public required DateTimeOffset? BannedUntil { get; init; }
 
     /// <summary>End of a rest, or null.</summary>
-    public required DateTimeOffset? RestingUntil { get; init; }
+    public required DateTimeOffset? CooldownUntil { get; init; }
 
     /// <summary>Whether an operator blocked it.</summary>
     public required bool Blocked { get; init; }
@@ -53,7 +53,7 @@ public sealed record PeerSnapshot
     public required IReadOnlyList<LedgerEntry> Ledger { get; init; }
 
     /// <summary>The lie that its rest or its ban is for, in words that follow its name; empty if there is none.</summary>
-    public string Offence { get; init; } = "";
+    public string Offense { get; init; } = "";
 
     /// <summary>How often its lies were forgiven: by an operator, or since the rules of a chain turned out to be
     /// others.</summary>

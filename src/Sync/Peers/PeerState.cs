@@ -35,7 +35,7 @@ public sealed record PeerState
     /// <summary>Bans so far. While they are remembered, the next one is twice as long as the last.</summary>
     public int Bans { get; init; }
 
-    /// <summary>End of the last ban, after which <see cref="PeerPolicyOptions.BanMemory"/> runs; or null.</summary>
+    /// <summary>End of the last ban, after which <see cref="PeerPolicyOptions.BanHistoryRetention"/> runs; or null.</summary>
     public DateTimeOffset? LastBanEnd { get; init; }
 
     /// <summary>Requests per second that it was found to grant; null if that was not learned.</summary>
@@ -56,13 +56,13 @@ public sealed record PeerState
     public IReadOnlyList<LedgerEntry> Ledger { get; init; } = [];
 
     /// <summary>Charges held back, oldest first. Null in what was written before there were any, as are the rules.</summary>
-    public IReadOnlyList<HeldCharge>? Held { get; init; }
+    public IReadOnlyList<PendingPenalty>? Held { get; init; }
 
     /// <summary>The rules by which it was judged, chain by chain.</summary>
-    public IReadOnlyList<RulesRecord>? Rules { get; init; }
+    public IReadOnlyList<ChainRulesPenalties>? Rules { get; init; }
 
     /// <summary>What its rest or its ban is for; null if that is not known.</summary>
-    public Lie? Lie { get; init; }
+    public ProvenMisbehavior? Lie { get; init; }
 
     /// <summary>How often its lies were forgiven.</summary>
     public long Pardons { get; init; }

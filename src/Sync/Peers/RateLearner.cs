@@ -41,7 +41,7 @@ internal sealed class RateLearner
     private const double SureTokens = 2;
 
     /// <summary>Answers in a round, at least.</summary>
-    private const int RoundAnswers = 8;
+    private const int RoundResponsesMin = 8;
 
     /// <summary>Tokens left out once per <see cref="BaseWindow"/>. That empties any queue, which could otherwise pass for the
     /// normal delay.</summary>
@@ -68,7 +68,7 @@ internal sealed class RateLearner
     private TimeSpan _roundStart;
     private TimeSpan _roundQuickest = TimeSpan.MaxValue;
     private TimeSpan _roundSum;
-    private int _roundAnswers;
+    private int _roundResponses;
     private bool _roundLimited;
     private bool _roundBeforeLate;
     private bool _wasCut;
@@ -116,7 +116,7 @@ internal sealed class RateLearner
     /// <summary>An answer came.</summary>
     /// <param name="latency">To its first byte.</param>
     /// <returns>Tokens to leave out, so that a queue at the server empties; usually 0.</returns>
-    public int OnAnswer(TimeSpan latency, TimeSpan now)
+    public int OnResponse(TimeSpan latency, TimeSpan now)
     {
         int owed = 0;
         if (now - _baseSince >= BaseWindow)
@@ -130,9 +130,9 @@ internal sealed class RateLearner
         if (latency < _baseNow) _baseNow = latency;
         if (latency < _roundQuickest) _roundQuickest = latency;
         _roundSum += latency;
-        _roundAnswers++;
+        _roundResponses++;
         TimeSpan taken = now - _roundStart;
-        return _roundAnswers < RoundAnswers || taken < RoundMin ? owed : owed + EndRound(taken, now);
+        return _roundResponses < RoundResponsesMin || taken < RoundMin ? owed : owed + EndRound(taken, now);
     }
 
     /// <summary>The server refused for its rate, or failed in a way that may mean that.</summary>
@@ -152,7 +152,7 @@ internal sealed class RateLearner
         int owed = 0;
 
         // If the answers of a round differ by as much, the delay of the quickest may be chance.
-        TimeSpan spread = (_roundSum / _roundAnswers) - _roundQuickest;
+        TimeSpan spread = (_roundSum / _roundResponses) - _roundQuickest;
         bool late = tokens > DelayTokens && delay > DelayMin && delay > spread;
         bool throttled = late && (_roundBeforeLate || tokens > SureTokens);
         _roundBeforeLate = late;
@@ -160,10 +160,10 @@ internal sealed class RateLearner
         {
             // If we asked for less than the rate, what was delivered says nothing about the server's limit: then the cut is
             // small.
-            double delivered = _roundAnswers / taken.TotalSeconds;
+            double delivered = _roundResponses / taken.TotalSeconds;
             double least = tokens <= SureTokens ? Rate * ShallowCut : _roundLimited ? 0 : Rate / 2;
             Cut(Math.Max(least, Math.Min(Rate, delivered)) * SettleAt);
-            owed = (int)Math.Ceiling(Math.Min(tokens, RoundAnswers));
+            owed = (int)Math.Ceiling(Math.Min(tokens, RoundResponsesMin));
         }
         else if (!late && _roundLimited && now >= _holdUntil)
         {
@@ -184,7 +184,7 @@ internal sealed class RateLearner
     private void BeginRound(TimeSpan now)
     {
         _roundStart = now;
-        _roundAnswers = 0;
+        _roundResponses = 0;
         _roundSum = TimeSpan.Zero;
         _roundQuickest = TimeSpan.MaxValue;
         _roundLimited = false;

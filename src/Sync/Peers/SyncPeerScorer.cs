@@ -11,7 +11,7 @@ namespace OpSync.Sync.Peers;
 /// </code>
 /// Weights and limits are op-node's (op-node p2p/app_params.go). An error proves no malice, so it never counts towards a ban.
 /// </remarks>
-internal sealed class SyncPeerScorer(ScoreBook book)
+internal sealed class SyncPeerScorer(DecayingScoreCounters counters)
 {
     private const double ValidResponseWeight = 0.5;
     private const double ResponseErrorWeight = -1;
@@ -22,14 +22,14 @@ internal sealed class SyncPeerScorer(ScoreBook book)
     private const double RejectedPayloadsMax = 20;
 
     /// <summary>The score now.</summary>
-    public double Score => ScoreForBan + (book[ScoreCounter.ResponseErrors] * ResponseErrorWeight);
+    public double Score => ScoreForBan + (counters[ScoreCounter.ResponseErrors] * ResponseErrorWeight);
 
     /// <summary>The score without what proves no malice.</summary>
     public double ScoreForBan =>
-        (book[ScoreCounter.ValidResponses] * ValidResponseWeight) + (book[ScoreCounter.RejectedPayloads] * RejectedPayloadWeight);
+        (counters[ScoreCounter.ValidResponses] * ValidResponseWeight) + (counters[ScoreCounter.RejectedPayloads] * RejectedPayloadWeight);
 
     /// <summary>The verdict on an outcome; null if it says nothing of the peer.</summary>
-    public static ScoreCounter? VerdictOn(FetchOutcome outcome) => outcome switch
+    public static ScoreCounter? CounterFor(FetchOutcome outcome) => outcome switch
     {
         FetchOutcome.Good => ScoreCounter.ValidResponses,
         FetchOutcome.Timeout or FetchOutcome.Failed => ScoreCounter.ResponseErrors,
@@ -39,13 +39,13 @@ internal sealed class SyncPeerScorer(ScoreBook book)
     };
 
     /// <summary>True if the outcome proves a fault of the peer.</summary>
-    public static bool IsRejected(FetchOutcome outcome) => VerdictOn(outcome) == ScoreCounter.RejectedPayloads;
+    public static bool IsRejected(FetchOutcome outcome) => CounterFor(outcome) == ScoreCounter.RejectedPayloads;
 
     /// <summary>Scores an outcome.</summary>
     /// <param name="outcome">What became of a request.</param>
     /// <param name="chainId">The chain by whose rules a payload was judged; 0 if that is not known.</param>
     /// <returns>What that added to the score.</returns>
-    public double On(FetchOutcome outcome, ulong chainId) => VerdictOn(outcome) switch
+    public double On(FetchOutcome outcome, ulong chainId) => CounterFor(outcome) switch
     {
         ScoreCounter.ValidResponses => OnValidResponse(),
         ScoreCounter.ResponseErrors => OnResponseError(),
@@ -54,26 +54,26 @@ internal sealed class SyncPeerScorer(ScoreBook book)
     };
 
     /// <summary>The peer gave a good block.</summary>
-    public double OnValidResponse() => book.Add(ScoreCounter.ValidResponses, ValidResponsesMax) * ValidResponseWeight;
+    public double OnValidResponse() => counters.Add(ScoreCounter.ValidResponses, ValidResponsesMax) * ValidResponseWeight;
 
     /// <summary>The peer gave no block, for a reason that proves no fault.</summary>
-    public double OnResponseError() => book.Add(ScoreCounter.ResponseErrors, ResponseErrorsMax) * ResponseErrorWeight;
+    public double OnResponseError() => counters.Add(ScoreCounter.ResponseErrors, ResponseErrorsMax) * ResponseErrorWeight;
 
     /// <summary>The peer gave a payload that is proven to be wrong.</summary>
     public double OnRejectedPayload(ulong chainId)
     {
-        double added = book.Add(ScoreCounter.RejectedPayloads, RejectedPayloadsMax);
-        if (chainId != 0) book.Attribute(chainId, added);
+        double added = counters.Add(ScoreCounter.RejectedPayloads, RejectedPayloadsMax);
+        if (chainId != 0) counters.Attribute(chainId, added);
         return added * RejectedPayloadWeight;
     }
 
     /// <summary>Takes over what was persisted. Values out of bounds are cut.</summary>
     public void Restore(PeerState state)
     {
-        book[ScoreCounter.ValidResponses] = Within(state.Valid, ValidResponsesMax);
-        book[ScoreCounter.ResponseErrors] = Within(state.Errors, ResponseErrorsMax);
-        book[ScoreCounter.RejectedPayloads] = Within(state.Lies, RejectedPayloadsMax);
-        book.Restore(state.Rules);
+        counters[ScoreCounter.ValidResponses] = Within(state.Valid, ValidResponsesMax);
+        counters[ScoreCounter.ResponseErrors] = Within(state.Errors, ResponseErrorsMax);
+        counters[ScoreCounter.RejectedPayloads] = Within(state.Lies, RejectedPayloadsMax);
+        counters.Restore(state.Rules);
 
         static double Within(double value, double max) => double.IsFinite(value) ? Math.Clamp(value, 0, max) : 0;
     }

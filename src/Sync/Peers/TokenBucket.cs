@@ -98,7 +98,7 @@ public sealed class TokenBucket
     }
 
     /// <summary>Gives back tokens that were reserved and not used.</summary>
-    public void GiveBack(int count, TimeSpan now)
+    public void Refund(int count, TimeSpan now)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
         Advance(now);

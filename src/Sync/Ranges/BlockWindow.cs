@@ -1,12 +1,12 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
 /// <summary>The blocks of the window: what lies in quarantine for each height, and how many bytes that is.</summary>
 /// <remarks>Its heights are those of the <see cref="RequestWindow"/>, and it tells that window which of them lack a
 /// block.</remarks>
-internal sealed class BlockWindow(RangeScope range)
+internal sealed class BlockWindow(RangeSyncContext range)
 {
     private readonly RequestScheduler _requests = range.Requests;
     private readonly RequestWindow _window = range.Requests.Window;
@@ -84,17 +84,17 @@ internal sealed class BlockWindow(RangeScope range)
     }
 
     /// <summary>Throws away what a liar alone sent for a height. It is not proven wrong, so nobody is charged.</summary>
-    public void DropWordOf(PeerKey liar, long depth)
+    public void DropSentOnlyBy(PeerKey peer, long depth)
     {
         ref Slot slot = ref this[depth];
         for (int i = (slot.Others?.Count ?? 0) - 1; i >= 0; i--)
         {
-            if (!slot.Others![i].IsWordOf(liar)) continue;
+            if (!slot.Others![i].IsSentOnlyBy(peer)) continue;
             Drop(depth, slot.Others[i]);
             slot.Others.RemoveAt(i);
         }
 
-        if (!slot.First.IsWordOf(liar)) return;
+        if (!slot.First.IsSentOnlyBy(peer)) return;
         if (slot.Others is not { Count: > 0 } others)
         {
             DropCandidates(depth);
@@ -110,9 +110,9 @@ internal sealed class BlockWindow(RangeScope range)
     /// <summary>Gives up held blocks from the bottom of the window until <paramref name="size"/> more bytes fit: those are
     /// needed last.</summary>
     /// <param name="from">What is less deep is kept.</param>
-    public bool TryMakeRoom(int size, long from)
+    public bool TryFreeBytes(int size, long from)
     {
-        for (long depth = _window.Next - 1; depth >= from && !_bytes.HasRoomFor(size); depth--)
+        for (long depth = _window.Next - 1; depth >= from && !_bytes.HasCapacityFor(size); depth--)
         {
             if (this[depth].State != SlotState.Held) continue;
             DropCandidates(depth);
@@ -120,13 +120,13 @@ internal sealed class BlockWindow(RangeScope range)
             Update(depth);
         }
 
-        return _bytes.HasRoomFor(size);
+        return _bytes.HasCapacityFor(size);
     }
 
     /// <summary>Makes room for a block that the cursor waits for: gives up what is held below it, then what is asked for below
     /// it. Linked blocks leave by the store only.</summary>
     /// <returns>False if it must be asked for again once the store has taken some.</returns>
-    public bool TryMakeCursorRoom(long depth) => TryMakeRoom(0, depth + 1) || _requests.TryMakeRoom(depth);
+    public bool TryFreeBytesForCursor(long depth) => TryFreeBytes(0, depth + 1) || _requests.TryFreeBytes(depth);
 
     /// <summary>Lets durable heights at the top go. If none is left, the window goes on at the cursor.</summary>
     public void Slide()

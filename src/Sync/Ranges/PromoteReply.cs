@@ -4,11 +4,11 @@ namespace OpSync.Sync.Ranges;
 
 /// <summary>The quarantine's answer to one promotion.</summary>
 /// <param name="Block">The block to promote.</param>
-/// <param name="Answer">What happens to it.</param>
-public readonly record struct PromoteReply(BlockId Block, PromoteAnswer Answer);
+/// <param name="Outcome">What happens to it.</param>
+public readonly record struct PromoteReply(BlockId Block, PromoteOutcome Outcome);
 
 /// <summary>What the quarantine did with a promotion.</summary>
-public enum PromoteAnswer : byte
+public enum PromoteOutcome : byte
 {
     /// <summary>Handed to the store writer; an acknowledgement follows.</summary>
     Queued = 1,

@@ -1,12 +1,12 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
-using static OpSync.Sync.Asking.Monotonic;
+using OpSync.Sync.Fetching;
+using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Ranges;
 
 /// <summary>Takes linked blocks to the store: promotes them, repeats that until the store acknowledges, and counts what is
 /// durable.</summary>
-internal sealed class Promotions(RangeScope range, BlockWindow blocks)
+internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
 {
     /// <summary>While the store takes nothing, promotions are repeated after this many times the usual pause.</summary>
     private const int SlowFactor = 8;
@@ -80,8 +80,8 @@ internal sealed class Promotions(RangeScope range, BlockWindow blocks)
         if (!_window.Contains(depth)) return;
         ref Slot slot = ref blocks[depth];
         if (slot.State != SlotState.Linked || slot.First.Hash != reply.Block.Hash) return;
-        if (reply.Answer == PromoteAnswer.Queued) slot.QueuedUntil = After(range.Now, s_queuedMax);
-        if (reply.Answer != PromoteAnswer.Missing || range.Now < slot.QueuedUntil)
+        if (reply.Outcome == PromoteOutcome.Queued) slot.QueuedUntil = After(range.Now, s_queuedMax);
+        if (reply.Outcome != PromoteOutcome.Missing || range.Now < slot.QueuedUntil)
         {
             slot.PromoteAt = RepeatAt();
             return;
@@ -113,18 +113,18 @@ internal sealed class Promotions(RangeScope range, BlockWindow blocks)
         {
             // They are on one branch, so it is one disagreement: the first height says it all.
             if (NotCanonical == 0)
-                range.Contradict(new Contradiction(ack.Block.Number, ack.Block.Hash, other, "store"));
+                range.ReportConflict(new HashConflict(ack.Block.Number, ack.Block.Hash, other, "store"));
             NotCanonical++;
             if (!(HighestOther?.Number > ack.Block.Number)) HighestOther = ack.Block;
             return;
         }
 
-        range.Out.Stored.Add(new Island(new BlockRange(ack.Block.Number, ack.Block.Number), slot.First.Hash, slot.First.Parent));
+        range.Out.Stored.Add(new BlockRun(new BlockRange(ack.Block.Number, ack.Block.Number), slot.First.Hash, slot.First.Parent));
     }
 
     /// <summary>The store holds an island that hangs on the cursor: all of it is linked and durable.</summary>
     /// <param name="to">Depth just below it.</param>
-    public void OnIslandLinked(Island island, long to)
+    public void OnRunLinked(BlockRun run, long to)
     {
         BlockRange wanted = range.Target.Range;
         for (long depth = range.Cursor; depth < Math.Min(to, _window.Next); depth++)
@@ -134,9 +134,9 @@ internal sealed class Promotions(RangeScope range, BlockWindow blocks)
             _requests.CancelLosers(depth, range.Now);
         }
 
-        if (island.Range.Overlaps(wanted))
-            Stored += Math.Min(island.Range.Last, wanted.Last) - Math.Max(island.Range.First, wanted.First) + 1;
-        range.Out.Stored.Add(island);
+        if (run.Range.Overlaps(wanted))
+            Stored += Math.Min(run.Range.Last, wanted.Last) - Math.Max(run.Range.First, wanted.First) + 1;
+        range.Out.Stored.Add(run);
     }
 
     /// <summary>The store stopped or resumed taking blocks. When it resumes, all is promoted again at once.</summary>
@@ -145,7 +145,7 @@ internal sealed class Promotions(RangeScope range, BlockWindow blocks)
     {
         bool resumed = StoreStall is not null && reason is null;
         StoreStall = reason;
-        _requests.MayCopy = reason is null;
+        _requests.MayHedge = reason is null;
         if (!resumed) return;
         for (long depth = _window.Base; depth < _window.Next; depth++)
         {
@@ -158,13 +158,13 @@ internal sealed class Promotions(RangeScope range, BlockWindow blocks)
     /// <summary>Joins what became durable in this step into as few islands as possible.</summary>
     public void MergeStored()
     {
-        List<Island> stored = range.Out.Stored;
+        List<BlockRun> stored = range.Out.Stored;
         if (stored.Count < 2) return;
         stored.Sort(static (a, b) => a.Range.CompareTo(b.Range));
         int kept = 0;
         for (int i = 1; i < stored.Count; i++)
         {
-            if (UnlinkedIslands.Fits(stored[kept], stored[i])) stored[kept] = UnlinkedIslands.Merge(stored[kept], stored[i]);
+            if (UnlinkedRuns.Fits(stored[kept], stored[i])) stored[kept] = UnlinkedRuns.Merge(stored[kept], stored[i]);
             else stored[++kept] = stored[i];
         }
 

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Ranges;
@@ -14,22 +14,22 @@ public sealed class RangeCommands
     /// <summary>Quarantined blocks that are no longer wanted, proven wrong or not.</summary>
     public List<BlockId> Reject { get; } = [];
 
-    public List<Charge> Charge { get; } = [];
+    public List<MisbehaviorReport> Penalize { get; } = [];
 
     /// <summary>Who sent a block that is proven and stored now, once for each such block.</summary>
     public List<PeerKey> Proven { get; } = [];
 
     /// <summary>Open requests that are not wanted any more: to be reset. What still comes of them is used or dropped.</summary>
-    public List<Cancellation> Cancel { get; } = [];
+    public List<RequestCancellation> Cancel { get; } = [];
 
     /// <summary>Requests to make.</summary>
-    public List<Ask> Ask { get; } = [];
+    public List<RequestBatch> Requests { get; } = [];
 
     /// <summary>Evidence of disagreement, each reported once.</summary>
-    public List<Contradiction> Contradictions { get; } = [];
+    public List<HashConflict> Conflicts { get; } = [];
 
     /// <summary>Spans that became durable since the last step that filled this list; disjoint, ascending.</summary>
-    public List<Island> Stored { get; } = [];
+    public List<BlockRun> Stored { get; } = [];
 
     /// <summary>Set once, in the step in which the range ends.</summary>
     public RangeResult Finished { get; set; }
@@ -41,11 +41,11 @@ public sealed class RangeCommands
     {
         Promote.Clear();
         Reject.Clear();
-        Charge.Clear();
+        Penalize.Clear();
         Proven.Clear();
         Cancel.Clear();
-        Ask.Clear();
-        Contradictions.Clear();
+        Requests.Clear();
+        Conflicts.Clear();
         Stored.Clear();
         Finished = RangeResult.None;
         WakeAt = TimeSpan.MaxValue;

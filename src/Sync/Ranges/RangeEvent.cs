@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
@@ -15,12 +15,12 @@ public abstract record RangeEvent
 
     /// <summary>The whole set of peers that may be asked, replacing the one before.</summary>
     /// <param name="Peers">Usable peers, at most <see cref="RequestOptions.PeersMax"/> are kept.</param>
-    /// <param name="Trouble">Who may not be asked and why, for a person; empty if nobody is out.</param>
+    /// <param name="PeerProblems">Who may not be asked and why, for a person; empty if nobody is out.</param>
     /// <param name="Awaited">Known peers that cannot be asked now and may be later: resting, or being dialled. Null for
     /// none.</param>
-    public sealed record PeersChanged(IReadOnlyList<PeerOffer> Peers, string Trouble = "", IReadOnlyList<PeerKey>? Awaited = null) : RangeEvent;
+    public sealed record PeersChanged(IReadOnlyList<AvailablePeer> Peers, string PeerProblems = "", IReadOnlyList<PeerKey>? Awaited = null) : RangeEvent;
 
-    /// <summary>A peer's answer to an <see cref="Ask"/>: which of its items were not taken.</summary>
+    /// <summary>A peer's answer to an <see cref="RequestBatch"/>: which of its items were not taken.</summary>
     /// <param name="RequestIds">Requests refused; the rest of the ask is in flight.</param>
     /// <param name="RetryAfter">Not to be asked again before this has passed.</param>
     public sealed record Refused(PeerKey Peer, IReadOnlyList<ulong> RequestIds, TimeSpan RetryAfter, RefusalReason Reason) : RangeEvent;
@@ -37,7 +37,7 @@ public abstract record RangeEvent
     /// <summary>Canonical blocks became durable by other means than this range (another range, an import, gossip).</summary>
     /// <remarks>Trust enters an island at its top only, so one whose top lies above the cursor is ignored. Ask the store for
     /// islands within the range and no higher than the cursor.</remarks>
-    public sealed record IslandStored(Island Island) : RangeEvent;
+    public sealed record IslandStored(BlockRun Run) : RangeEvent;
 
     /// <summary>Headers link heights below the cursor to the anchor: their hashes are trusted as the anchor is.</summary>
     /// <remarks>The core keeps what lies within <see cref="KnownHashes.AheadMax"/> of its window and forgets the rest.</remarks>
@@ -72,6 +72,6 @@ public abstract record RangeEvent
     public sealed record Cancel(RangeResult Result = RangeResult.Cancelled) : RangeEvent;
 
     /// <summary>The chain has left the anchor: the range ends.</summary>
-    /// <param name="Why">In words for a person.</param>
-    public sealed record AnchorLeft(string Why) : RangeEvent;
+    /// <param name="Reason">In words for a person.</param>
+    public sealed record AnchorLeft(string Reason) : RangeEvent;
 }

@@ -1,12 +1,12 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Ranges;
 
 /// <summary>Feeds a <see cref="RangeSync"/> with events, and has its commands carried out in batches.</summary>
 /// <remarks>There is no await here, so nothing can come between a step and its commands.</remarks>
-public sealed class RangeRunner(RangeSync core, IRangeWorld world)
+public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
 {
     /// <summary>Granularity of the core's deadlines: <see cref="Tick"/> is called this often.</summary>
     public static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
@@ -21,9 +21,9 @@ public sealed class RangeRunner(RangeSync core, IRangeWorld world)
     private static readonly TimeSpan ProvenPeriod = TimeSpan.FromSeconds(1);
 
     private readonly Queue<RangeEvent> _events = new();   // bounded by what the current step calls and tells
-    private readonly HashSet<PeerKey> _asked = [];
+    private readonly HashSet<PeerKey> _requestedPeers = [];
     private readonly Dictionary<PeerKey, int> _proven = [];   // blocks of each peer, since it was told
-    private TimeSpan _provenToldAt;
+    private TimeSpan _provenReportedAt;
     private TimeSpan _wakeAt;
     private WindowShare _share;
     private bool _isStepping;
@@ -37,7 +37,7 @@ public sealed class RangeRunner(RangeSync core, IRangeWorld world)
     /// <summary>How it ended; <see cref="RangeResult.None"/> while it runs.</summary>
     public RangeResult Result => core.Result;
 
-    public RangeStatus Status => core.GetStatus(world.Now);
+    public RangeStatus Status => core.GetStatus(host.Now);
 
     /// <summary>Hands the core one event and has its commands carried out.</summary>
     /// <remarks>If a call is answered at once, its event comes in the middle of a step. It waits in a queue until the step ends,
@@ -61,17 +61,17 @@ public sealed class RangeRunner(RangeSync core, IRangeWorld world)
     public void Tick()
     {
         if (core.Result != RangeResult.None) return;
-        WindowShare share = world.Claim(core.PriorityOf(Priority), core.RoomWanted, core.BytesHeld);
+        WindowShare share = host.Claim(core.PriorityOf(Priority), core.DesiredShare, core.BytesHeld);
         if (share != _share) Step(new RangeEvent.Room(_share = share));
-        if (world.Now >= _wakeAt) Step(new RangeEvent.Tick());
-        if (world.Now - _provenToldAt >= ProvenPeriod) TellProven();
+        if (host.Now >= _wakeAt) Step(new RangeEvent.Tick());
+        if (host.Now - _provenReportedAt >= ProvenPeriod) ReportProven();
     }
 
     /// <summary>A peer has taken the first of the items that it was asked for.</summary>
-    public void OnTaken(PeerKey peer, AskItem[] items, int taken, TimeSpan retryAfter, RefusalReason reason)
+    public void OnAccepted(PeerKey peer, BlockRequest[] items, int accepted, TimeSpan retryAfter, RefusalReason reason)
     {
-        if (taken >= items.Length) return;
-        ulong[] refused = Array.ConvertAll(items[taken..], static i => i.RequestId);
+        if (accepted >= items.Length) return;
+        ulong[] refused = Array.ConvertAll(items[accepted..], static i => i.RequestId);
         Step(new RangeEvent.Refused(peer, refused, retryAfter, reason));
     }
 
@@ -83,40 +83,40 @@ public sealed class RangeRunner(RangeSync core, IRangeWorld world)
         : [.. replies.Where(static r => r.Outcome == FetchOutcome.Good).Select(static r => r with { RequestId = NoRequest })]));
 
     /// <summary>Gives up what the range holds and asks for. Another activation goes on with what is stored.</summary>
-    public void GiveUp()
+    public void Abandon()
     {
-        foreach (BlockId block in core.Step(new RangeEvent.Cancel(), world.Now).Reject) world.Reject(block);
-        foreach (PeerKey peer in _asked) world.Cancel(peer, null);
+        foreach (BlockId block in core.Step(new RangeEvent.Cancel(), host.Now).Reject) host.Reject(block);
+        foreach (PeerKey peer in _requestedPeers) host.Cancel(peer, null);
     }
 
     private void StepOnce(RangeEvent input)
     {
-        RangeCommands todo = core.Step(input, world.Now);
+        RangeCommands todo = core.Step(input, host.Now);
         _wakeAt = todo.WakeAt;
 
         // Store first, ask second: a crash in between repeats a request and loses no block.
-        foreach (BlockId[] batch in todo.Promote.Chunk(PromoteBatchMax)) world.Promote(batch);
-        foreach (BlockId block in todo.Reject) world.Reject(block);
-        foreach (Charge charge in todo.Charge) world.Charge(charge);
+        foreach (BlockId[] batch in todo.Promote.Chunk(PromoteBatchMax)) host.Promote(batch);
+        foreach (BlockId block in todo.Reject) host.Reject(block);
+        foreach (MisbehaviorReport report in todo.Penalize) host.ReportMisbehavior(report);
         foreach (PeerKey peer in todo.Proven) _proven[peer] = _proven.GetValueOrDefault(peer) + 1;
-        foreach (Cancellation needless in todo.Cancel) world.Cancel(needless.Peer, [.. needless.RequestIds]);
-        foreach (Ask ask in todo.Ask)
+        foreach (RequestCancellation cancellation in todo.Cancel) host.Cancel(cancellation.Peer, [.. cancellation.RequestIds]);
+        foreach (RequestBatch requests in todo.Requests)
         {
-            _asked.Add(ask.Peer);
-            world.Ask(ask.Peer, [.. ask.Items], core.PriorityAt(ask.Peer, Priority));
+            _requestedPeers.Add(requests.Peer);
+            host.RequestBlocks(requests.Peer, [.. requests.Items], core.PriorityAt(requests.Peer, Priority));
         }
 
-        world.OnStepped(todo);
+        host.OnStepped(todo);
         if (todo.Finished == RangeResult.None) return;
-        foreach (PeerKey peer in _asked) world.Cancel(peer, null);
-        TellProven();
-        world.Finish(todo.Finished);
+        foreach (PeerKey peer in _requestedPeers) host.Cancel(peer, null);
+        ReportProven();
+        host.Finish(todo.Finished);
     }
 
-    private void TellProven()
+    private void ReportProven()
     {
-        _provenToldAt = world.Now;
-        foreach ((PeerKey peer, int blocks) in _proven) world.Prove(peer, blocks);
+        _provenReportedAt = host.Now;
+        foreach ((PeerKey peer, int blocks) in _proven) host.CreditVerified(peer, blocks);
         _proven.Clear();
     }
 }

@@ -17,7 +17,7 @@ public sealed record RangeStatus
     public required Hash32 CursorHash { get; init; }
 
     /// <summary>Bytes expected of open requests. With <see cref="QuarantinedBytes"/> at most
-    /// <see cref="Asking.RequestOptions.WindowBytesMax"/> and one block of the largest size.</summary>
+    /// <see cref="OpSync.Sync.Fetching.RequestOptions.WindowBytesMax"/> and one block of the largest size.</summary>
     public required long InFlightBytes { get; init; }
 
     public required int InFlight { get; init; }
@@ -60,11 +60,11 @@ public sealed record RangeStatus
     public required TimeLeft TimeLeft { get; init; }
 
     /// <summary>Who gave what, at most 16 peers, the most bytes first.</summary>
-    public required IReadOnlyList<PeerShare> Shares { get; init; }
+    public required IReadOnlyList<PeerContribution> Shares { get; init; }
 
     /// <summary>Requests made since the activation, second copies included.</summary>
     public required long Requests { get; init; }
 
     /// <summary>Second copies of slow requests among them.</summary>
-    public required long Copies { get; init; }
+    public required long Hedges { get; init; }
 }

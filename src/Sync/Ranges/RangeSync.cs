@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
-using static OpSync.Sync.Asking.Monotonic;
+using OpSync.Sync.Fetching;
+using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Ranges;
 
@@ -28,14 +28,14 @@ namespace OpSync.Sync.Ranges;
 /// </remarks>
 public sealed class RangeSync
 {
-    private readonly RangeScope _range;
+    private readonly RangeSyncContext _range;
     private readonly RequestScheduler _requests;
     private readonly BlockWindow _blocks;
     private readonly Promotions _promotions;
-    private readonly Blame _blame;
-    private readonly Linker _linker;
-    private readonly Arrivals _arrivals;
-    private readonly RangeStatusMaker _report;
+    private readonly FaultAttribution _faults;
+    private readonly HashChainLinker _linker;
+    private readonly ReceivedBlockHandler _received;
+    private readonly RangeStatusBuilder _report;
     private TimeSpan _deadline = TimeSpan.MaxValue;
     private string _endText = "";
 
@@ -48,23 +48,23 @@ public sealed class RangeSync
     /// is not directly below the range.</exception>
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its bounds.</exception>
     public RangeSync(
-        RangeTarget target, RangeSyncOptions options, IReadOnlyList<Island> stored, int seed, string? network = null)
+        RangeTarget target, RangeSyncOptions options, IReadOnlyList<BlockRun> stored, int seed, string? network = null)
     {
         ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(stored);
         options.Validate();
         target.Validate();
-        _range = new RangeScope(target, options, seed) { Network = network };
+        _range = new RangeSyncContext(target, options, seed) { Network = network };
         _requests = _range.Requests;
         _blocks = new BlockWindow(_range);
         _promotions = new Promotions(_range, _blocks);
-        _blame = new Blame(_range, _blocks);
-        _linker = new Linker(_range, _blocks, _promotions, _blame);
-        _arrivals = new Arrivals(_range, _blocks, _promotions, _linker, _blame);
-        _report = new RangeStatusMaker(_range, _blocks, _promotions, _linker, _blame);
+        _faults = new FaultAttribution(_range, _blocks);
+        _linker = new HashChainLinker(_range, _blocks, _promotions, _faults);
+        _received = new ReceivedBlockHandler(_range, _blocks, _promotions, _linker, _faults);
+        _report = new RangeStatusBuilder(_range, _blocks, _promotions, _linker, _faults);
         _requests.HashOf = _linker.GetTrusted;
-        foreach (Island island in stored) _linker.AddIsland(island);
+        foreach (BlockRun run in stored) _linker.AddRun(run);
     }
 
     /// <summary>How it ended; <see cref="RangeResult.None"/> while it runs.</summary>
@@ -77,10 +77,10 @@ public sealed class RangeSync
         : null;
 
     /// <summary>What this range could use of the silo's memory: enough for what is left of it, within its options.</summary>
-    public WindowShare RoomWanted => _requests.RoomWanted(_range.End - _requests.Window.Base);
+    public WindowShare DesiredShare => _requests.DesiredShare(_range.End - _requests.Window.Base);
 
     /// <summary>Bytes that it has asked for or holds.</summary>
-    public long BytesHeld => _requests.Bytes.Quarantined + _requests.Bytes.Asked;
+    public long BytesHeld => _requests.Bytes.Quarantined + _requests.Bytes.Requested;
 
     /// <summary>How urgent this range is beside others: less than all of them while it gets no blocks.</summary>
     /// <param name="priority">As urgent as it would be otherwise.</param>
@@ -90,7 +90,7 @@ public sealed class RangeSync
     public int PriorityAt(PeerKey peer, int priority) => _requests.PriorityAt(peer, priority);
 
     /// <summary>A snapshot for people and for the API. Changes nothing.</summary>
-    public RangeStatus GetStatus(TimeSpan now) => _report.Of(Result, _endText, now);
+    public RangeStatus GetStatus(TimeSpan now) => _report.Build(Result, _endText, now);
 
     /// <summary>Takes one event and says what to do. Everything due by <paramref name="now"/> is done as well.</summary>
     /// <param name="now">Monotonic time; a value before the last one counts as the last one.</param>
@@ -108,14 +108,14 @@ public sealed class RangeSync
 
         Apply(e);
         if (Result == RangeResult.None && _range.Now >= _deadline) MissDeadline();
-        if (Result == RangeResult.None) MoveOn();
+        if (Result == RangeResult.None) Advance();
         if (Result == RangeResult.None)
         {
             // While the rules are known to be wrong, or nobody has the anchor, nothing below the cursor can be linked. Its
             // height alone tells when that is over.
-            _requests.Ask(cursorOnly: _blame.Rules.IsProven || _blame.Anchor.IsAlone, _range.Now);
+            _requests.SendRequests(cursorOnly: _faults.Rules.IsProven || _faults.Anchor.IsUnconfirmed, _range.Now);
             TimeSpan due = Min(_requests.NextDue(_range.Now), _promotions.NextDue);
-            _range.Out.WakeAt = Min(due, Min(_blame.Anchor.NextDue, _deadline));
+            _range.Out.WakeAt = Min(due, Min(_faults.Anchor.NextDue, _deadline));
         }
 
         _promotions.MergeStored();
@@ -130,8 +130,8 @@ public sealed class RangeSync
                 break;
             case RangeEvent.PeersChanged changed:
                 _requests.SetPeers(changed.Peers);
-                _requests.Stalls.Trouble = changed.Trouble;
-                _blame.Anchor.Awaited = changed.Awaited ?? [];
+                _requests.Stalls.PeerProblems = changed.PeerProblems;
+                _faults.Anchor.Awaited = changed.Awaited ?? [];
                 break;
             case RangeEvent.Refused refused:
                 _requests.OnRefused(refused.Peer, refused.RequestIds, refused.RetryAfter, refused.Reason, _range.Now);
@@ -139,19 +139,19 @@ public sealed class RangeSync
             case RangeEvent.Replied replied:
                 foreach (FetchReply reply in replied.Items) OnReply(in reply);
                 break;
-            case RangeEvent.PromoteAnswered answered:
-                foreach (PromoteReply reply in answered.Items)
+            case RangeEvent.PromoteAnswered completed:
+                foreach (PromoteReply reply in completed.Items)
                 {
-                    if (reply.Answer == PromoteAnswer.Stored) _arrivals.OnAck(new StoreAck(reply.Block, null));
+                    if (reply.Outcome == PromoteOutcome.Stored) _received.OnAck(new StoreAck(reply.Block, null));
                     else _promotions.OnReply(in reply);
                 }
 
                 break;
             case RangeEvent.Acknowledged acknowledged:
-                foreach (StoreAck ack in acknowledged.Items) _arrivals.OnAck(in ack);
+                foreach (StoreAck ack in acknowledged.Items) _received.OnAck(in ack);
                 break;
             case RangeEvent.IslandStored stored:
-                _linker.AddIsland(stored.Island);
+                _linker.AddRun(stored.Run);
                 break;
             case RangeEvent.HashesKnown known:
                 _linker.OnHashesKnown(known.Top, known.Hashes);
@@ -165,8 +165,8 @@ public sealed class RangeSync
             case RangeEvent.Pause pause:
                 _requests.IsPaused = pause.On;
                 break;
-            case RangeEvent.Room room:
-                _requests.Bytes.Share = room.Share;
+            case RangeEvent.Room resized:
+                _requests.Bytes.Share = resized.Share;
                 break;
             case RangeEvent.Preferred preferred:
                 _requests.Preferred = preferred.Peer;
@@ -175,7 +175,7 @@ public sealed class RangeSync
                 _deadline = deadline.At;
                 break;
             case RangeEvent.AnchorLeft left:
-                Finish(RangeResult.AnchorMismatch, left.Why);
+                Finish(RangeResult.AnchorMismatch, left.Reason);
                 break;
             case RangeEvent.Cancel { Result: RangeResult.Cancelled }:
                 Finish(RangeResult.Cancelled, _linker.Detached);
@@ -198,24 +198,24 @@ public sealed class RangeSync
             throw new ArgumentException($"A reply of {reply.Outcome} for {reply.Number} contradicts itself.", nameof(reply));
 
         // A block is used whenever it comes, if it is still wanted. Of other outcomes only the first one of a request counts.
-        _requests.TryClose(in reply, _range.Now, out Flight? flight);
-        if (reply.Block is { } queued && reply.IsQueued) _arrivals.OnQueuedBlock(in queued, reply.Peer);
-        else if (reply.Block is { } block) _arrivals.OnBlock(in block, reply.Peer);
-        else if (flight is not null && reply.Gap is { } gap) _blame.OnGap(flight, in gap);
-        else if (flight is not null) _requests.OnFailure(flight, reply.Outcome, _range.Now);
+        _requests.TryClose(in reply, _range.Now, out InFlightRequest? request);
+        if (reply.Block is { } queued && reply.IsQueued) _received.OnQueuedBlock(in queued, reply.Peer);
+        else if (reply.Block is { } block) _received.OnBlock(in block, reply.Peer);
+        else if (request is not null && reply.RulesMismatch is { } mismatch) _faults.OnRulesMismatch(request, in mismatch);
+        else if (request is not null) _requests.OnFailure(request, reply.Outcome, _range.Now);
     }
 
     /// <summary>Does what time or the event made due, apart from asking.</summary>
-    private void MoveOn()
+    private void Advance()
     {
         _requests.Expire(_range.Now);
         _promotions.RepeatDue();
         _linker.Link();
-        _blame.IsolateLiars();
+        _faults.IsolateFaultyPeers();
         _linker.MoveWindow();
-        _blame.RecallDoubted();
+        _faults.ResumeSuspended();
         _requests.RefreshPeers(_range.Now);
-        if (_blame.Anchor.Judge() is { } verdict) Finish(RangeResult.AnchorMismatch, verdict);
+        if (_faults.Anchor.Evaluate() is { } reason) Finish(RangeResult.AnchorMismatch, reason);
         else if (_requests.Window.Base < _range.End) return;
         else if (_linker.Detached is { } why) Finish(RangeResult.DoesNotAttach, why);
         else Finish(RangeResult.Complete, null);

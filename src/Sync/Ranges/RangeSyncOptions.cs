@@ -1,4 +1,4 @@
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
@@ -18,15 +18,15 @@ public sealed record RangeSyncOptions : RequestOptions
 
     /// <summary>The same while some known peer has neither confirmed the anchor nor said that it lacks the block, because it is
     /// silent, resting or being dialled. Several times the longest rest of a silent peer.</summary>
-    public static readonly TimeSpan AnchorSilencePatience = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan AnchorSilenceGracePeriod = TimeSpan.FromMinutes(2);
 
     /// <summary>This range does not ask a peer that provably lied for this time. It is as long as the rest in the peer's own
     /// policy, so that this range need not wait to hear of that.</summary>
-    public static readonly TimeSpan LiarRest = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan MisbehaviorCooldown = TimeSpan.FromMinutes(10);
 
     /// <summary>The same under an anchor that is not final. It is shorter, since the anchor may be wrong or replaced, and nothing
     /// is proven.</summary>
-    public static readonly TimeSpan DoubterRest = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan MismatchCooldown = TimeSpan.FromMinutes(1);
 
     public override void Validate()
     {

@@ -37,7 +37,7 @@ internal struct Candidate
         new() { Hash = block.Hash, Parent = block.ParentHash, Size = block.Size, Sender = sender };
 
     /// <summary>True if nobody else sent it.</summary>
-    public readonly bool IsWordOf(PeerKey peer) => Sender == peer && OtherSenders is not { Count: > 0 };
+    public readonly bool IsSentOnlyBy(PeerKey peer) => Sender == peer && OtherSenders is not { Count: > 0 };
 
     public void AddSender(PeerKey peer)
     {
@@ -56,7 +56,7 @@ internal struct Slot
     public SlotState State;
 
     /// <summary>Not to be asked for: another range fetches it, or the store is known to hold it.</summary>
-    public bool Barred;
+    public bool IsExcluded;
 
     /// <summary>The right block came once more after it was promoted, so the quarantine may hold a copy that nobody will
     /// promote.</summary>
@@ -79,5 +79,5 @@ internal struct Slot
     public List<Candidate>? Others;
 
     /// <summary>True if the height has no block and may get one from a peer.</summary>
-    public readonly bool IsNeeded => State == SlotState.Lost || (State == SlotState.Open && !Barred);
+    public readonly bool IsNeeded => State == SlotState.Lost || (State == SlotState.Open && !IsExcluded);
 }

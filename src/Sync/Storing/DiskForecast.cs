@@ -15,7 +15,7 @@ public sealed class DiskForecast
     /// <param name="perDay">Bytes that the chain adds in a day.</param>
     /// <param name="most">Bytes that it adds in all; null if no rule bounds them.</param>
     /// <returns>Days; null if all chains come to rest before the disk is full.</returns>
-    public double? Note(ulong chainId, string disk, double free, double perDay, double? most)
+    public double? Update(ulong chainId, string disk, double free, double perDay, double? most)
     {
         _chains[chainId] = (disk, perDay, Math.Max(0, most ?? double.PositiveInfinity));
         (string Disk, double PerDay, double Most)[] growing =
@@ -23,8 +23,8 @@ public sealed class DiskForecast
         for (int i = 0; i < growing.Length; i++)
         {
             // Until the next chain comes to rest, these grow together.
-            double pace = growing[i..].Sum(static c => c.PerDay);
-            if (growing[i].Most / growing[i].PerDay * pace > free) return free / pace;
+            double rate = growing[i..].Sum(static c => c.PerDay);
+            if (growing[i].Most / growing[i].PerDay * rate > free) return free / rate;
             free -= growing[i].Most;
         }
 

@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Storing;
 
@@ -7,7 +7,7 @@ namespace OpSync.Sync.Storing;
 /// <remarks>
 /// Blocks are stored by hash; a canonical index maps a height to a hash and the rank that set it. What readers have is one chain:
 /// two neighbours of rank <see cref="TrustRank.Signed"/> or higher link. An append adds to it and never changes it, as
-/// <see cref="LinkRules"/> says; <see cref="RepointAsync"/> goes over to another branch. Reads may run in parallel with the one
+/// <see cref="CanonicalAppendRules"/> says; <see cref="SetCanonicalAsync"/> goes over to another branch. Reads may run in parallel with the one
 /// writer.
 /// Infrastructure faults are exceptions; disk full is <see cref="StoreFullException"/>.
 /// </remarks>
@@ -37,31 +37,31 @@ public interface IBlockStore : IAsyncDisposable
     /// rank, and so does what only a caller vouches for.</summary>
     /// <remarks>Blocks whose rank becomes <see cref="TrustRank.None"/> are refused. They stay stored and count as absent for
     /// everybody. No later append of the same block and no anchor above gives them a rank again, since whoever writes it may not
-    /// know yet. Only <see cref="RepointAsync"/> does.</remarks>
-    /// <param name="most">The highest rank that stays.</param>
+    /// know yet. Only <see cref="SetCanonicalAsync"/> does.</remarks>
+    /// <param name="rankMax">The highest rank that stays.</param>
     /// <param name="cancellationToken">Cancels between pages. The highest blocks come first.</param>
-    ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken);
+    ValueTask LowerRankAsync(BlockRange range, TrustRank rankMax, CancellationToken cancellationToken);
 
     /// <summary>Makes stored blocks canonical in one commit, in place of others of the same or a lower rank: the chain has left
-    /// those, and what hung on them. <see cref="Takeover"/> says what else follows.</summary>
+    /// those, and what hung on them. <see cref="CanonicalSwitch"/> says what else follows.</summary>
     /// <param name="blocks">Stored blocks, ascending, each height once, at most a few thousand. One that is canonical already
     /// gets the rank if that is higher, also if it was refused.</param>
     /// <param name="rank">Rank of whoever says so. Never re-points a finalized height.</param>
     /// <param name="cancellationToken">Honoured before the commit begins.</param>
     /// <returns>False if a higher rank stands at one of the heights or a block is not stored. Nothing has changed then.</returns>
-    ValueTask<bool> RepointAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken);
+    ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken);
 
     /// <summary>Changes of what readers have, in their order: blocks that were replaced or taken away. The latest
-    /// <see cref="BranchChange.KeptMax"/> are kept.</summary>
+    /// <see cref="StoredReorg.KeptMax"/> are kept.</summary>
     /// <param name="after">Sequence of the last one that is known; 0 for all.</param>
-    ValueTask<IReadOnlyList<BranchChange>> ReadChangesAsync(long after, CancellationToken cancellationToken) => new([]);
+    ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) => new([]);
 
     /// <summary>The canonical block of a height, or null.</summary>
     /// <param name="rankMin">A block below this rank counts as absent: what only a caller vouches for is not served.</param>
     ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken);
 
     /// <summary>The same, with the block's bytes in buffers of the caller if the store can do that.</summary>
-    ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, BlockRoom room, CancellationToken cancellationToken) =>
+    ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, BlockBufferScope buffers, CancellationToken cancellationToken) =>
         GetAsync(number, rankMin, cancellationToken);
 
     /// <summary>The block with a hash, canonical or not, or null.</summary>
@@ -83,7 +83,7 @@ public interface IBlockStore : IAsyncDisposable
 
     /// <summary>The same, with the blocks' bytes in buffers of the caller if the store can do that.</summary>
     ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockRoom? room, CancellationToken cancellationToken) =>
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? buffers, CancellationToken cancellationToken) =>
         ReadAsync(range, rankMin, countMax, bytesMax, cancellationToken);
 
     /// <summary>Headers of canonical blocks from a height downwards, without reading the blocks. Ends at the first height that is
@@ -96,13 +96,13 @@ public interface IBlockStore : IAsyncDisposable
     /// <summary>Maximal hash-linked runs of canonical blocks that touch <paramref name="range"/>, ascending, clipped to
     /// it.</summary>
     /// <param name="rankMin">Blocks below this rank count as absent.</param>
-    ValueTask<IReadOnlyList<Island>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken);
+    ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken);
 
     /// <summary>Number of stored blocks, canonical or not.</summary>
     ValueTask<long> CountAsync(CancellationToken cancellationToken);
 
     /// <summary>What the store holds, and how much more it can take. Costs the same for a chain of any length.</summary>
-    ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken);
+    ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken);
 
     /// <summary>The lowest height from which on all blocks together have at most so many bytes; 0 if nothing lies below it.
     /// Whoever deletes by size asks this: it says what is left.</summary>

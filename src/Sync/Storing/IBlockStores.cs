@@ -16,10 +16,10 @@ public interface IBlockStores
     string? RulesOf(ulong chainId);
 
     /// <summary>How much of a chain is kept; null for all of it.</summary>
-    KeepRule? KeepOf(ulong chainId);
+    RetentionPolicy? RetentionOf(ulong chainId);
 
     /// <summary>For how long the receipts of a chain are kept; null for as long as its blocks.</summary>
-    KeepRule? ReceiptsOf(ulong chainId);
+    RetentionPolicy? ReceiptRetentionOf(ulong chainId);
 
     /// <summary>These rules themselves, or null.</summary>
     ChainSpec? SpecOf(ulong chainId);

@@ -7,7 +7,7 @@ namespace OpSync.Sync.Storing;
 /// <param name="ParentHash">Hash of the block below.</param>
 /// <param name="Timestamp">Seconds since 1970.</param>
 /// <param name="Wire">The complete success response of payload_by_number: result code, version, snappy framing.
-/// Never changed; where the block came with a <see cref="StoreJob.Paid"/>, valid until it is stored.</param>
+/// Never changed; where the block came with a <see cref="StoreJob.Lease"/>, valid until it is stored.</param>
 /// <param name="Signature">The unsafe block signer's 65-byte signature, if known.</param>
 /// <param name="Header">Its header in RLP, for the store to keep beside it; null if nobody has made it. Blocks are read without
 /// it.</param>

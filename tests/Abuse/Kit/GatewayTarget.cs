@@ -6,7 +6,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Abuse.Kit;
@@ -24,7 +25,7 @@ public sealed class GatewayTarget : IAsyncLifetime
     private readonly TempDirectory _temp = new();
     private Process _process = null!;
     private Task<string> _errors = null!;
-    private ProcessFigures _idle;
+    private ProcessStats _idle;
 
     /// <summary>Where it listens.</summary>
     internal Uri Address { get; private set; } = null!;
@@ -69,7 +70,7 @@ public sealed class GatewayTarget : IAsyncLifetime
 
         // Idle is a process that has done each thing once.
         await AskAsync();
-        _idle = ProcessFigures.Of(_process.Id);
+        _idle = ProcessStats.Of(_process.Id);
     }
 
     public async ValueTask DisposeAsync()
@@ -128,7 +129,7 @@ public sealed class GatewayTarget : IAsyncLifetime
     internal async Task AssertUnharmedAsync()
     {
         double seconds = await AskAsync();
-        ProcessFigures figures = ProcessFigures.Of(_process.Id);
+        ProcessStats figures = ProcessStats.Of(_process.Id);
         Report($"served after {seconds:0.000} s; idle {_idle}; now {figures}; peak {figures.MemoryPeak >> 20} MiB");
         Assert.True(figures.MemoryPeak <= _idle.Memory + MemoryMoreMax, $"{figures.MemoryPeak >> 20} MiB at the worst, {_idle.Memory >> 20} MiB when idle");
     }

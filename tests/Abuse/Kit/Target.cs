@@ -5,11 +5,12 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpSync.Codec.OpStack;
 using OpSync.Devp2p.Records;
-using OpSync.EndToEnd;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Abuse.Kit;
@@ -32,7 +33,7 @@ public sealed class Target : IAsyncLifetime
 
     private readonly TempDirectory _temp = new();
     private Process _process = null!;
-    private ProcessFigures _base;
+    private ProcessStats _base;
     private string[] _protocols = [];
     private PeerIdentity _identity = null!;
     private Swarm _honest = null!;
@@ -56,7 +57,7 @@ public sealed class Target : IAsyncLifetime
     internal string Anchor { get; private set; } = "";
 
     /// <summary>What the process uses now.</summary>
-    internal ProcessFigures Figures => ProcessFigures.Of(_process.Id);
+    internal ProcessStats Figures => ProcessStats.Of(_process.Id);
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
@@ -116,8 +117,8 @@ public sealed class Target : IAsyncLifetime
     internal async Task AssertUnharmedAsync(string during = "")
     {
         double connected = await AskAsConnectedAsync(), newcomer = await AskAsNewcomerAsync();
-        ProcessFigures before = Figures;
-        ProcessFigures figures = await WhenAsync(f => f.Sockets <= _base.Sockets + SocketsMore && f.Memory <= _base.Memory + MemoryLeftMax);
+        ProcessStats before = Figures;
+        ProcessStats figures = await WhenAsync(f => f.Sockets <= _base.Sockets + SocketsMore && f.Memory <= _base.Memory + MemoryLeftMax);
         TestContext.Current.TestOutputHelper!.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"served after {connected:0.000} s (connected) and {newcomer:0.000} s (newcomer); at the start {_base}; at the end of the abuse {before}; then {figures}. {during}"));
@@ -148,23 +149,23 @@ public sealed class Target : IAsyncLifetime
     }
 
     /// <summary>A stranger who must be let in, though the machine may be too busy for the first tries.</summary>
-    internal async Task<Stranger> LetInAsync(IPAddress source)
+    internal async Task<RawLibp2pPeer> LetInAsync(IPAddress source)
     {
         long started = Stopwatch.GetTimestamp();
         while (true)
         {
-            if (await Stranger.SecureAsync(EndPoint, source, Ct) is { } stranger) return stranger;
+            if (await RawLibp2pPeer.SecureAsync(EndPoint, source, Ct) is { } stranger) return stranger;
             Assert.True(Stopwatch.GetElapsedTime(started) < TestTime.Max, $"{source} was not let in.");
             await Task.Delay(TimeSpan.FromMilliseconds(50), Ct);
         }
     }
 
     /// <summary>Waits, within bounds, for the process to become as told; returns what it is in the end.</summary>
-    internal async Task<ProcessFigures> WhenAsync(Func<ProcessFigures, bool> isDone)
+    internal async Task<ProcessStats> WhenAsync(Func<ProcessStats, bool> isDone)
     {
         long started = Stopwatch.GetTimestamp();
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(50));
-        ProcessFigures figures = Figures;
+        ProcessStats figures = Figures;
         while (!isDone(figures) && Stopwatch.GetElapsedTime(started) < TestTime.Max)
         {
             await timer.WaitForNextTickAsync(Ct);

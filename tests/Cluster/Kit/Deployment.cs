@@ -2,7 +2,6 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Npgsql;
 using OpSync.Codec.OpStack;
-using OpSync.EndToEnd;
 using OpSync.Storage;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
@@ -26,7 +25,7 @@ internal sealed class Deployment : IAsyncDisposable
     private readonly List<RecordingPeer> _peers = [];
     private readonly HttpClient _http;
     private bool _isFast;
-    private MovingName? _name;
+    private FailoverAddress? _name;
     private string[] _more = [];
     private string _connection = "";
     private ReleasedProgram? _release;
@@ -65,7 +64,7 @@ internal sealed class Deployment : IAsyncDisposable
     /// <param name="isFast">Whether silos notice failures sooner than by default.</param>
     public static async Task<Deployment> StartAsync(
         PostgresServer postgres, SampleBlocks blocks, int peers, int silos = 0, ulong gapEvery = 0, SiloNetworks? networks = null,
-        bool isFast = true, MovingName? name = null, params string[] more)
+        bool isFast = true, FailoverAddress? name = null, params string[] more)
     {
         Deployment deployment = new(blocks) { _isFast = isFast, _name = name, _more = more };
         try
@@ -226,7 +225,7 @@ internal sealed class Deployment : IAsyncDisposable
     public async Task<HashSet<ulong>> DurableAsync()
     {
         HashSet<ulong> durable = [];
-        foreach (Island island in await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token))
+        foreach (BlockRun island in await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token))
         {
             for (ulong number = island.Range.First; number <= island.Range.Last; number++) durable.Add(number);
         }
@@ -237,7 +236,7 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>The database holds the whole chain, linked to the tip.</summary>
     public async Task AssertCompleteAsync()
     {
-        Island whole = Assert.Single(await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token));
+        BlockRun whole = Assert.Single(await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token));
         Assert.Equal((1UL, (ulong)_blocks.Count), (whole.Range.First, whole.Range.Last));
         Assert.Equal(_blocks.Tip.Hash, (await _store.GetCanonicalAsync(_blocks.Tip.Number, Token))!.Value.Hash);
         Assert.Equal(_blocks.Count, await CountAsync());

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 

@@ -16,7 +16,7 @@ public class AncestorsReplyTests
     public void Blocks_hang_on_the_hash_that_was_asked_for()
     {
         Assert.Equal(BulkFault.None, Read(Answer(Top, Top - 1, Top - 2), out AncestorsReply? reply));
-        Assert.Equal([12UL, 11, 10], reply!.Blocks.Select(static b => b.Facts.Number));
+        Assert.Equal([12UL, 11, 10], reply!.Blocks.Select(static b => b.Info.Number));
         Assert.Equal(Blocks[Top].ToWire(), reply.Blocks[0].Wire);
     }
 
@@ -49,7 +49,7 @@ public class AncestorsReplyTests
             byte[] changed = [.. answer];
             for (int i = random.Next(1, 4); i > 0; i--) changed[random.Next(changed.Length)] = (byte)random.Next(256);
             if (Read(changed, out AncestorsReply? reply) != BulkFault.None) continue;
-            Assert.All(reply!.Blocks, static (block, i) => Assert.Equal(Blocks[Top - i].Facts.Id, block.Facts.Id));
+            Assert.All(reply!.Blocks, static (block, i) => Assert.Equal(Blocks[Top - i].Facts.Id, block.Info.Id));
         }
     }
 

@@ -94,7 +94,7 @@ public class HeadersReplyTests
     [InlineData(BulkCode.RateLimited, 900_000)]
     public void Refusal_carries_the_time_to_come_back_within_a_minute(BulkCode code, int milliseconds)
     {
-        byte[] answer = BulkAnswer.Refuse(code, TimeSpan.FromMilliseconds(milliseconds));
+        byte[] answer = BulkResponse.CreateError(code, TimeSpan.FromMilliseconds(milliseconds));
 
         Assert.Equal(BulkFault.None, HeadersReply.Read(answer, Request, out HeadersReply? reply));
         Assert.Equal(code, reply!.Code);

@@ -67,7 +67,7 @@ public class PayloadsReaderTests
     [Fact]
     public void Refusal_has_no_blocks()
     {
-        PayloadsReader reader = new(BulkAnswer.Refuse(BulkCode.RateLimited, TimeSpan.FromSeconds(1)), Request);
+        PayloadsReader reader = new(BulkResponse.CreateError(BulkCode.RateLimited, TimeSpan.FromSeconds(1)), Request);
         Assert.False(reader.TryRead(out _));
         Assert.Equal((BulkFault.None, BulkCode.RateLimited, TimeSpan.FromSeconds(1)), (reader.Fault, reader.Code, reader.RetryAfter));
     }
@@ -90,18 +90,18 @@ public class PayloadsReaderTests
     [Fact]
     public void Status_survives_the_wire_and_every_damage_is_a_verdict()
     {
-        StatusReply status = new([new HeldSpan(3, 9), new HeldSpan(20, ulong.MaxValue)], 20.5, 40, 16);
+        StatusReply status = new([new AvailableSpan(3, 9), new AvailableSpan(20, ulong.MaxValue)], 20.5, 40, 16);
         byte[] bytes = status.Write();
         Assert.Equal(BulkFault.None, StatusReply.Read(bytes, out BulkCode code, out StatusReply? read));
         Assert.Equal(BulkCode.Success, code);
-        Assert.Equal(status.Held, read!.Held);
-        Assert.Equal(status with { Held = read.Held }, read);
+        Assert.Equal(status.Available, read!.Available);
+        Assert.Equal(status with { Available = read.Available }, read);
 
         for (int length = 0; length < bytes.Length; length++)
             Assert.Equal(BulkFault.Truncated, StatusReply.Read(bytes.AsSpan(0, length), out _, out _));
         Assert.Equal(BulkFault.TrailingBytes, StatusReply.Read([.. bytes, 0], out _, out _));
-        Assert.Equal(BulkFault.Senseless, StatusReply.Read((status with { Held = [new HeldSpan(9, 3)] }).Write(), out _, out _));
-        Assert.Equal(BulkFault.Senseless, StatusReply.Read((status with { Held = [new HeldSpan(3, 9), new HeldSpan(9, 12)] }).Write(), out _, out _));
+        Assert.Equal(BulkFault.Senseless, StatusReply.Read((status with { Available = [new AvailableSpan(9, 3)] }).Write(), out _, out _));
+        Assert.Equal(BulkFault.Senseless, StatusReply.Read((status with { Available = [new AvailableSpan(3, 9), new AvailableSpan(9, 12)] }).Write(), out _, out _));
         bytes[17] = 200;
         Assert.Equal(BulkFault.TooMany, StatusReply.Read(bytes, out _, out _));
     }

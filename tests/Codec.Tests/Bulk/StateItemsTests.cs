@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 using OpSync.TestKit;
 using Xunit;
 
@@ -15,7 +15,7 @@ public class StateItemsTests
     public void Request_is_read_as_written_and_no_part_of_it_is_one()
     {
         StateItemsRequest request = new(
-            [.. Enumerable.Range(0, 3).Select(i => new PieceKey(new Hash32(Seeds.Create(i).NextBytes(32)), i == 1))], 70_000);
+            [.. Enumerable.Range(0, 3).Select(i => new StateItemKey(new Hash32(Seeds.Create(i).NextBytes(32)), i == 1))], 70_000);
         byte[] bytes = request.Write();
         Assert.True(StateItemsRequest.TryRead(bytes, out StateItemsRequest? read));
         Assert.Equal(request.Items, read!.Items);
@@ -27,7 +27,7 @@ public class StateItemsTests
         Assert.False(StateItemsRequest.TryRead(new byte[StateItemsRequest.HeadSize], out _));
         bytes[StateItemsRequest.HeadSize] = 2;
         Assert.False(StateItemsRequest.TryRead(bytes, out _));
-        bytes = new StateItemsRequest(new PieceKey[StateItemsRequest.CountMax + 1], 1).Write();
+        bytes = new StateItemsRequest(new StateItemKey[StateItemsRequest.CountMax + 1], 1).Write();
         Assert.False(StateItemsRequest.TryRead(bytes, out _));
         Assert.False(StateItemsRequest.TryRead(new StateItemsRequest(request.Items, -1).Write(), out _));
     }
@@ -42,7 +42,7 @@ public class StateItemsTests
         for (int length = 0; length < bytes.Length; length++)
             Assert.Equal(BulkFault.Truncated, StateItemsReply.Read(bytes.AsSpan(0, length), 4, out _));
 
-        byte[] refusal = BulkAnswer.Refuse(BulkCode.RateLimited, TimeSpan.FromSeconds(1));
+        byte[] refusal = BulkResponse.CreateError(BulkCode.RateLimited, TimeSpan.FromSeconds(1));
         Assert.Equal(BulkFault.None, StateItemsReply.Read(refusal, 4, out reply));
         Assert.Equal((BulkCode.RateLimited, TimeSpan.FromSeconds(1)), (reply!.Code, reply.RetryAfter));
     }

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Codec.Tests.OpStack;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Codec.Tests.Json;
@@ -127,7 +127,7 @@ public class BlockJsonTests
         PayloadResponseReader reader = new(block.Chain);
         ulong number = View(block).BlockNumber;
         Assert.Equal(PayloadFault.UnknownVersion, reader.Read(response, number, out _));
-        Assert.Equal(RulesGapKind.UnknownFork, reader.FindGap(response!, number)?.Kind);
+        Assert.Equal(ChainRulesMismatchKind.UnknownFork, reader.FindRulesMismatch(response!, number)?.Kind);
 
         string? problem = PayloadJson.ReadBlock(json.RootElement, block.Chain, out _, out _);
         Assert.Equal($"{field}: a field of an upgrade that this OpSync does not know. Is there a newer version?", problem);

@@ -105,7 +105,7 @@ public class OddTransactionTests
     {
         ExecutionPayload payload = Block(Convert.FromHexString(hex), out PayloadVersion version, out ChainSpec chain);
         byte[] response = PayloadResponse.Encode(payload.ToSsz(version), version);
-        Assert.Equal(PayloadFault.None, new PayloadResponseReader(chain).Read(response, payload.BlockNumber, out BlockFacts facts));
+        Assert.Equal(PayloadFault.None, new PayloadResponseReader(chain).Read(response, payload.BlockNumber, out BlockInfo facts));
         Assert.Equal(payload.BlockHash, facts.Hash);
     }
 

@@ -24,7 +24,7 @@ public class DevnetChainTests
         foreach ((ulong number, byte[] response) in DevnetChain.Responses())
         {
             Assert.Equal(next++, number);
-            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockInfo facts));
             Assert.Equal(parent, facts.ParentHash);
             parent = facts.Hash;
             forks.Add(DevnetChain.Spec.ForkAt(facts.Timestamp));
@@ -43,7 +43,7 @@ public class DevnetChainTests
         UInt256? expected = null;
         foreach ((ulong number, byte[] response) in DevnetChain.Responses())
         {
-            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockInfo facts));
             Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView view));
             if (expected is { } fee)
                 Assert.True(fee == view.BaseFeePerGas, $"Block {number} has the base fee {view.BaseFeePerGas}, not {fee}.");
@@ -58,7 +58,7 @@ public class DevnetChainTests
         ArrayBufferWriter<byte> buffer = new();
         foreach (((ulong number, byte[] response), JsonObject expected) in DevnetChain.Responses().Zip(DevnetChain.Answers()))
         {
-            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockInfo facts));
             Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView view));
             buffer.ResetWrittenCount();
             Receipt[]? receipts = DevnetReceipts.Of((int)number);
@@ -84,11 +84,11 @@ public class DevnetChainTests
         {
             using JsonDocument json = JsonDocument.Parse(answer.ToJsonString());
             Assert.Null(PayloadJson.ReadUnchecked(json.RootElement, DevnetChain.Spec, out byte[]? wire));
-            Assert.Equal(PayloadFault.None, sent.Read(response, number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, sent.Read(response, number, out BlockInfo facts));
             Assert.Equal(PayloadFault.None, rebuilt.Read(wire!, number, out _));
             Assert.True(sent.Ssz.SequenceEqual(rebuilt.Ssz), $"Block {number} differs.");
             int length = BlockHeaderJson.Read(json.RootElement, DevnetChain.Spec, header);
-            Assert.True(HeaderFacts.TryRead(header.AsSpan(0, length), out HeaderFacts read));
+            Assert.True(HeaderInfo.TryRead(header.AsSpan(0, length), out HeaderInfo read));
             Assert.Equal((facts.Hash, facts.ParentHash, facts.Timestamp), (read.Hash, read.ParentHash, read.Timestamp));
         }
     }
@@ -106,6 +106,6 @@ public class DevnetChainTests
         Assert.Null(PayloadJson.ReadUnchecked(json.RootElement, old, out byte[]? wire));
         PayloadResponseReader reader = new(old);
         Assert.NotEqual(PayloadFault.None, reader.Read(wire!, 310, out _));
-        Assert.NotNull(reader.FindGap(wire!, 310));
+        Assert.NotNull(reader.FindRulesMismatch(wire!, 310));
     }
 }

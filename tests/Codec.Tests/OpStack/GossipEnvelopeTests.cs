@@ -2,6 +2,7 @@ using System.Text.Json;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Snappy;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;

@@ -61,13 +61,13 @@ public class PayloadResponseReaderTests
             if (random.Next(5) == 0) plain = plain[..random.Next(PayloadByNumber.ResponseHeaderSize, plain.Length)];
             byte[] packed = PayloadResponse.Pack(plain);
 
-            PayloadFault fault = ofPacked.Read(packed, 3, out BlockFacts expected);
+            PayloadFault fault = ofPacked.Read(packed, 3, out BlockInfo expected);
 
-            Assert.Equal(fault, ofPlain.Read(plain, 3, out BlockFacts facts, isPlain: true));
+            Assert.Equal(fault, ofPlain.Read(plain, 3, out BlockInfo facts, isPlain: true));
             Assert.Equal(expected, facts);
             Assert.Equal(ofPacked.Header, ofPlain.Header);
             if (fault == PayloadFault.None) Assert.Equal(packed, wire[..ofPlain.WriteWire(wire)]);
-            else Assert.Equal(ofPacked.FindGap(packed, 3), ofPlain.FindGap(plain, 3, isPlain: true));
+            else Assert.Equal(ofPacked.FindRulesMismatch(packed, 3), ofPlain.FindRulesMismatch(plain, 3, isPlain: true));
             if (fault == PayloadFault.None) accepted++;
         }
 
@@ -140,7 +140,7 @@ public class PayloadResponseReaderTests
         ssz[^1] ^= 1;
         byte[] response = PayloadResponse.Encode(ssz, PayloadVersion.V4);
         PayloadResponseReader reader = new(Chain.Spec);
-        Assert.Equal(PayloadFault.WrongHash, reader.Read(response, 3, out BlockFacts facts));
+        Assert.Equal(PayloadFault.WrongHash, reader.Read(response, 3, out BlockInfo facts));
         Assert.Equal(default, facts);
         Assert.Throws<InvalidOperationException>(() => reader.ToWire(response));
     }

@@ -3,6 +3,7 @@ using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Snappy;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Codec.Tests.OpStack;
@@ -55,7 +56,7 @@ public class RealBlockTests
         RealBlock block = RealBlock.Load(name);
         ExecutionPayloadView.Read(block.Ssz, block.Version, out ExecutionPayloadView view);
         Span<byte> rlp = new byte[BlockHeaderView.SizeMax];
-        int written = BlockHeaderView.Of(view, view.Transactions.ComputeRoot()).Write(rlp);
+        int written = BlockHeaderView.From(view, view.Transactions.ComputeRoot()).Write(rlp);
         Assert.Equal(RealBlock.Text(block.Json, "headerRlp"), Hex.Encode(rlp[..written]));
     }
 
@@ -98,7 +99,7 @@ public class RealBlockTests
         Assert.Equal(block.Json.GetProperty("vectors").GetProperty("reqRespVersion").GetByte(), response[1]);
 
         PayloadResponseReader reader = new(block.Chain);
-        Assert.Equal(PayloadFault.None, reader.Read(response, block.Number, out BlockFacts facts));
+        Assert.Equal(PayloadFault.None, reader.Read(response, block.Number, out BlockInfo facts));
         Assert.Equal(block.Hash, facts.Hash);
         Assert.Equal(block.Payload.ParentHash, facts.ParentHash);
         Assert.Equal(block.Number, facts.Number);

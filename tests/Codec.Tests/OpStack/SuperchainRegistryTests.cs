@@ -117,9 +117,9 @@ public class SuperchainRegistryTests
     [Fact]
     public void Networks_that_op_node_has_dropped_are_still_known()
     {
-        Assert.Equal(8, SuperchainRegistry.Names.Count(SuperchainRegistry.HasLeft));
-        Assert.True(SuperchainRegistry.HasLeft("lisk-mainnet"));
-        Assert.False(SuperchainRegistry.HasLeft("base-mainnet"));
+        Assert.Equal(8, SuperchainRegistry.Names.Count(SuperchainRegistry.IsRemovedFromRegistry));
+        Assert.True(SuperchainRegistry.IsRemovedFromRegistry("lisk-mainnet"));
+        Assert.False(SuperchainRegistry.IsRemovedFromRegistry("base-mainnet"));
     }
 
     private static IEnumerable<string> Keys(JsonNode json) => json.AsObject().Select(static p => p.Key).Except(Optional).Order(StringComparer.Ordinal);

@@ -29,7 +29,7 @@ public sealed class TimeDepositTests
         Assert.True(SuperchainRegistry.TryGet(network, out ChainSpec? chain, out _));
         Assert.Equal(milliseconds, chain.TimeOf(number).ToUnixTimeMilliseconds());
         Assert.Equal((ulong)milliseconds / 1_000, chain.TimestampOf(number));
-        Assert.Equal(chain.BlockTimes[^1].FromNumber, chain.FirstOfDenim);
+        Assert.Equal(chain.BlockTimes[^1].FromNumber, chain.FirstDenimBlock);
     }
 
     /// <summary>Source hashes as Base's own software makes them.</summary>

@@ -19,8 +19,8 @@ public sealed class L1FeesTests
     [InlineData(1_000, 21)]
     public void Repeated_bytes_pack_to_a_few(int count, uint length)
     {
-        Assert.Equal(length, FastLz.PackedLength(new byte[count]));
-        Assert.Equal(length, FastLz.PackedLength([.. Enumerable.Repeat((byte)1, count)]));
+        Assert.Equal(length, FastLz.CompressedLength(new byte[count]));
+        Assert.Equal(length, FastLz.CompressedLength([.. Enumerable.Repeat((byte)1, count)]));
     }
 
     [Theory]
@@ -35,7 +35,7 @@ public sealed class L1FeesTests
         WriteWord(call, 7, 7_000_000);
         L1Fees fees = Of(call, fork);
         Assert.Equal(("7", (UInt256)1_000), (fees.Scalar, fees.BaseFee));
-        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.Charge(s_transaction));
+        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.ComputeFee(s_transaction));
     }
 
     [Theory]
@@ -46,7 +46,7 @@ public sealed class L1FeesTests
         L1Fees fees = Of(Packed(0x440a5e20, 164), fork);
         Assert.Equal((null, 2u, 3u, null),
             (fees.Scalar, fees.BaseFeeScalar!.Value, fees.BlobBaseFeeScalar!.Value, fees.DaFootprintScalar));
-        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.Charge(s_transaction));
+        Assert.Equal(((UInt256)fee, (UInt256)gas, 0UL), fees.ComputeFee(s_transaction));
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class L1FeesTests
         L1Fees fees = Of(call, Fork.Jovian);
         Assert.Equal((5u, 6UL, (ushort)400),
             (fees.OperatorFeeScalar!.Value, fees.OperatorFeeConstant!.Value, fees.DaFootprintScalar!.Value));
-        Assert.Equal(40_000UL, fees.Charge(s_transaction).Footprint);
+        Assert.Equal(40_000UL, fees.ComputeFee(s_transaction).Footprint);
     }
 
     private static byte[] Packed(uint selector, int size)
@@ -88,6 +88,6 @@ public sealed class L1FeesTests
             """)));
         PayloadVersion version = chain.VersionAt(1);
         ExecutionPayloadView.Read(payload.ToSsz(version), version, out ExecutionPayloadView view);
-        return L1Fees.Of(view, chain)!;
+        return L1Fees.From(view, chain)!;
     }
 }

@@ -6,7 +6,6 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Codec.Rlp;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Codec.Trie;
 using OpSync.TestKit;
 using Xunit;
@@ -176,7 +175,7 @@ public sealed class ReceiptListTests
         {
             if (DevnetReceipts.Of((int)number) is not { } receipts) continue;
             receipts[^1] = receipts[^1] with { Logs = (byte[])[.. Log(3, 40), .. Log(1, 0)] };
-            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockInfo facts));
             ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload);
             ArrayBufferWriter<byte> buffer = new();
             using (Utf8JsonWriter writer = new(buffer)) ReceiptJson.Write(writer, payload, DevnetChain.Spec, receipts);

@@ -29,7 +29,7 @@ public class SampleChainTests
         Assert.Equal(PayloadFault.None, reader.Read(chain.Genesis.ToWire(), 0, out _));
         foreach (SampleBlock block in chain.Blocks(3))
         {
-            Assert.Equal(PayloadFault.None, reader.Read(block.ToWire(), parent.Number + 1, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(block.ToWire(), parent.Number + 1, out BlockInfo facts));
             Assert.Equal(block.Facts, facts);
             Assert.Equal(parent.Hash, facts.ParentHash);
             Assert.Equal(chain.Spec.TimestampOf(facts.Number), facts.Timestamp);
@@ -109,7 +109,7 @@ public class SampleChainTests
         for (int i = 0; i < main.Length; i++)
         {
             Assert.Equal(i + 1 < 4, main[i].Facts.Hash == fork[i].Facts.Hash);
-            Assert.Equal(PayloadFault.None, reader.Read(fork[i].ToWire(), (ulong)i + 1, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(fork[i].ToWire(), (ulong)i + 1, out BlockInfo facts));
             Assert.Equal(i == 0 ? split.Genesis.Facts.Hash : fork[i - 1].Facts.Hash, facts.ParentHash);
         }
 

@@ -1,6 +1,6 @@
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 using OpSync.Demo.Samples;
 using OpSync.TestKit;
 using Xunit;
@@ -18,11 +18,11 @@ public class SampleStateTests
         SampleState state = new(leaves);
         Assert.InRange(state.Accounts + state.Slots, leaves / 2, leaves);
         Dictionary<Hash32, byte[]> items = [];
-        PieceKey last = default;
-        foreach ((PieceKey key, byte[] bytes) in state.Items())
+        StateItemKey last = default;
+        foreach ((StateItemKey key, byte[] bytes) in state.Items())
         {
             Assert.Equal(Keccak256.Hash(bytes), key.Hash);
-            items[key.Stored] = bytes;
+            items[key.StoreKey] = bytes;
             last = key;
         }
 

@@ -89,7 +89,7 @@ public class SnappyFramingTests
     {
         GuardedBuffer target = new(64);
         Assert.True(Hex.TryDecode(Start + chunks, out byte[]? source));
-        Assert.Equal(fault, SnappyFraming.Decode(source, target.Target, out int written, out FramingFacts facts));
+        Assert.Equal(fault, SnappyFraming.Decode(source, target.Target, out int written, out FramingInfo facts));
         Assert.Equal(content, Hex.Encode(target.Target[..written]));
         Assert.Equal(optional, facts.HasOptionalChunks);
         Assert.True(target.IsIntact);
@@ -172,7 +172,7 @@ public class SnappyFramingTests
     {
         Assert.Equal(SnappyFault.None, SnappyFraming.Measure(stream, int.MaxValue, out int length));
         byte[] content = new byte[length];
-        Assert.Equal(SnappyFault.None, SnappyFraming.Decode(stream, content, out int written, out FramingFacts facts));
+        Assert.Equal(SnappyFault.None, SnappyFraming.Decode(stream, content, out int written, out FramingInfo facts));
         Assert.Equal(length, written);
         Assert.False(facts.HasOptionalChunks);
         return content;

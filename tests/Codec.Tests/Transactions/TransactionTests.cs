@@ -134,7 +134,7 @@ public class TransactionTests
         ArrayBufferWriter<byte> buffer = new();
         Receipt[] receipts = [new Receipt(0x7b, true, 1, default, BaseFee: 20)];
         using (Utf8JsonWriter writer = new(buffer))
-            TransactionJson.Write(writer, raw, new TransactionPlace(default, 1, 2, 9, PayloadVersion.V4, receipts), 0);
+            TransactionJson.Write(writer, raw, new TransactionPosition(default, 1, 2, 9, PayloadVersion.V4, receipts), 0);
         using JsonDocument json = JsonDocument.Parse(buffer.WrittenMemory);
         Assert.Equal("0x17", json.RootElement.GetProperty("gasPrice").GetString());
         Assert.Equal(currency, json.RootElement.TryGetProperty("feeCurrency", out JsonElement named) ? named.GetString() : null);

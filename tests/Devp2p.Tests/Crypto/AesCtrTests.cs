@@ -41,7 +41,7 @@ public class AesCtrTests
         {
             byte[] key = random.NextBytes(keySize), counter = random.NextBytes(16);
             byte[] data = random.NextBytes(length), copy = [.. data];
-            using AesCtr fast = new(key, counter), plain = new(key, counter, isPlain: true);
+            using AesCtr fast = new(key, counter), plain = new(key, counter, disableIntrinsics: true);
             fast.Apply(data);
             plain.Apply(copy);
             Assert.Equal(copy, data);

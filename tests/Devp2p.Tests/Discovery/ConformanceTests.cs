@@ -3,6 +3,7 @@ using OpSync.Codec.Rlp;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Tests.Discovery.Kit;
+using OpSync.PeerKit.Discovery;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Discovery;

@@ -22,7 +22,7 @@ public class DiscoveryServiceTests
         using NodeKey first = NodeKey.Create(), second = NodeKey.Create();
         DiscoveryOptions options = new() { Listen = new(IPAddress.Parse(address), 0), TcpPort = 9222 };
         await using DiscoveryService a = Start(first, options);
-        string text = byEnode ? EnodeUrl.Of(a.Record)!.ToString() : a.Record.ToString();
+        string text = byEnode ? EnodeUrl.From(a.Record)!.ToString() : a.Record.ToString();
         Assert.True(Bootnode.TryParse(text, out Bootnode? bootnode));
         await using DiscoveryService b = Start(second, options with { Bootnodes = [bootnode] });
         b.ChangeRecord(static entries => entries.SetOpStack(10));

@@ -4,6 +4,8 @@ using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Tests.Discovery.Kit;
+using OpSync.PeerKit;
+using OpSync.PeerKit.Discovery;
 using OpSync.TestKit;
 using Xunit;
 
@@ -18,7 +20,7 @@ public class LimitTests
     [Fact]
     public void Host_may_send_a_burst_and_then_its_rate()
     {
-        PacketRates rates = new(perSecond: 10, burst: 20);
+        PacketRateLimiter rates = new(perSecond: 10, burst: 20);
         UdpAddress host = Address("20.0.0.1:1"), samePlace = Address("20.0.0.1:2"), other = Address("20.0.0.2:1");
         Assert.Equal(20, Enumerable.Range(0, 100).Count(n => rates.TryTake(n % 2 == 0 ? host : samePlace, default)));
         Assert.True(rates.TryTake(other, default));
@@ -29,7 +31,7 @@ public class LimitTests
     [Fact]
     public void Recent_map_forgets_what_was_used_longest_ago()
     {
-        RecentMap<int, string> map = new(3);
+        LruMap<int, string> map = new(3);
         Assert.Null(map.Set(1, "a"));
         Assert.Null(map.Set(2, "b"));
         Assert.Null(map.Set(3, "c"));

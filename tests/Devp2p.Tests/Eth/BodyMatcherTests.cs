@@ -3,6 +3,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
 using OpSync.Devp2p.Eth;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -45,10 +46,10 @@ public class BodyMatcherTests
     {
         (ReadOnlyMemory<byte>[] headers, ReadOnlyMemory<byte>[] bodies) = await ReadAllAsync();
         BodyMatcher matcher = new(headers[100..110]);
-        Assert.True(matcher.IsForeign(bodies[7].Span));
+        Assert.True(matcher.IsUnrequested(bodies[7].Span));
         Assert.True(matcher.TryTake(bodies[109].Span, out _, out _));
-        Assert.False(matcher.IsForeign(bodies[100].Span));   // out of turn
-        Assert.False(matcher.IsForeign([0xC1, 0x80]));       // no body that is known here
+        Assert.False(matcher.IsUnrequested(bodies[100].Span));   // out of turn
+        Assert.False(matcher.IsUnrequested([0xC1, 0x80]));       // no body that is known here
     }
 
     [Fact]
@@ -141,14 +142,14 @@ public class BodyMatcherTests
 
     private static async Task<(ReadOnlyMemory<byte>[] Headers, ReadOnlyMemory<byte>[] Bodies)> ReadAllAsync()
     {
-        using EthAnswer headers = new(DevnetBlocks.Last), bodies = new(DevnetBlocks.Last);
+        using EthResponseBuilder headers = new(DevnetBlocks.Last), bodies = new(DevnetBlocks.Last);
         await DevnetFile.Blocks.ReadHeadersAsync(new HeadersQuery(1, null, DevnetBlocks.Last), headers, default);
         Hash32[] hashes = [.. DevnetBlocks.Ids.Skip(1).Select(static id => id.Hash)];
         await DevnetFile.Blocks.ReadBodiesAsync(hashes, bodies, default);
         return (Split(headers), Split(bodies));
     }
 
-    private static ReadOnlyMemory<byte>[] Split(EthAnswer answer)
+    private static ReadOnlyMemory<byte>[] Split(EthResponseBuilder answer)
     {
         byte[] message = answer.Finish(0).ToArray();
         new RlpReader(message).TryReadList(out RlpReader outer);

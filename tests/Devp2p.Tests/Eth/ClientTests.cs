@@ -1,7 +1,8 @@
 using OpSync.Codec.Bulk;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
-using OpSync.Devp2p.Tests.Rlpx;
+using OpSync.PeerKit;
+using OpSync.PeerKit.Rlpx;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;
@@ -33,7 +34,7 @@ public sealed class ClientTests : IAsyncDisposable
         {
             using EthReply reply = await asking[i];
             Assert.Equal(EthOutcome.Ok, reply.Outcome);
-            Assert.True(new HeadersQuery((ulong)i + 1, null, i + 1).TryMatch(reply.Items!, out HeaderFacts[]? headers));
+            Assert.True(new HeadersQuery((ulong)i + 1, null, i + 1).TryMatch(reply.Items!, out HeaderInfo[]? headers));
             Assert.Equal(i + 1, headers.Length);
         }
     }
@@ -151,7 +152,7 @@ public sealed class ClientTests : IAsyncDisposable
 
     private static async Task AnswerAsync(ScriptedPeer script, ulong id, HeadersQuery query)
     {
-        using EthAnswer answer = new(query.Count);
+        using EthResponseBuilder answer = new(query.Count);
         await DevnetFile.Blocks.ReadHeadersAsync(query, answer, Token);
         await script.SendAsync(NodeRig.FirstId + (int)EthMessageId.BlockHeaders, answer.Finish(id));
     }

@@ -4,7 +4,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
-using OpSync.Devp2p.Tests.Rlpx;
+using OpSync.PeerKit.Rlpx;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Eth;

@@ -14,60 +14,60 @@ public class DecisionTests
     [Fact]
     public void Places_for_clients_far_behind_are_not_given_to_others()
     {
-        TakenPlace[] upToDate = [.. Enumerable.Range(1, 3).Select(static i => Place(i))];
-        Assert.Equal(EndCause.NoPlace, PeerPlaces.Judge(Place(9), upToDate, s_options).Refusal);
-        Assert.Equal(default, PeerPlaces.Judge(Place(9, isBehind: true), upToDate, s_options));
-        Assert.Equal(default, PeerPlaces.Judge(Place(9), upToDate[1..], s_options));
+        OccupiedSlot[] upToDate = [.. Enumerable.Range(1, 3).Select(static i => Place(i))];
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), upToDate, s_options).Refusal);
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isBehind: true), upToDate, s_options));
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9), upToDate[1..], s_options));
 
-        TakenPlace[] all = [.. upToDate, Place(4, isBehind: true), Place(5, isBehind: true)];
-        Assert.Equal(EndCause.NoPlace, PeerPlaces.Judge(Place(9, isBehind: true), all, s_options).Refusal);
-        Assert.Equal(default, PeerPlaces.Judge(Place(9, isInbound: false), all, s_options));
+        OccupiedSlot[] all = [.. upToDate, Place(4, isBehind: true), Place(5, isBehind: true)];
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9, isBehind: true), all, s_options).Refusal);
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isInbound: false), all, s_options));
     }
 
     [Fact]
     public void Idlest_peer_gives_way_when_all_places_are_taken()
     {
-        TakenPlace[] taken =
+        OccupiedSlot[] taken =
         [
             Place(1, idle: s_idle), Place(2, idle: 2 * s_idle), Place(3),
             Place(4, isBehind: true, idle: 3 * s_idle), Place(5, isBehind: true),
         ];
-        Assert.Equal(Node(2), PeerPlaces.Judge(Place(9), taken, s_options).Displaced);
-        Assert.Equal(Node(4), PeerPlaces.Judge(Place(9, isBehind: true), taken, s_options).Displaced);
+        Assert.Equal(Node(2), PeerSlotPolicy.Decide(Place(9), taken, s_options).Evicted);
+        Assert.Equal(Node(4), PeerSlotPolicy.Decide(Place(9, isBehind: true), taken, s_options).Evicted);
         taken[1] = Place(2, idle: s_idle - TimeSpan.FromTicks(1));
-        Assert.Equal(Node(1), PeerPlaces.Judge(Place(9), taken, s_options).Displaced);
+        Assert.Equal(Node(1), PeerSlotPolicy.Decide(Place(9), taken, s_options).Evicted);
         taken[0] = Place(1);
-        Assert.Equal(EndCause.NoPlace, PeerPlaces.Judge(Place(9), taken, s_options).Refusal);
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, s_options).Refusal);
     }
 
     [Fact]
     public void Host_that_has_its_share_takes_places_only_from_itself()
     {
         EthNodeOptions options = s_options with { InboundPerHostMax = 2 };
-        TakenPlace[] taken =
+        OccupiedSlot[] taken =
             [Place(1, isBehind: true, host: 7), Place(2, isBehind: true, host: 7), Place(3, idle: s_idle, host: 8)];
-        Assert.Equal(EndCause.NoPlace, PeerPlaces.Judge(Place(9, isBehind: true, host: 7), taken, options).Refusal);
-        Assert.Equal(default, PeerPlaces.Judge(Place(9, host: 8), taken, options));
-        Assert.Equal(default, PeerPlaces.Judge(Place(9, isInbound: false), taken, options));
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9, isBehind: true, host: 7), taken, options).Refusal);
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, host: 8), taken, options));
+        Assert.Equal(default, PeerSlotPolicy.Decide(Place(9, isInbound: false), taken, options));
         taken[1] = taken[1] with { IdleFor = s_idle };
-        Assert.Equal(Node(2), PeerPlaces.Judge(Place(9, isBehind: true, host: 7), taken, options).Displaced);
+        Assert.Equal(Node(2), PeerSlotPolicy.Decide(Place(9, isBehind: true, host: 7), taken, options).Evicted);
     }
 
     [Fact]
     public void Client_that_is_up_to_date_gets_no_place_where_all_others_are_far_behind()
     {
-        TakenPlace[] taken = [.. Enumerable.Range(1, 5).Select(static i => Place(i, isBehind: true, idle: 2 * s_idle))];
-        Assert.Equal(EndCause.NoPlace, PeerPlaces.Judge(Place(9), taken, s_options).Refusal);
+        OccupiedSlot[] taken = [.. Enumerable.Range(1, 5).Select(static i => Place(i, isBehind: true, idle: 2 * s_idle))];
+        Assert.Equal(EndCause.NoPlace, PeerSlotPolicy.Decide(Place(9), taken, s_options).Refusal);
     }
 
     [Fact]
     public void Node_has_one_place() =>
-        Assert.Equal(EndCause.Duplicate, PeerPlaces.Judge(Place(1, isInbound: false), [Place(1)], s_options).Refusal);
+        Assert.Equal(EndCause.Duplicate, PeerSlotPolicy.Decide(Place(1, isInbound: false), [Place(1)], s_options).Refusal);
 
     [Fact]
     public void Full_peer_is_dialled_again_soon_and_then_ever_later()
     {
-        DialNotes notes = new();
+        DialBackoff notes = new();
         ConnectionEnd full = new(EndCause.Disconnected, DisconnectReason.TooManyPeers);
         int[] expected = [35, 70, 140, 280, 560, 1120, 1800, 1800];
         foreach (int seconds in expected)
@@ -77,7 +77,7 @@ public class DecisionTests
         }
 
         notes.Add(Node(1), new ConnectionEnd(EndCause.HungUp), wasPeer: true, s_now);
-        Assert.Equal(new DialNote(Node(1), new ConnectionEnd(EndCause.HungUp), 0, s_now.AddSeconds(35)), notes.Find(Node(1)));
+        Assert.Equal(new DialRecord(Node(1), new ConnectionEnd(EndCause.HungUp), 0, s_now.AddSeconds(35)), notes.Find(Node(1)));
     }
 
     [Theory]
@@ -89,7 +89,7 @@ public class DecisionTests
     [InlineData(EndCause.Disconnected, (DisconnectReason)77, 900)]
     public void Pause_depends_on_what_happened(EndCause cause, DisconnectReason? reason, int seconds)
     {
-        DialNotes notes = new();
+        DialBackoff notes = new();
         for (int i = 0; i < 100; i++) notes.Add(Node(2), new ConnectionEnd(cause, reason), wasPeer: false, s_now);
         Assert.True(notes.Find(Node(2))!.DialAfter <= s_now.AddDays(1));
         notes.Add(Node(1), new ConnectionEnd(cause, reason), wasPeer: false, s_now);
@@ -99,14 +99,14 @@ public class DecisionTests
     [Fact]
     public void Notes_are_bounded()
     {
-        DialNotes notes = new();
-        for (int i = 0; i < DialNotes.CountMax + 10; i++)
+        DialBackoff notes = new();
+        for (int i = 0; i < DialBackoff.CountMax + 10; i++)
         {
             ConnectionEnd end = new(i == 3 ? EndCause.OtherChain : EndCause.HungUp);
             notes.Add(Node(i), end, wasPeer: false, s_now.AddSeconds(i));
         }
 
-        Assert.Equal(DialNotes.CountMax, notes.Count);
+        Assert.Equal(DialBackoff.CountMax, notes.Count);
         Assert.Null(notes.Find(Node(0)));
         Assert.NotNull(notes.Find(Node(3)));
     }
@@ -115,22 +115,22 @@ public class DecisionTests
     public void Peers_hear_of_new_blocks_now_and_then_and_of_lost_ones_at_once()
     {
         EthRange told = new(100, 1_000, Node(1));
-        RangeNews news = new(told, 0);
+        RangeUpdateSchedule news = new(told, 0);
         TimeSpan little = TimeSpan.FromSeconds(1), some = TimeSpan.FromSeconds(10), long_ = TimeSpan.FromMinutes(2);
-        Assert.False(news.ShouldTell(told, TimeSpan.FromDays(1)));
-        Assert.False(news.ShouldTell(told with { Latest = 1_031 }, some));
-        Assert.True(news.ShouldTell(told with { Latest = 1_031 }, long_));
-        Assert.False(news.ShouldTell(told with { Latest = 9_000 }, little));
-        Assert.True(news.ShouldTell(told with { Latest = 1_032 }, some));
-        Assert.True(news.ShouldTell(told with { Latest = 999 }, default));
-        Assert.True(news.ShouldTell(told with { LatestHash = Node(2) }, default));
-        Assert.False(news.ShouldTell(told with { Earliest = 101, Latest = 1_001 }, some));
-        Assert.True(news.ShouldTell(told with { Earliest = 140 }, some));
-        Assert.False(news.ShouldTell(told with { Earliest = 0 }, some));   // more than promised
+        Assert.False(news.ShouldSend(told, TimeSpan.FromDays(1)));
+        Assert.False(news.ShouldSend(told with { Latest = 1_031 }, some));
+        Assert.True(news.ShouldSend(told with { Latest = 1_031 }, long_));
+        Assert.False(news.ShouldSend(told with { Latest = 9_000 }, little));
+        Assert.True(news.ShouldSend(told with { Latest = 1_032 }, some));
+        Assert.True(news.ShouldSend(told with { Latest = 999 }, default));
+        Assert.True(news.ShouldSend(told with { LatestHash = Node(2) }, default));
+        Assert.False(news.ShouldSend(told with { Earliest = 101, Latest = 1_001 }, some));
+        Assert.True(news.ShouldSend(told with { Earliest = 140 }, some));
+        Assert.False(news.ShouldSend(told with { Earliest = 0 }, some));   // more than promised
 
-        news.Told(told with { Latest = 1_032 }, 5);
-        Assert.False(news.ShouldTell(told with { Latest = 1_032 }, long_));
-        Assert.Equal(5, news.ToldAt);
+        news.MarkSent(told with { Latest = 1_032 }, 5);
+        Assert.False(news.ShouldSend(told with { Latest = 1_032 }, long_));
+        Assert.Equal(5, news.SentAt);
     }
 
     [Theory]
@@ -163,7 +163,7 @@ public class DecisionTests
         return new Hash32(id);
     }
 
-    private static TakenPlace Place(
+    private static OccupiedSlot Place(
         int number, bool isInbound = true, bool isBehind = false, TimeSpan idle = default, uint host = 0) =>
         new(Node(number), isInbound, isBehind, idle, host);
 }

@@ -5,6 +5,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -21,7 +22,7 @@ public class FileTests
 
         // What op-geth announced: at genesis, and at block 460.
         Assert.Equal("22e15a71/1797609693", forks.At(0, DevnetFile.Genesis.Timestamp).ToString());
-        HeldBlocks held = DevnetFile.Blocks.Held;
+        ServedBlockRange held = DevnetFile.Blocks.Served;
         Assert.Equal("eae8062c/0", DevnetFile.Genesis.Chain.StatusOf(held).ForkId.ToString());
     }
 
@@ -46,8 +47,8 @@ public class FileTests
     public void Chain_file_gives_the_recorded_chain()
     {
         ChainFile blocks = DevnetFile.Blocks;
-        Assert.Equal(DevnetBlocks.Anchor, new BlockId(blocks.Held.Last, blocks.Held.LastHash).ToString());
-        Assert.Equal(0UL, blocks.Held.First);
+        Assert.Equal(DevnetBlocks.Anchor, new BlockId(blocks.Served.Last, blocks.Served.LastHash).ToString());
+        Assert.Equal(0UL, blocks.Served.First);
     }
 
     /// <summary>Amsterdam adds blockAccessListHash and slotNumber, the fields 21 and 22.</summary>
@@ -67,8 +68,8 @@ public class FileTests
         (fields[0], fields[8], fields[22]) = (genesis.Chain.Forks.Genesis.Bytes.ToArray(), [1], [6]);
         byte[] header = Write([.. fields.SelectMany(static f => WriteString(f))]);
         ChainFile file = ChainFile.Read(Write([.. header, 0xc0, 0xc0, 0xc0]), genesis);
-        Assert.Equal((1UL, Keccak256.Hash(header)), (file.Held.Last, file.Held.LastHash));
-        using EthAnswer answer = new(1);
+        Assert.Equal((1UL, Keccak256.Hash(header)), (file.Served.Last, file.Served.LastHash));
+        using EthResponseBuilder answer = new(1);
         await file.ReadHeadersAsync(new HeadersQuery(1, null, 1), answer, TestContext.Current.CancellationToken);
         Assert.Equal(header, answer.First.ToArray());
 
@@ -93,7 +94,7 @@ public class FileTests
     public void Chain_file_that_is_cut_or_changed_is_refused_in_words()
     {
         byte[] content = DevnetFile.Content;
-        Assert.Equal(0UL, ChainFile.Read(ReadOnlyMemory<byte>.Empty, DevnetFile.Genesis).Held.Last);
+        Assert.Equal(0UL, ChainFile.Read(ReadOnlyMemory<byte>.Empty, DevnetFile.Genesis).Served.Last);
         Assert.Contains("Block 460", Refusal(content.AsMemory(0, content.Length - 1)), StringComparison.Ordinal);
         Assert.Contains("Block 1 ", Refusal(new byte[] { 0x80 }), StringComparison.Ordinal);
         Assert.Contains("Block 1 ", Refusal(new byte[] { 0xc1, 0x80 }), StringComparison.Ordinal);

@@ -116,7 +116,7 @@ public class MessageTests
         byte[] copy = message.ToArray();
         EthItems? items = EthItems.Read(new RlpxMessage(0, copy, copy.Length), 1_000);
         if (items is null || !NumberedList.TryReadId(message, out ulong id)) return false;
-        using EthAnswer answer = new(items.Count);
+        using EthResponseBuilder answer = new(items.Count);
         for (int i = 0; i < items.Count; i++) answer.TryAdd(items[i].Span);
         again = answer.Finish(id).ToArray();
         return true;
@@ -124,7 +124,7 @@ public class MessageTests
 
     private static byte[] Answer(params byte[][] items)
     {
-        using EthAnswer answer = new(items.Length);
+        using EthResponseBuilder answer = new(items.Length);
         foreach (byte[] item in items) Assert.True(answer.TryAdd(item));
         return answer.Finish(0x1234).ToArray();
     }

@@ -4,7 +4,8 @@ using OpSync.Codec.Rlp;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
-using OpSync.Devp2p.Tests.Rlpx;
+using OpSync.PeerKit;
+using OpSync.PeerKit.Rlpx;
 using OpSync.TestKit;
 using Xunit;
 
@@ -44,7 +45,7 @@ internal sealed class NodeRig : IEthObserver, IAsyncDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>What a peer of the chain says that holds all of it.</summary>
-    public static EthStatus Status => DevnetFile.Genesis.Chain.StatusOf(DevnetFile.Blocks.Held);
+    public static EthStatus Status => DevnetFile.Genesis.Chain.StatusOf(DevnetFile.Blocks.Served);
 
     /// <summary>Lets a scripted peer run the handshake.</summary>
     public async Task<(ScriptedPeer Peer, Task<ConnectResult> Accepting)> DialAsync(NodeKey? key = null)

@@ -6,7 +6,8 @@ using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
 using OpSync.Devp2p.Rlpx;
-using OpSync.Devp2p.Tests.Rlpx;
+using OpSync.PeerKit;
+using OpSync.PeerKit.Rlpx;
 using OpSync.TestKit;
 using Xunit;
 
@@ -27,7 +28,7 @@ public class NodeTests
         EthPeer peer = await PairAsync(client, server);
         Assert.Equal(460UL, peer.Range.Latest);
 
-        HeadersQuery query = new(0, DevnetFile.Blocks.Held.LastHash, DevnetBlocks.Last, 0, IsDownwards: true);
+        HeadersQuery query = new(0, DevnetFile.Blocks.Served.LastHash, DevnetBlocks.Last, 0, IsDownwards: true);
         using EthReply headers = await peer.GetHeadersAsync(query, s_timeout, Token);
         Assert.True(query.TryMatch(headers.Items!, out var facts));
         Assert.Equal(1UL, facts[^1].Number);
@@ -120,7 +121,7 @@ public class NodeTests
         await client.Node.DisposeAsync();
         Assert.Equal(new ConnectionEnd(EndCause.Disconnected, DisconnectReason.ClientQuitting), peer.End);
         Assert.Equal([peer, peer.End!], client.Told);
-        Assert.Equal(client.Time.GetUtcNow().AddSeconds(35), client.Node.FindNote(server.Key.PublicKey.Id)!.DialAfter);
+        Assert.Equal(client.Time.GetUtcNow().AddSeconds(35), client.Node.FindDialRecord(server.Key.PublicKey.Id)!.DialAfter);
     }
 
     [Theory]
@@ -269,7 +270,7 @@ public class NodeTests
     public async Task Large_messages_are_taken_only_from_peers_that_were_asked_for_something()
     {
         await using NodeRig rig = new();
-        byte[] large = new byte[EthProtocol.UnaskedSizeMax + 1];
+        byte[] large = new byte[EthProtocol.UnsolicitedSizeMax + 1];
         large[0] = 0xc0;
         (ScriptedPeer asked, EthPeer peer) = await rig.ConnectAsync();
         Task<EthReply> asking = peer.GetHeadersAsync(new HeadersQuery(1, null, 1), s_timeout, Token).AsTask();
@@ -322,7 +323,7 @@ public class NodeTests
         using NodeKey key = NodeKey.Create();
         ConnectResult result = await rig.Node.DialAsync(key.PublicKey, _ => new ValueTask<Stream?>((Stream?)null), Token);
         Assert.Equal(EndCause.Unreachable, result.End!.Cause);
-        Assert.Equal(1, rig.Node.FindNote(key.PublicKey.Id)!.Failures);
+        Assert.Equal(1, rig.Node.FindDialRecord(key.PublicKey.Id)!.Failures);
     }
 
     [Fact]
@@ -401,19 +402,19 @@ public class NodeTests
     {
         public int Looks { get; private set; }
 
-        public HeldBlocks Held
+        public ServedBlockRange Served
         {
             get
             {
                 Looks++;
-                return DevnetFile.Blocks.Held;
+                return DevnetFile.Blocks.Served;
             }
         }
 
-        public ValueTask ReadHeadersAsync(HeadersQuery query, EthAnswer answer, CancellationToken cancellationToken) =>
+        public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken) =>
             throw new IOException("disk");
 
-        public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthAnswer answer, CancellationToken cancellationToken) =>
+        public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken) =>
             throw new IOException("disk");
 
         public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>

@@ -29,7 +29,7 @@ public class ServerRulesTests
         ulong start, int? startHash, int count, ulong skip, bool isDownwards, int expected)
     {
         HeadersQuery query = new(start, startHash is { } number ? WindowBlocks.HashOf(number) : null, count, skip, isDownwards);
-        using EthAnswer? answer = await AnswerAsync(new WindowBlocks(0, DevnetBlocks.Last), query);
+        using EthResponseBuilder? answer = await AnswerAsync(new WindowBlocks(0, DevnetBlocks.Last), query);
         Assert.Equal(expected, answer!.Count);
     }
 
@@ -42,7 +42,7 @@ public class ServerRulesTests
     {
         HeadersQuery query = new(start, startHash is { } number ? WindowBlocks.HashOf(number) : null, count, 0, isDownwards);
         Assert.Null(await AnswerAsync(new WindowBlocks(100, 460), query));
-        using EthAnswer? answer = await AnswerAsync(new WindowBlocks(100, 460), query with { Start = 300, StartHash = null });
+        using EthResponseBuilder? answer = await AnswerAsync(new WindowBlocks(100, 460), query with { Start = 300, StartHash = null });
         Assert.Equal(count, answer!.Count);
     }
 
@@ -50,7 +50,7 @@ public class ServerRulesTests
     [Fact]
     public async Task Single_header_below_what_is_held_is_answered_with_none()
     {
-        using EthAnswer? answer = await AnswerAsync(new WindowBlocks(100, 460), new HeadersQuery(99, null, 1));
+        using EthResponseBuilder? answer = await AnswerAsync(new WindowBlocks(100, 460), new HeadersQuery(99, null, 1));
         Assert.Equal(0, answer!.Count);
     }
 
@@ -61,12 +61,12 @@ public class ServerRulesTests
     {
         WindowBlocks blocks = new(0, 450);
         HeadersQuery query = new(451, isByHash ? WindowBlocks.HashOf(451) : null, 1);
-        Task<EthAnswer?> answering = AnswerAsync(blocks, query).AsTask();
+        Task<EthResponseBuilder?> answering = AnswerAsync(blocks, query).AsTask();
         await StepAsync(3);
         Assert.False(answering.IsCompleted);
         blocks.Last = 451;
         await StepAsync(1);
-        using EthAnswer? answer = await answering;
+        using EthResponseBuilder? answer = await answering;
         Assert.Equal(1, answer!.Count);
     }
 
@@ -74,9 +74,9 @@ public class ServerRulesTests
     public async Task Header_that_does_not_come_is_not_waited_for_any_longer()
     {
         HeadersQuery query = new(0, WindowBlocks.HashOf(451), 1);
-        Task<EthAnswer?> answering = AnswerAsync(new WindowBlocks(0, 450), query).AsTask();
+        Task<EthResponseBuilder?> answering = AnswerAsync(new WindowBlocks(0, 450), query).AsTask();
         await StepAsync(15);
-        using EthAnswer? answer = await answering;
+        using EthResponseBuilder? answer = await answering;
         Assert.Equal(0, answer!.Count);
         Assert.Equal(EthServer.WaitMax, _time.Elapsed);
     }
@@ -106,13 +106,13 @@ public class ServerRulesTests
     [Fact]
     public void Answer_ends_behind_the_body_that_passes_the_limit()
     {
-        using EthAnswer answer = new(EthProtocol.ItemsMax, EthProtocol.AnswerSizeSoft);
+        using EthResponseBuilder answer = new(EthProtocol.ItemsMax, EthProtocol.ResponseSizeSoft);
         byte[] body = new byte[600_000];
         int count = 0;
         while (answer.TryAdd(body)) count++;
         Assert.Equal(3, count);
 
-        using EthAnswer large = new(2, EthProtocol.AnswerSizeSoft);
+        using EthResponseBuilder large = new(2, EthProtocol.ResponseSizeSoft);
         Assert.False(large.TryAdd(new byte[EthProtocol.MessageSizeMax]));   // fits no message
         Assert.True(large.TryAdd(new byte[EthProtocol.MessageSizeMax - 100]));
         Assert.True(large.Finish(ulong.MaxValue).Length <= EthProtocol.MessageSizeMax);
@@ -121,24 +121,24 @@ public class ServerRulesTests
     [Fact]
     public void Answers_get_shorter_while_many_wait_for_their_readers()
     {
-        UnreadAnswers unread = new();
+        ResponseMemoryBudget unread = new();
         int[] shares = [.. Enumerable.Range(0, 100).Select(_ => unread.Take())];
-        Assert.Equal(EthProtocol.AnswerSizeSoft, shares[0]);
+        Assert.Equal(EthProtocol.ResponseSizeSoft, shares[0]);
         Assert.Equal(shares.OrderDescending(), shares);
-        Assert.Equal(UnreadAnswers.ShareMin, shares[^1]);
-        Assert.InRange(shares.Sum(), 0, UnreadAnswers.BytesMax + (shares.Length * UnreadAnswers.ShareMin));
+        Assert.Equal(ResponseMemoryBudget.ShareMin, shares[^1]);
+        Assert.InRange(shares.Sum(), 0, ResponseMemoryBudget.BytesMax + (shares.Length * ResponseMemoryBudget.ShareMin));
 
         Array.ForEach(shares, unread.Return);
-        Assert.Equal(EthProtocol.AnswerSizeSoft, unread.Take());
+        Assert.Equal(EthProtocol.ResponseSizeSoft, unread.Take());
     }
 
-    private ValueTask<EthAnswer?> AnswerAsync(IEthBlocks blocks, HeadersQuery query) =>
+    private ValueTask<EthResponseBuilder?> AnswerAsync(IEthBlocks blocks, HeadersQuery query) =>
         AnswerAsync(blocks, new EthRequest(EthMessageId.BlockHeaders, 1, _time.GetTimestamp(), query, default));
 
     /// <summary>The answer, or null for hanging up.</summary>
-    private async ValueTask<EthAnswer?> AnswerAsync(IEthBlocks blocks, EthRequest request)
+    private async ValueTask<EthResponseBuilder?> AnswerAsync(IEthBlocks blocks, EthRequest request)
     {
-        EthAnswer answer = request.BeginAnswer(EthProtocol.AnswerSizeSoft);
+        EthResponseBuilder answer = request.BeginResponse(EthProtocol.ResponseSizeSoft);
         return await new EthServer(blocks, _time).TryServeAsync(request, answer, Token) ? answer : null;
     }
 
@@ -146,7 +146,7 @@ public class ServerRulesTests
     {
         Hash32[] hashes = [.. numbers.Select(WindowBlocks.HashOf)];
         EthRequest request = new(EthMessageId.BlockBodies, 1, _time.GetTimestamp(), default, hashes);
-        using EthAnswer? answer = await AnswerAsync(blocks, request);
+        using EthResponseBuilder? answer = await AnswerAsync(blocks, request);
         return answer?.Count;
     }
 

@@ -1,6 +1,7 @@
-using OpSync.Model;
 using OpSync.Codec.Primitives;
 using OpSync.Devp2p.Eth;
+using OpSync.Model;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 
 namespace OpSync.Devp2p.Tests.Eth;
@@ -17,31 +18,31 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
     /// <summary>The newest block.</summary>
     public int Last { get => _last; set => _last = value; }
 
-    public HeldBlocks Held
+    public ServedBlockRange Served
     {
         get
         {
             int last = Last;
-            return new HeldBlocks((ulong)First, (ulong)last, s_ids[last].Hash, DevnetFile.Genesis.Timestamp + (2 * (ulong)last));
+            return new ServedBlockRange((ulong)First, (ulong)last, s_ids[last].Hash, DevnetFile.Genesis.Timestamp + (2 * (ulong)last));
         }
     }
 
     public static Hash32 HashOf(int number) => s_ids[number].Hash;
 
-    public async ValueTask ReadHeadersAsync(HeadersQuery query, EthAnswer answer, CancellationToken cancellationToken)
+    public async ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken)
     {
         BlockRange held = new((ulong)First, (ulong)Last);
         if (query.StartHash is { } hash && Find(hash) < 0) return;
         ulong first = query.StartHash is { } start ? (ulong)Find(start) : query.Start;
         while (!answer.IsFull && query.HeightAt(first, answer.Count) is { } number && held.Contains(number))
         {
-            using EthAnswer one = new(1);
+            using EthResponseBuilder one = new(1);
             await DevnetFile.Blocks.ReadHeadersAsync(new HeadersQuery(number, null, 1), one, cancellationToken);
             answer.TryAdd(one.First);
         }
     }
 
-    public async ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthAnswer answer, CancellationToken cancellationToken)
+    public async ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken)
     {
         int count = 0;
         while (count < hashes.Length && Find(hashes.Span[count]) is var number && number >= First && number <= Last) count++;

@@ -1,6 +1,7 @@
 using System.Net;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Records;
+using OpSync.PeerKit;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Records;
@@ -47,10 +48,10 @@ public class EnodeUrlTests
     {
         using NodeKey key = Keys.Create(1);
         NodeRecordBuilder builder = new();
-        Assert.Null(EnodeUrl.Of(builder.Sign(key, 1)));
+        Assert.Null(EnodeUrl.From(builder.Sign(key, 1)));
         Assert.Equal($"enode://{key.PublicKey}@198.51.100.7:2?discport=1",
-            EnodeUrl.Of(builder.SetEndpoint(IPAddress.Parse("198.51.100.7"), 1, 2).Sign(key, 1))!.ToString());
+            EnodeUrl.From(builder.SetEndpoint(IPAddress.Parse("198.51.100.7"), 1, 2).Sign(key, 1))!.ToString());
         Assert.Equal($"enode://{key.PublicKey}@198.51.100.7:0?discport=1",
-            EnodeUrl.Of(builder.SetEndpoint(IPAddress.Parse("198.51.100.7"), 1, null).Sign(key, 1))!.ToString());
+            EnodeUrl.From(builder.SetEndpoint(IPAddress.Parse("198.51.100.7"), 1, null).Sign(key, 1))!.ToString());
     }
 }

@@ -93,7 +93,7 @@ public class ForkListTests
     public void Ids_of_others_are_judged_as_the_eip_says(ulong number, uint hash, ulong next, ForkIdVerdict verdict)
     {
         ForkList petersburg = new(Ethereum.Genesis, 0, [1_150_000, 1_920_000, 2_463_000, 2_675_000, 4_370_000, 7_280_000], []);
-        Assert.Equal(verdict, petersburg.Judge(new ForkId(hash, next), number, 0));
+        Assert.Equal(verdict, petersburg.Validate(new ForkId(hash, next), number, 0));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public class ForkListTests
     {
         ForkList forks = new(default, 0, [], [780, 840]);
         Assert.Equal(780ul, forks.At(1_000, 779).Next);
-        Assert.Equal(ForkIdVerdict.Fits, forks.Judge(forks.At(0, 780), 1_000, 779));
-        Assert.Equal(ForkIdVerdict.Unknown, forks.Judge(forks.At(0, 840) with { Next = 900 }, 1, 900));
+        Assert.Equal(ForkIdVerdict.Fits, forks.Validate(forks.At(0, 780), 1_000, 779));
+        Assert.Equal(ForkIdVerdict.Unknown, forks.Validate(forks.At(0, 840) with { Next = 900 }, 1, 900));
     }
 }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using OpSync.Codec.Rlp;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Records;
+using OpSync.PeerKit;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Records;

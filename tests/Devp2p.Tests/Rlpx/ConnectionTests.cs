@@ -1,5 +1,6 @@
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Rlpx;
+using OpSync.PeerKit.Rlpx;
 using OpSync.TestKit;
 using Xunit;
 

@@ -27,7 +27,7 @@ public sealed class HandshakeTests : IDisposable
     {
         Assert.True(A.TryFinish(Eip8.Bytes("auth"), Eip8.Bytes("ack"), out FrameCodec? dialler));
         using FrameCodec listener = B.Derive(
-            _oneTimeA.PublicKey, Eip8.Hash("nonceA"), Eip8.Bytes("auth"), Eip8.Bytes("ack"), isDialler: false);
+            _oneTimeA.PublicKey, Eip8.Hash("nonceA"), Eip8.Bytes("auth"), Eip8.Bytes("ack"), isInitiator: false);
         using (dialler)
         {
             byte[] hello = [0x80, .. Eip8.Bytes("hello")], ping = [0x02, 0xc0];
@@ -65,7 +65,7 @@ public sealed class HandshakeTests : IDisposable
     [InlineData("authLater")]
     public void Auth_of_any_later_version_is_answered(string name)
     {
-        Assert.True(B.TryAnswer(Eip8.Bytes(name), out NodePublicKey? remote, out byte[]? ack, out FrameCodec? codec));
+        Assert.True(B.TryRespond(Eip8.Bytes(name), out NodePublicKey? remote, out byte[]? ack, out FrameCodec? codec));
         using (codec) Assert.Equal(_a.PublicKey, remote);
         Assert.True(A.TryFinish(Eip8.Bytes(name), ack, out codec));
         codec.Dispose();
@@ -85,7 +85,7 @@ public sealed class HandshakeTests : IDisposable
         byte[] auth = dialler.WriteAuth(_b.PublicKey);
         Assert.True(auth.Length > 307);   // or it could be taken for the old format
         Assert.Equal(auth.Length - HandshakeMessage.HeadSize, BinaryPrimitives.ReadUInt16BigEndian(auth));
-        Assert.True(listener.TryAnswer(auth, out NodePublicKey? remote, out byte[]? ack, out FrameCodec? theirs));
+        Assert.True(listener.TryRespond(auth, out NodePublicKey? remote, out byte[]? ack, out FrameCodec? theirs));
         Assert.Equal(_a.PublicKey, remote);
         Assert.True(ack.Length > 210);
         Assert.True(dialler.TryFinish(auth, ack, out FrameCodec? ours));
@@ -110,12 +110,12 @@ public sealed class HandshakeTests : IDisposable
     public void Truncated_changed_and_misdirected_messages_are_refused()
     {
         byte[] auth = Eip8.Bytes("auth"), ack = Eip8.Bytes("ack");
-        Assert.False(A.TryAnswer(auth, out _, out _, out _));
+        Assert.False(A.TryRespond(auth, out _, out _, out _));
         Assert.False(B.TryFinish(auth, ack, out _));
-        Assert.False(B.TryAnswer(Eip8.Bytes("authOld"), out _, out _, out _));
+        Assert.False(B.TryRespond(Eip8.Bytes("authOld"), out _, out _, out _));
         Assert.False(A.TryFinish(auth, Eip8.Bytes("ackOld"), out _));
         for (int length = HandshakeMessage.HeadSize; length < auth.Length; length++)
-            Assert.False(B.TryAnswer(auth.AsSpan(0, length), out _, out _, out _));
+            Assert.False(B.TryRespond(auth.AsSpan(0, length), out _, out _, out _));
 
         // The tag covers every bit, the size in front included.
         Random random = Seeds.Create(8);

@@ -4,6 +4,7 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OpSync.Codec.OpStack;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 

@@ -5,8 +5,9 @@ using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using OpSync.Cli;
-using OpSync.Cli.Configuration;
+using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
+using OpSync.Hosting.Configuration;
 
 namespace OpSync.EndToEnd.Released;
 
@@ -21,7 +22,7 @@ internal static partial class CommandSurface
 
     /// <summary>Environment variables: one for each setting, and those that the help names.</summary>
     public static IEnumerable<string> Variables() =>
-        SettingTable.All.Select(s => s.Variable).Append(Surroundings.ConfigVariable)
+        SettingTable.All.Select(s => s.Variable).Append(AmbientConfig.ConfigVariable)
             .Concat(Descriptions(Program.CreateRoot()).SelectMany(d => Variable().Matches(d)).Select(m => m.Value));
 
     public static IEnumerable<string> ExitCodes() =>
@@ -35,7 +36,7 @@ internal static partial class CommandSurface
 
     /// <summary>Returns the name under which a type is recorded. Type names are not printed, so they may change.</summary>
     private static string NameOf(Type type) =>
-        type == typeof(StoredBlockJson) ? "BlockJson" : type == typeof(TrialJson) ? "TrialJson" : type.Name;
+        type == typeof(StoredBlockJson) ? "BlockJson" : type == typeof(CheckJson) ? "TrialJson" : type.Name;
 
     private static IEnumerable<string> Of(Command command, string path, IEnumerable<Option> inherited)
     {

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.EndToEnd.Released;

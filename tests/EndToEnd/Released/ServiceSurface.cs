@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using OpSync.Libp2p.Multistream;
 using OpSync.Libp2p.Noise;
 using OpSync.Libp2p.Yamux;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.EndToEnd.Released;

@@ -1,3 +1,4 @@
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.EndToEnd.Released;

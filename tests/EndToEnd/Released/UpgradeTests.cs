@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using OpSync.Cli.Local.Files;
+using OpSync.Cli.Blocks;
 using OpSync.Codec.OpStack;
 using OpSync.Fuzz.Kit;
 using OpSync.Fuzz.Reference;
@@ -72,7 +72,7 @@ internal sealed class ArchiveTarget : FuzzTarget
         {
             ArchiveReader reader = ArchiveReader.Open(new MemoryStream(input), "file", SlowResponse.Chain, _reader);
             while (reader.Read() is { } block) blocks.Add(block);
-            isCut = reader.IsCut;
+            isCut = reader.IsTruncated;
         }
         catch (IOException e)
         {

@@ -20,7 +20,7 @@ internal sealed class BulkReplyTarget : FuzzTarget
     public override byte[] Generate(Random random)
     {
         byte kind = (byte)random.Next(2);
-        if (random.Next(6) == 0) return [kind, .. BulkAnswer.Refuse((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))];
+        if (random.Next(6) == 0) return [kind, .. BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))];
         List<byte> answer = [kind, 0];
         if (kind == 0)
         {
@@ -139,7 +139,7 @@ internal sealed class BulkReplyTarget : FuzzTarget
         FuzzFailure.UnlessEqual(isGood, fault == BulkFault.None, "accepted:");
         FuzzFailure.UnlessEqual(isGood, reply is not null, "reply:");
         if (reply is null) return Verdict.Of(false, 256 | (int)fault << 3 | 5);
-        FuzzFailure.Unless(spans.SequenceEqual(reply.Held.Select(h => (h.First, h.Last))), "spans:");
+        FuzzFailure.Unless(spans.SequenceEqual(reply.Available.Select(h => (h.First, h.Last))), "spans:");
         FuzzFailure.UnlessEqual(BitConverter.ToUInt64(answer, 1) / 1_000.0, reply.BlocksPerSecond, "rate:");
         FuzzFailure.UnlessEqual((BitConverter.ToInt32(answer, 9), BitConverter.ToInt32(answer, 13)), (reply.Burst, reply.HeadersPerBlock), "numbers:");
         return Verdict.Of(true, 256 | 6, spans.Count);

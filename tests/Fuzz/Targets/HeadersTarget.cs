@@ -21,7 +21,7 @@ internal sealed class HeadersTarget : FuzzTarget
     public override byte[] Generate(Random random)
     {
         ulong number = (ulong)random.Next(1 << random.Next(1, 30));
-        if (random.Next(6) == 0) return [.. BitConverter.GetBytes(number), .. BulkAnswer.Refuse((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))];
+        if (random.Next(6) == 0) return [.. BitConverter.GetBytes(number), .. BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))];
 
         List<byte[]> headers = [];
         byte[] parent = random.NextBytes(Hash32.Size);
@@ -66,7 +66,7 @@ internal sealed class HeadersTarget : FuzzTarget
         FuzzFailure.UnlessEqual(Math.Max(0, expected!.Count - 1), reply.Hashes.Length, "count:");
         for (int i = 0; i < reply.Hashes.Length; i++) FuzzFailure.UnlessSame(expected[i], reply.Hashes[i].Bytes, "hash:");
         if (reply.Hashes.Length > 0) FuzzFailure.UnlessSame(expected[^1], reply.BottomParent.Bytes, "parent:");
-        FuzzFailure.Unless(reply.RetryAfter <= BulkAnswer.RetryAfterMax, "retry", reply.RetryAfter.ToString());
+        FuzzFailure.Unless(reply.RetryAfter <= BulkResponse.RetryAfterMax, "retry", reply.RetryAfter.ToString());
         return Verdict.Of(true, 32 + (int)reply.Code, reply.Hashes.Length);
     }
 

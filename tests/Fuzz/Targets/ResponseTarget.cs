@@ -80,7 +80,7 @@ internal sealed class ResponseTarget : FuzzTarget
         ulong number = BinaryPrimitives.ReadUInt64LittleEndian(input);
         byte[] response = input[NumberSize..];
         AllocationBound bound = AllocationBound.Start();
-        PayloadFault fault = _reader.Read(response, number, out BlockFacts facts);
+        PayloadFault fault = _reader.Read(response, number, out BlockInfo facts);
         bound.End(64 * 1024);
         FuzzFailure.Unless(Enum.IsDefined(fault), "unknown verdict:", $"{fault}");
 
@@ -96,7 +96,7 @@ internal sealed class ResponseTarget : FuzzTarget
         FuzzFailure.UnlessSame(e.Hash, facts.Hash.Bytes, "hash:");
         FuzzFailure.UnlessSame(e.Payload.ParentHash, facts.ParentHash.Bytes, "parent:");
         FuzzFailure.UnlessEqual(
-            new BlockFacts(number, facts.Hash, facts.ParentHash, e.Payload.Timestamp, (PayloadVersion)e.Payload.Version, e.Ssz.Length, e.Payload.Transactions.Count),
+            new BlockInfo(number, facts.Hash, facts.ParentHash, e.Payload.Timestamp, (PayloadVersion)e.Payload.Version, e.Ssz.Length, e.Payload.Transactions.Count),
             facts, "facts:");
 
         // What is kept and served says the same, in bytes of our choice.

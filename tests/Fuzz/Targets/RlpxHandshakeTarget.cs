@@ -45,7 +45,7 @@ internal sealed class RlpxHandshakeTarget : FuzzTarget
         Ecies.Encrypt(body, s_ours.PublicKey, message.AsSpan(0, HandshakeMessage.HeadSize));
 
         HandshakeCore core = new(s_ours, s_oneTime, default);
-        bool isAuth = core.TryAnswer(message, out NodePublicKey? remote, out _, out FrameCodec? listener);
+        bool isAuth = core.TryRespond(message, out NodePublicKey? remote, out _, out FrameCodec? listener);
         bool isAck = core.TryFinish([], message, out FrameCodec? dialler);
         listener?.Dispose();
         dialler?.Dispose();

@@ -82,7 +82,7 @@ internal sealed class RollupConfigTarget : FuzzTarget
         FuzzFailure.Unless(AreEqual(chain, again!), "what was written reads differently");
         FuzzFailure.UnlessSame(written, RollupConfig.Write(again!), "written again it differs:");
         CheckTimes(chain, input);
-        if (chain is { DenimTime: { } denim, FirstOfDenim: { } start } && start < ulong.MaxValue)
+        if (chain is { DenimTime: { } denim, FirstDenimBlock: { } start } && start < ulong.MaxValue)
         {
             // Of two blocks in a row only the later one is of Denim.
             FuzzFailure.Unless(chain.TimestampOf(start) >= denim, "first block of Denim:", $"{start}");
@@ -121,7 +121,7 @@ internal sealed class RollupConfigTarget : FuzzTarget
 
     private static bool AreEqual(ChainSpec a, ChainSpec b) =>
         a.ChainId == b.ChainId && a.Genesis == b.Genesis && a.L1Genesis == b.L1Genesis && a.GenesisTime == b.GenesisTime
-        && a.Forks.Equals(b.Forks) && (a.DenimTime, a.FirstOfDenim) == (b.DenimTime, b.FirstOfDenim)
+        && a.Forks.Equals(b.Forks) && (a.DenimTime, a.FirstDenimBlock) == (b.DenimTime, b.FirstDenimBlock)
         && a.BlockTimes.SequenceEqual(b.BlockTimes);
 
     /// <summary>Whether the document is a rollup configuration, by a walk over its tree.</summary>

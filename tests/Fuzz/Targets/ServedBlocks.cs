@@ -62,15 +62,15 @@ internal sealed class ServedBlocks : IBlockStore
         return ValueTask.FromResult<IReadOnlyList<StoredBlock>>(page);
     }
 
-    public ValueTask<IReadOnlyList<Island>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         Demand(rankMin);
-        return ValueTask.FromResult<IReadOnlyList<Island>>([.. Runs.Select(r => new Island(new BlockRange(r.First, r.Last), default, default))]);
+        return ValueTask.FromResult<IReadOnlyList<BlockRun>>([.. Runs.Select(r => new BlockRun(new BlockRange(r.First, r.Last), default, default))]);
     }
 
     public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) => throw new UnreachableException();
 
-    public ValueTask<bool> RepointAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
+    public ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
         throw new UnreachableException();
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken) =>
@@ -84,7 +84,7 @@ internal sealed class ServedBlocks : IBlockStore
 
     public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken) => throw new UnreachableException();
 
-    public ValueTask<StoreRoom> GetRoomAsync(CancellationToken cancellationToken) => throw new UnreachableException();
+    public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => throw new UnreachableException();
 
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) => throw new UnreachableException();
 

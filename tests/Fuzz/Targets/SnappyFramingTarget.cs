@@ -86,7 +86,7 @@ internal sealed class SnappyFramingTarget : FuzzTarget
     {
         Array.Fill(_target, GuardByte);
         AllocationBound bound = AllocationBound.Start();
-        SnappyFault fault = SnappyFraming.Decode(input, _target.AsSpan(0, LengthMax), out int written, out FramingFacts facts);
+        SnappyFault fault = SnappyFraming.Decode(input, _target.AsSpan(0, LengthMax), out int written, out FramingInfo facts);
         SnappyFault measured = SnappyFraming.Measure(input, LengthMax, out int length);
         bound.End(0);
         FuzzFailure.Unless(Enum.IsDefined(fault) && Enum.IsDefined(measured), "unknown verdict:", $"{fault}, {measured}");

@@ -16,7 +16,7 @@ internal sealed class StateReplyTarget : FuzzTarget
     public override byte[] Generate(Random random)
     {
         if (random.Next(6) == 0)
-            return BulkAnswer.Refuse((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)));
+            return BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)));
         List<byte> answer = [0];
         int count = random.Next(1, CountMax + 1);
         for (int i = 0; i < count; i++)
@@ -60,7 +60,7 @@ internal sealed class StateReplyTarget : FuzzTarget
             if (expected[i] is { } bytes) FuzzFailure.UnlessSame(bytes, reply.Items[i], "item:");
         }
 
-        FuzzFailure.Unless(reply.RetryAfter <= BulkAnswer.RetryAfterMax, "retry", reply.RetryAfter.ToString());
+        FuzzFailure.Unless(reply.RetryAfter <= BulkResponse.RetryAfterMax, "retry", reply.RetryAfter.ToString());
         return Verdict.Of(true, 64 | (int)reply.Code << 3 | (int)reply.End, reply.Items.Count);
     }
 

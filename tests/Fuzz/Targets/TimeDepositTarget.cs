@@ -75,7 +75,7 @@ internal sealed class TimeDepositTarget : FuzzTarget
         FuzzFailure.UnlessEqual(PayloadFault.None, fault, "payload:");
 
         AllocationBound bound = AllocationBound.Start();
-        bool isRight = TimeDeposit.IsRight(Chain, in view);
+        bool isRight = TimeDeposit.IsValid(Chain, in view);
         bound.End(0);
 
         int? due = MillisecondsOf((int)number);

@@ -1,5 +1,5 @@
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
 using OpSync.Fuzz.Kit;
 using OpSync.Fuzz.Reference;
 using OpSync.TestKit;

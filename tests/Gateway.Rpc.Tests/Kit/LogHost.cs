@@ -2,8 +2,9 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Gateway.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 using Xunit;
 using Client = OpSync.TestKit.RpcEndpoint;
 
@@ -33,7 +34,7 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     /// <summary>Starts it with some blocks. The gateway calls grains through <paramref name="over"/>, if it is given.</summary>
     public async Task StartAsync(ulong last, RpcLimits? limits = null, Func<IGrainFactory, IGrainFactory>? over = null)
     {
-        BlockEndpoint endpoint = new(Client.Url, AskOrder.Usual, []);
+        BlockEndpoint endpoint = new(Client.Url, PeerPreference.Usual, []);
         Rpc = await RpcHost.StartAsync(
             new GatewaySettings { Chains = [RpcHost.Chain(left.Spec)], RpcLimits = limits ?? new RpcLimits() },
             over: grains => over is null ? _heads.Over(grains) : over(_heads.Over(grains)), endpoint: endpoint);
@@ -55,12 +56,12 @@ internal sealed class LogHost(LoggedChain left, LoggedChain taken, ulong splitAt
     {
         await taken.StoreAsync(Rpc.Directory.Blocks, Token, (int)(splitAt - 1)..(int)last, TrustRank.Caller);
         BlockId[] blocks = [.. taken.Blocks[(int)(splitAt - 1)..(int)last].Select(static b => b.Facts.Id)];
-        Assert.True(await Rpc.Directory.Blocks.RepointAsync(blocks, TrustRank.Configured, Token));
+        Assert.True(await Rpc.Directory.Blocks.SetCanonicalAsync(blocks, TrustRank.Configured, Token));
         _heads.Say(r => r with
         {
             Stored = blocks[^1],
             Reorganisations =
-                [new Reorganisation(++_reorganisations, splitAt, r.Stored!.Value, blocks[^1], DateTimeOffset.UnixEpoch)],
+                [new Reorg(++_reorganisations, splitAt, r.Stored!.Value, blocks[^1], DateTimeOffset.UnixEpoch)],
         });
     }
 

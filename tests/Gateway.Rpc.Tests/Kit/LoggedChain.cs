@@ -26,7 +26,7 @@ internal sealed class LoggedChain
     public ChainSpec Spec { get; }
 
     /// <summary>From block 1 on.</summary>
-    public List<(BlockFacts Facts, byte[] Wire, Receipt[] Receipts)> Blocks { get; } = [];
+    public List<(BlockInfo Facts, byte[] Wire, Receipt[] Receipts)> Blocks { get; } = [];
 
     /// <summary>Makes the chain up to a height; with <paramref name="noLogsAt"/> some heights have none, and from
     /// <paramref name="splitAt"/> on there are other blocks. With <paramref name="milliseconds"/> each block says its time as
@@ -109,7 +109,7 @@ internal sealed class LoggedChain
     private void Add(ExecutionPayload payload, PayloadVersion version, Receipt[] receipts)
     {
         byte[] ssz = payload.ToSsz(version), wire = PayloadResponse.Encode(ssz, version);
-        PayloadFault fault = new PayloadResponseReader(Spec).Read(wire, payload.BlockNumber, out BlockFacts facts);
+        PayloadFault fault = new PayloadResponseReader(Spec).Read(wire, payload.BlockNumber, out BlockInfo facts);
         if (fault != PayloadFault.None) throw new InvalidOperationException($"Block {payload.BlockNumber}: {fault}.");
         Blocks.Add((facts, wire, receipts));
         ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView view);

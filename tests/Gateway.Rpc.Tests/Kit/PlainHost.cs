@@ -1,3 +1,4 @@
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;

@@ -4,6 +4,7 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
+using OpSync.SiloKit;
 
 namespace OpSync.Gateway.Rpc.Tests.Kit;
 
@@ -19,7 +20,7 @@ internal static class Samples
 
     public static ChainSpec Spec { get; } = new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small }).Spec;
 
-    public static BlockFacts Facts(ulong number, bool wrong = false) => (wrong ? Wrong : Right)[number].Facts;
+    public static BlockInfo Facts(ulong number, bool wrong = false) => (wrong ? Wrong : Right)[number].Facts;
 
     /// <summary>The parameters of admin_postUnsafePayload.</summary>
     public static string Post(ulong number, bool wrong = false)

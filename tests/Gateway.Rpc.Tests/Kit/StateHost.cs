@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Accounts;
+using OpSync.Codec.StateTrie;
+using OpSync.SiloKit;
+using OpSync.Sync.StateSync;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -23,7 +24,7 @@ public sealed class StateHost : IAsyncLifetime
         Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, token), out ChainSpec? chain, out _));
         Host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(chain)] });
         byte[] wire = DevnetDump.Payload;
-        Assert.Equal(PayloadFault.None, new PayloadResponseReader(chain).Read(wire, DevnetBlocks.Last, out BlockFacts facts));
+        Assert.Equal(PayloadFault.None, new PayloadResponseReader(chain).Read(wire, DevnetBlocks.Last, out BlockInfo facts));
         StoredBlock block = new(facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, wire);
         await Host.Directory.Blocks.AppendAsync([new AppendItem(block, TrustRank.Configured)], token);
         Hash32 root = Hash32.Parse((string)JsonNode.Parse(DevnetDump.Text.Split('\n')[0])!["root"]!);

@@ -5,7 +5,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Storing;
 using OpSync.Demo.Samples;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Storage;
 using OpSync.Storage.GrainStorage;
 using OpSync.Sync.Heads;
@@ -20,7 +20,7 @@ public sealed class HeadGrainTests
 {
     private static readonly SampleSequencer Sequencer = new(TestChain.Id);
 
-    private static readonly WorldOptions Signed = new() { Following = new ChainFollowing { Signer = Sequencer.Address } };
+    private static readonly WorldOptions Signed = new() { Following = new FollowOptions { Signer = Sequencer.Address } };
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -42,7 +42,7 @@ public sealed class HeadGrainTests
     {
         await using World world = await World.StartAsync(
             new WorldOptions { Following = Signed.Following with { IsNetworkSigner = true } });
-        await Heads(world).SignerRead(new SignerNews($"{Sequencer.Address}"));
+        await Heads(world).ReportSigner(new SignerUpdate($"{Sequencer.Address}"));
         Assert.Equal("L1", (await Heads(world).GetReport()).SignerFrom);
     }
 
@@ -74,7 +74,7 @@ public sealed class HeadGrainTests
 
         await UntilStoredAsync(world, TestChain.Fork.IdAt(395));
         await World.UntilAsync(async () => !(await world.Chain.GetReport()).OpenRangeIds.Any(), "Former ranges stay open.");
-        Island whole = Assert.Single(await world.Store.GetIslandsAsync(new BlockRange(250, 395), TrustRank.Signed, Token));
+        BlockRun whole = Assert.Single(await world.Store.GetIslandsAsync(new BlockRange(250, 395), TrustRank.Signed, Token));
         Assert.Equal(TestChain.Fork.HashAt(395), whole.LastHash);
     }
 
@@ -102,12 +102,12 @@ public sealed class HeadGrainTests
     /// <summary>Gossip brings a signed block: it is stored, and its head grain is told.</summary>
     private static async Task HearAsync(World world, TestChain chain, ulong number)
     {
-        BlockFacts facts = chain[number];
+        BlockInfo facts = chain[number];
         StoredBlock block = new(
             number, facts.Hash, facts.ParentHash, facts.Timestamp, chain.WireAt(number), new byte[BlockSignature.Size]);
         AppendResult result = Assert.Single(await world.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
         L2BlockRef heard = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
-        await Heads(world).Heard(new HeardBlocks([new HeardBlock(heard, true, result.Conflict is null)], 1, "silo"));
+        await Heads(world).ReportGossip(new GossipedBlocks([new GossipedBlock(heard, true, result.Conflict is null)], 1, "silo"));
     }
 
     private static Task UntilStoredAsync(World world, BlockId head) => UntilAsync(world, r => r.Stored == head);

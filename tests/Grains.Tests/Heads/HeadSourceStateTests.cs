@@ -21,14 +21,14 @@ public sealed class HeadSourceStateTests
         SourceEndpoint[] endpoints = [.. Enumerable.Range(1, 2).Select(
             static i => new SourceEndpoint(new Uri($"http://source-{i}.example/"), null, []))];
         FakeTime time = new(DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value - 1));
-        HeadSourceState sources = new(new ChainFollowing { Sources = endpoints }, time, Networks.OpMainnet.ChainId);
+        HeadSourceState sources = new(new FollowOptions { Sources = endpoints }, time, Networks.OpMainnet.ChainId);
         if (hasInterop) time.Advance(TimeSpan.FromSeconds(1));   // Lagoon begins while the service runs
         Tell(endpoints[0], SourceKind.Supernode, 1);
         Tell(endpoints[1], SourceKind.OpNode, 2);
-        Assert.Equal(Block(hasInterop ? 1 : 2), sources.Agree(static _ => Block(2).Id.Hash).Safe);
+        Assert.Equal(Block(hasInterop ? 1 : 2), sources.ComputeQuorum(static _ => Block(2).Id.Hash).Safe);
 
-        void Tell(SourceEndpoint source, SourceKind kind, byte branch) => sources.Take(
-            new SourceNews(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5, Kind: kind));
+        void Tell(SourceEndpoint source, SourceKind kind, byte branch) => sources.Apply(
+            new SourceUpdate(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5, Kind: kind));
     }
 
     [Theory]
@@ -36,8 +36,8 @@ public sealed class HeadSourceStateTests
     [InlineData(SourceKind.OpNode, null)]   // a guess
     public void Source_that_a_gateway_names_stays_one_that_follows_a_supernode(SourceKind offered, SourceKind? expected)
     {
-        HeadSourceState sources = new(new ChainFollowing(), new FakeTime());
-        sources.Offer(new SourceOffer("http://source.example/", offered, [], IsFoundOut: true));
+        HeadSourceState sources = new(new FollowOptions(), new FakeTime());
+        sources.Offer(new GatewaySourceConfig("http://source.example/", offered, [], IsKindInferred: true));
         Assert.Equal(expected, Assert.Single(sources.Offered).Kind);
     }
 
@@ -45,12 +45,12 @@ public sealed class HeadSourceStateTests
     public void Two_names_of_one_source_do_not_outvote_another_one()
     {
         SourceEndpoint first = new(new Uri("http://source-1.example/"), null, []);
-        SourceEndpoint twin = first with { Url = new Uri("http://source-2.example/"), Voice = first.Key };
+        SourceEndpoint twin = first with { Url = new Uri("http://source-2.example/"), DuplicateOf = first.Key };
         SourceEndpoint other = first with { Url = new Uri("http://source-3.example/") };
-        HeadSourceState sources = new(new ChainFollowing { Sources = [first, twin, other] }, new FakeTime());
+        HeadSourceState sources = new(new FollowOptions { Sources = [first, twin, other] }, new FakeTime());
         foreach ((SourceEndpoint source, int branch) in ((SourceEndpoint, int)[])[(first, 1), (twin, 1), (other, 2)])
-            sources.Take(new SourceNews(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5));
-        Assert.Equal(Block(2), sources.Agree(static _ => Block(2).Id.Hash).Safe);   // the sequencer decides
+            sources.Apply(new SourceUpdate(Block(branch), Block(branch), null, null, Source: source.Key, L1: 5));
+        Assert.Equal(Block(2), sources.ComputeQuorum(static _ => Block(2).Id.Hash).Safe);   // the sequencer decides
     }
 
     private static L2BlockRef Block(int branch) =>

@@ -1,5 +1,5 @@
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Hosting;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Hosting;

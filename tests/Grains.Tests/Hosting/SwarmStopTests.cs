@@ -1,17 +1,17 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Heads;
 using OpSync.Silo.Hosting;
+using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
 using OpSync.Silo.Peers;
-using OpSync.Silo.Watching;
-using OpSync.Sync.Asking;
+using OpSync.SiloKit;
+using OpSync.Sync.Fetching;
 using OpSync.TestKit;
 using Xunit;
 
@@ -65,25 +65,25 @@ public sealed class SwarmStopTests
         SiloSettings settings = new() { Chains = [], State = null!, Identity = identity };
         ChainRegistry chains = new([]);
         AccessList access = new(time);
-        Exclusions exclusions = new(access);
+        SwarmBlocklist exclusions = new(access);
         ByteBudget budget = new(64 << 20);
         IOptions<PeerLinkOptions> options = Options.Create(new PeerLinkOptions());
-        FetchReports reports = new(SilentGrains.Create(), time, NullLogger<FetchReports>.Instance);
+        FetchReporter reports = new(SilentGrains.Create(), time, NullLogger<FetchReporter>.Instance);
         Verifier verifier = new(
-            chains, null!, null!, reports, new VerifierFigures(), new SignerDirectory(),
+            chains, null!, null!, reports, new VerifierStats(), new SignerDirectory(),
             NullLogger<Verifier>.Instance);
-        Asker asker = new(chains, budget, verifier, reports, options, time, NullLogger<Asker>.Instance);
+        PeerRequestSender asker = new(chains, budget, verifier, reports, options, time, NullLogger<PeerRequestSender>.Instance);
         PeerLinks links = new(
-            holder, chains, [], null!, exclusions, new PeerEpochs(), new OwnPeers(), asker, reports, options, time,
+            holder, chains, [], null!, exclusions, new PeerEpochs(), new ClusterPeerIds(), asker, reports, options, time,
             NullLogger<PeerLinks>.Instance);
-        ClusterAccess clusterAccess = new(
-            null!, exclusions, links, new SiloSelf(settings, holder), time, NullLogger<ClusterAccess>.Instance);
+        BlocklistSync clusterAccess = new(
+            null!, exclusions, links, new LocalPeerInfo(settings, holder), time, NullLogger<BlocklistSync>.Instance);
         BlockGossip gossip = new(
-            settings, chains, new SignerDirectory(), null!, budget, null!, new NewestBlocks(), new SwarmNews(), new SignedBlocks(
-                links, null!, new SignerDirectory()), new MachineClock(time), time, NullLogger<BlockGossip>.Instance);
+            settings, chains, new SignerDirectory(), null!, budget, null!, new RecentPayloadCache(), new SwarmEventDispatcher(), new SignedBlockFetcher(
+                links, null!, new SignerDirectory()), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
-            settings, holder, access, clusterAccess, links, asker, verifier, reports, budget, null!, chains, new SwarmNews(),
+            settings, holder, access, clusterAccess, links, asker, verifier, reports, budget, null!, chains, new SwarmEventDispatcher(),
             gossip, nodes, new PeerFinder(settings, chains, nodes, null!, time, NullLogger<PeerFinder>.Instance), null!, null!, time, NullLogger<SwarmService>.Instance);
     }
 }

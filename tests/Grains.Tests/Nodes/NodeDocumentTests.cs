@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Grains.Nodes;
-using OpSync.Grains.Storing;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;

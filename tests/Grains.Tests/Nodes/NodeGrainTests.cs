@@ -5,10 +5,11 @@ using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Nodes;
-using OpSync.Storage;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.SimulationKit.Nodes;
+using OpSync.Storage;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Nodes;
 using OpSync.Sync.Storing;
@@ -47,7 +48,7 @@ public sealed class NodeGrainTests
     {
         await using World world = await StartAsync(300);
         await TellAsync(world, 300, 200, 100);
-        await world.Grains.GetHeads(TestChain.Id).SourceTold(new SourceNews(null, null, null, null));
+        await world.Grains.GetHeads(TestChain.Id).ReportSourceHeads(new SourceUpdate(null, null, null, null));
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         await FeedAsync(world, engine, "http");
         await World.UntilAsync(() => Task.FromResult(engine.Model.Finalized is not null), () => $"{engine.Model.Head}");
@@ -141,7 +142,7 @@ public sealed class NodeGrainTests
         Assert.Equal(0, report.LateSeconds);
 
         // Nobody knows for a while what is safe: it stays where it is.
-        await world.Grains.GetHeads(TestChain.Id).SourceTold(new SourceNews(null, null, null, null, "It does not answer."));
+        await world.Grains.GetHeads(TestChain.Id).ReportSourceHeads(new SourceUpdate(null, null, null, null, "It does not answer."));
         await node.Poke();
         Assert.Equal(first, engine.Head);
 
@@ -195,7 +196,7 @@ public sealed class NodeGrainTests
         await using World world = await StartAsync(100, options: new WorldOptions
         {
             Time = time,
-            Following = new ChainFollowing { Depth = ChainFollowing.All },
+            Following = new FollowOptions { Depth = FollowOptions.All },
         });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = await FeedAsync(world, engine, "http");
@@ -295,7 +296,7 @@ public sealed class NodeGrainTests
     [Fact]
     public async Task Client_that_calls_a_block_invalid_stops_alone_and_the_chain_hears_of_it()
     {
-        Claims claims = new();
+        NodeReportRecorder claims = new();
         await using World world = await StartAsync(300, claims);
         await using ScriptedEngine good = new(TestChain.Right.Spec), bad = new(TestChain.Right.Spec);
         bad.Model.Bad.Add(TestChain.Right.HashAt(250));
@@ -305,12 +306,12 @@ public sealed class NodeGrainTests
             async () => (await stopped.GetReport())?.State == NodeState.Stopped
                 && HasAll(await node.GetReport()),
             "One of them is not where it should be.");
-        ClientStanding[] all = claims.All;
+        ClientHeadUpdate[] all = claims.All;
         Assert.Equal(
             ("Geth", "127.0.0.1", TestChain.Right.IdAt(250)),
-            all.Where(static c => c is { Node: "bad", Refused: not null }).Select(
-                static c => (c.Client, c.Machine, c.Refused!.Value)).Distinct().Single());
-        Assert.Contains(all, static c => c is { Node: "good", Refused: null, Executed: not null, IsWitness: false });
+            all.Where(static c => c is { Node: "bad", Rejected: not null }).Select(
+                static c => (c.Client, c.Machine, c.Rejected!.Value)).Distinct().Single());
+        Assert.Contains(all, static c => c is { Node: "good", Rejected: null, Executed: not null, IsWitness: false });
 
         // It still shows that the block is right.
         await node.Pause(true);
@@ -348,11 +349,11 @@ public sealed class NodeGrainTests
     {
         int told = 0;
         ShiftedTime time = new();
-        WorldOptions options = new() { Following = new ChainFollowing { Depth = ChainFollowing.All } };
+        WorldOptions options = new() { Following = new FollowOptions { Depth = FollowOptions.All } };
         await using World old = await StartAsync(300, options: options with
         {
             Time = time,
-            Services = services => services.AddSingleton<INodeLinks>(s => StandIn.Over<INodeLinks>(
+            Services = services => services.AddSingleton<INodeLinks>(s => StubProxy.Over<INodeLinks>(
                 ActivatorUtilities.CreateInstance<NodeLinks>(s),
                 (method, _) => method.Name == nameof(INodeLinks.DoAsync) && Interlocked.Increment(ref told) < 0 ? method : null)),
         });
@@ -403,12 +404,12 @@ public sealed class NodeGrainTests
         Assert.Equal(TestChain.Id, (await node.GetReport())!.ChainId);
     }
 
-    private static async Task<World> StartAsync(int last, Claims? claims = null, WorldOptions? options = null)
+    private static async Task<World> StartAsync(int last, NodeReportRecorder? claims = null, WorldOptions? options = null)
     {
         World world = await World.StartAsync(options ?? new WorldOptions
         {
-            Following = new ChainFollowing { Depth = ChainFollowing.All },
-            Services = services => services.AddSingleton<IIncomingGrainCallFilter>(claims ?? new Claims()),
+            Following = new FollowOptions { Depth = FollowOptions.All },
+            Services = services => services.AddSingleton<IIncomingGrainCallFilter>(claims ?? new NodeReportRecorder()),
         });
         await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, (ulong)last, TrustRank.Signed), Token);
         return world;
@@ -418,7 +419,7 @@ public sealed class NodeGrainTests
     private static Task HearAsync(World world, ScriptedEngine engine, StoredBlock block) => World.UntilAsync(
         () =>
         {
-            world.Service<NewestBlocks>().Hear(TestChain.Right.Spec, block);
+            world.Service<RecentPayloadCache>().OnSignedBlock(TestChain.Right.Spec, block);
             return Task.FromResult(engine.Model.Find(block.Hash) is not null);
         },
         () => $"{engine.Model.Head}");
@@ -428,8 +429,8 @@ public sealed class NodeGrainTests
         TestChain of = chain ?? TestChain.Right;
         L2BlockRef Ref(ulong n) => new(of.IdAt(n), of[n].ParentHash, of[n].Timestamp, null, 0);
         IHeadGrain heads = world.Grains.GetHeads(TestChain.Id);
-        await heads.OfferSource(new SourceOffer("http://127.0.0.1:1", SourceKind.OpNode, []));
-        await heads.SourceTold(new SourceNews(Ref(tip), Ref(safe), Ref(finalized), null));
+        await heads.OfferSource(new GatewaySourceConfig("http://127.0.0.1:1", SourceKind.OpNode, []));
+        await heads.ReportSourceHeads(new SourceUpdate(Ref(tip), Ref(safe), Ref(finalized), null));
     }
 
     private static async Task<INodeGrain> FeedAsync(

@@ -1,12 +1,12 @@
 using OpSync.Codec.Json;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Nodes;
 using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Nodes;
 
-/// <summary>The link of a silo makes the last check of <see cref="NodeSteps"/>, against the real store.</summary>
+/// <summary>The link of a silo makes the last check of <see cref="NodeStepExecutor"/>, against the real store.</summary>
 public sealed class NodeLinksTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -24,10 +24,10 @@ public sealed class NodeLinksTests
         NodeStep.Choose sound = new(right.IdAt(30), right.IdAt(20), right.IdAt(10));
         INodeLinks links = world.Service<INodeLinks>();
 
-        Assert.IsType<NodeReply.Outdated>(await links.DoAsync(node, sound with { Finalized = right.IdAt(11) }, Token));
+        Assert.IsType<NodeStepResult.Outdated>(await links.DoAsync(node, sound with { Finalized = right.IdAt(11) }, Token));
         Assert.Equal(0, engine.Orders);
 
-        Assert.IsType<NodeReply.Chosen>(await links.DoAsync(node, sound, Token));
+        Assert.IsType<NodeStepResult.Chosen>(await links.DoAsync(node, sound, Token));
         Assert.Equal(1, engine.Orders);
     }
 }

@@ -1,8 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 using Orleans.TestingHost;
 using Xunit;
 

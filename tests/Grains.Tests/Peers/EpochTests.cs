@@ -1,6 +1,6 @@
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Fetching;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
 using Xunit;
@@ -51,21 +51,21 @@ public sealed class EpochTests
         PeerEpochs epochs = new();
         PeerKey peer = new("peer"), other = new("other");
 
-        Assert.True(epochs.Hear(peer, 2));
-        Assert.False(epochs.Hear(peer, 1));
-        Assert.True(epochs.Hear(peer, 2));
-        Assert.True(epochs.Hear(other, 1));
-        Assert.True(epochs.Hear(peer, 3));
-        Assert.Equal((3L, 1L, 0L), (epochs.Of(peer), epochs.Of(other), epochs.Of(new PeerKey("unknown"))));
+        Assert.True(epochs.Observe(peer, 2));
+        Assert.False(epochs.Observe(peer, 1));
+        Assert.True(epochs.Observe(peer, 2));
+        Assert.True(epochs.Observe(other, 1));
+        Assert.True(epochs.Observe(peer, 3));
+        Assert.Equal((3L, 1L, 0L), (epochs.Get(peer), epochs.Get(other), epochs.Get(new PeerKey("unknown"))));
     }
 
     [Fact]
     public void Epochs_are_remembered_of_a_bounded_number_of_peers()
     {
         PeerEpochs epochs = new();
-        for (int i = 0; i <= PeerEpochs.PeersMax; i++) epochs.Hear(new PeerKey($"{i}"), 5);
+        for (int i = 0; i <= PeerEpochs.PeersMax; i++) epochs.Observe(new PeerKey($"{i}"), 5);
 
-        Assert.Equal((0L, 5L, 5L), (epochs.Of(new PeerKey("0")), epochs.Of(new PeerKey("1")), epochs.Of(new PeerKey($"{PeerEpochs.PeersMax}"))));
+        Assert.Equal((0L, 5L, 5L), (epochs.Get(new PeerKey("0")), epochs.Get(new PeerKey("1")), epochs.Get(new PeerKey($"{PeerEpochs.PeersMax}"))));
     }
 
     private static Task UntilAskedAsync(World world, int count) =>

@@ -11,7 +11,6 @@ using OpSync.Contracts.Ranges;
 using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Transport;
@@ -19,6 +18,7 @@ using OpSync.Silo.Chains;
 using OpSync.Silo.Hosting;
 using OpSync.Silo.Peers;
 using OpSync.Silo.Serving;
+using OpSync.SiloKit;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -63,7 +63,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             // Each second header is of another chain.
             for (int i = 0; i < query.Count && query.HeightAt(query.Start, i) is { } number; i++)
             {
-                using EthAnswer one = new(1);
+                using EthResponseBuilder one = new(1);
                 await (i % 2 == 0 ? _truth : _untruth).ReadHeadersAsync(new HeadersQuery(number, null, 1), one, token);
                 if (one.Count == 0 || !answer.TryAdd(one.First)) return;
             }
@@ -88,7 +88,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         IChainGrain chain = grains.GetChain(TestChain.Id);
         ExecutionClient[] liars = [unlinked, otherChain, otherBodies], unlucky = [forgetful, silent, leaving];
         foreach (ExecutionClient client in (ExecutionClient[])[.. liars, .. unlucky]) await AddAsync(client);
-        RangePosted posted = await chain.PostRange(
+        RangePostResult posted = await chain.PostRange(
             new RangePost(1, Last, TestChain.Right.IdAt(Last), TrustRank.Finalized, null, 0));
         await Task.WhenAll([.. liars.Select(static c => c.Asked), .. unlucky.Select(static c => c.Asked)]).WaitAsync(Token);
         await AddAsync(honest);
@@ -122,14 +122,14 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     [Fact]
     public async Task Block_of_a_later_upgrade_is_told_as_such_and_charged_to_nobody()
     {
-        using EthAnswer last = new(1);
+        using EthResponseBuilder last = new(1);
         await _truth.ReadHeadersAsync(new HeadersQuery(Last, null, 1), last, Token);
         byte[] newest = WithLaterFields(last.First);
         await using ExecutionClient client = Client(headers: async (query, answer, token) =>
         {
             for (int i = 0; i < query.Count && query.HeightAt(query.Start, i) is { } number; i++)
             {
-                using EthAnswer one = new(1);
+                using EthResponseBuilder one = new(1);
                 await _truth.ReadHeadersAsync(new HeadersQuery(number, null, 1), one, token);
                 if (one.Count == 0 || !answer.TryAdd(number == Last ? newest : one.First)) return;
             }
@@ -139,7 +139,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
         IChainGrain chain = grains.GetChain(TestChain.Id);
         await chain.AddPeer(client.Id, [client.Url], configured: true);
-        RangePosted posted = await chain.PostRange(
+        RangePostResult posted = await chain.PostRange(
             new RangePost(1, Last, new BlockId(Last, Keccak256.Hash(newest)), TrustRank.Configured, null, 0));
 
         string why = "";
@@ -190,7 +190,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         Assert.Empty(nodes.Members[0].Node.Peers);
 
         Assert.Null(await nodes.DialAsync(nodes.Members[0], url.PublicKey, [address], Token));
-        Assert.InRange(nodes.RestOf(address), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(35));
+        Assert.InRange(nodes.CooldownOf(address), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(35));
         Assert.Equal(0, client.Refused);
     }
 
@@ -200,7 +200,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     {
         await using ExecutionClient client = Client();
         Assert.True(EnodeUrl.TryParse(client.Url, out EnodeUrl? url));
-        using DeafPort deaf = new("127.0.0.2", url.TcpPort);
+        using BlackholePort deaf = new("127.0.0.2", url.TcpPort);
         FakeTime time = new();
         ChainRegistry chains = new([new(TestChain.Right.Spec, _right.Blocks)]);
         await using ExecutionNetwork nodes = new(
@@ -209,7 +209,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         IPEndPoint[] addresses = await nodes.ResolveAsync(new EnodeUrl(url.PublicKey, "client.test", url.TcpPort, 0), Token);
 
         Task<ConnectResult?> dial = nodes.DialAsync(nodes.Members[0], url.PublicKey, addresses, Token).AsTask();
-        time.Advance(TcpRace.NextAfter);
+        time.Advance(TcpRace.AttemptDelay);
         Assert.NotNull((await dial.WaitAsync(TestTime.Max, Token))?.Peer);
         Assert.Null(await nodes.DialAsync(nodes.Members[0], url.PublicKey, addresses, Token));
         Assert.Equal(0, client.Refused);
@@ -241,7 +241,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
             Listen = new IPEndPoint(IPAddress.Loopback, 0),
             TcpPort = url.TcpPort,
         };
-        NodeRecordBuilder entries = new NodeRecordBuilder().SetForkId(forks.At(_truth.Held.Last, _truth.Held.LastTimestamp));
+        NodeRecordBuilder entries = new NodeRecordBuilder().SetForkId(forks.At(_truth.Served.Last, _truth.Served.LastTimestamp));
         await using DiscoveryService discovery = DiscoveryService.Start(
             client.Key, entries, options, static r => r.ForkId is not null, TimeProvider.System, NullLogger.Instance);
 
@@ -260,7 +260,7 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
         await World.UntilAsync(
             async () => (await grains.GetChain(TestChain.Id).GetReport()).PeerIds.Contains(client.Id), "It was not found.");
         NodeRecord ours = await discovery.Found.ReadAsync(Token).AsTask().WaitAsync(TestTime.Max, Token);
-        Assert.Equal(host.Services.GetRequiredService<SiloAddresses>().Enode, EnodeUrl.Of(ours)!.ToString().Split('?')[0]);
+        Assert.Equal(host.Services.GetRequiredService<SiloAddresses>().Enode, EnodeUrl.From(ours)!.ToString().Split('?')[0]);
         await host.StopAsync(Token);
     }
 
@@ -274,8 +274,8 @@ public sealed class ExecutionSourceTests : IAsyncLifetime
     }
 
     private ExecutionClient Client(
-        Func<HeadersQuery, EthAnswer, CancellationToken, ValueTask>? headers = null,
-        Func<ReadOnlyMemory<Hash32>, EthAnswer, CancellationToken, ValueTask>? bodies = null) =>
+        Func<HeadersQuery, EthResponseBuilder, CancellationToken, ValueTask>? headers = null,
+        Func<ReadOnlyMemory<Hash32>, EthResponseBuilder, CancellationToken, ValueTask>? bodies = null) =>
         new(TestChain.Right.Spec, _truth) { Headers = headers, Bodies = bodies };
 
     private IHost Build() => Build(new SiloSettings

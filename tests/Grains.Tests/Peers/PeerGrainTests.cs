@@ -1,8 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Hosting;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
 using Xunit;
@@ -17,7 +17,7 @@ public sealed class PeerGrainTests
     {
         await using World world = await World.StartAsync();
         await world.AddAsync(ScriptedPeer.Honest("liar"), ScriptedPeer.Honest("friend"));
-        for (ulong number = 1; number <= 3; number++) await world.Peer("liar").Charge(PeerMessages.Lie(number));
+        for (ulong number = 1; number <= 3; number++) await world.Peer("liar").ReportHashMismatch(PeerMessages.Lie(number));
         await UntilBannedAsync(world, "liar");
         int before = world.Crowd.Links.Length;
 
@@ -57,7 +57,7 @@ public sealed class PeerGrainTests
         await world.AddAsync(peer);
 
         // An answer that took a little time, by which it is judged from then on.
-        await world.Peer("peer").Report(new OutcomeBatch([new FetchEnd(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
+        await world.Peer("peer").Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
         string range = await world.PostAsync(6, 8);
         await World.UntilAsync(() => Task.FromResult(world.Crowd.Log.Length == 3), "Not everything was asked.");
         await AdvanceUntilAsync(time, TimeSpan.FromMilliseconds(100), () => Task.FromResult(peer.Open == 0), "Nothing timed out.");
@@ -90,7 +90,7 @@ public sealed class PeerGrainTests
         foreach (IServiceProvider silo in world.Silos.Services)
         {
             SiloSettings settings = silo.GetRequiredService<SiloSettings>();
-            settings.Take(settings with { Peers = new PeerPolicyOptions { Rate = 7, LearnsRate = false } });
+            settings.Reload(settings with { Peers = new PeerPolicyOptions { Rate = 7, LearnsRate = false } });
         }
 
         await World.UntilAsync(async () => (await world.Peer("peer").GetReport()).Rate == 7, "The peer keeps its former rate.");

@@ -1,7 +1,7 @@
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
-using OpSync.Silo.Asking;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Storing;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
@@ -25,9 +25,9 @@ public sealed class DecidedBlockTests
         Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
 
         await world.AssertHoldsAsync(First, Last);
-        VerifierFigures figures = world.Service<VerifierFigures>();
+        VerifierStats figures = world.Service<VerifierStats>();
         Assert.Equal((1, (long)Last - 1), (figures.Quarantined, figures.Decided));   // the anchor's own block has no header above it
-        Assert.Equal((long)Last, world.Service<StoreWriterFigures>().Blocks);
+        Assert.Equal((long)Last, world.Service<StoreWriterStats>().Blocks);
         await world.BudgetReturnsAsync();
     }
 
@@ -39,7 +39,7 @@ public sealed class DecidedBlockTests
         Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(First, Last))).State);
 
         await world.AssertHoldsAsync(First, Last);
-        VerifierFigures figures = world.Service<VerifierFigures>();
+        VerifierStats figures = world.Service<VerifierStats>();
         Assert.Equal(((long)Last, 0), (figures.Quarantined, figures.Decided));
         await world.BudgetReturnsAsync();
     }
@@ -57,7 +57,7 @@ public sealed class DecidedBlockTests
         await world.IntroduceAsync(ScriptedPeer.Following("liar", TestChain.Wrong));   // who rests as soon as he is asked
 
         await World.UntilAsync(async () => (await world.Peer("liar").GetReport()).Rejected > 0, "The liar was not charged.");
-        Assert.Equal((0, 0), (world.Service<VerifierFigures>().Decided, world.Service<StoreWriterFigures>().Blocks));
+        Assert.Equal((0, 0), (world.Service<VerifierStats>().Decided, world.Service<StoreWriterStats>().Blocks));
         await world.BudgetReturnsAsync();
     }
 

@@ -1,6 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Ranges;
 using OpSync.TestKit;
 using Xunit;

@@ -48,7 +48,7 @@ public sealed class RangePostRulesTests
         IEnumerable<ChainDocument.OpenRange> open = Enumerable.Repeat(new ChainDocument.OpenRange(), ordered)
             .Concat(Enumerable.Repeat(new ChainDocument.OpenRange { Wish = "node" }, own));
 
-        Assert.Equal(refusal, RangePostRules.CheckRoom(Post(1, 9, 9) with { Wish = wish }, open));
+        Assert.Equal(refusal, RangePostRules.CheckCapacity(Post(1, 9, 9) with { Purpose = wish }, open));
     }
 
     private static RangePost Post(ulong first, ulong last, ulong anchor) =>

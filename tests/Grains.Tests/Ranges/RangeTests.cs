@@ -3,7 +3,7 @@ using Npgsql;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Storage;
 using Xunit;
 
@@ -56,7 +56,7 @@ public sealed class RangeTests
     public async Task Range_bears_answers_that_come_before_it_waits_for_them()
     {
         await using World world = await World.StartAsync(new WorldOptions { Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(new NoPeers()) });
-        foreach (string peer in (string[])["p-1", "p-2", "p-3"]) await world.Chain.PeerChanged(new PeerNotice(peer, true, 16));
+        foreach (string peer in (string[])["p-1", "p-2", "p-3"]) await world.Chain.PeerChanged(new PeerAvailabilityUpdate(peer, true, 16));
 
         string range = await world.PostAsync(First, Last);
 

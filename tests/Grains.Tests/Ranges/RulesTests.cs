@@ -2,7 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Demo.Samples;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;

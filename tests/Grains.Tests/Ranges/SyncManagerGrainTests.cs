@@ -1,6 +1,6 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -11,7 +11,7 @@ namespace OpSync.Grains.Tests.Ranges;
 /// <summary>A chain that is made complete up to one trusted block.</summary>
 public sealed class SyncManagerGrainTests
 {
-    private static readonly WorldOptions Followed = new() { Following = new ChainFollowing() };
+    private static readonly WorldOptions Followed = new() { Following = new FollowOptions() };
 
     [Fact]
     public async Task Near_target_comes_by_hash_and_becomes_the_head_with_all_its_ancestors()

@@ -1,5 +1,9 @@
 using System.Globalization;
 using System.Reflection;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.StateTrie;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Tests.Rules;
 
@@ -17,18 +21,28 @@ internal static class ContractRecord
     private static readonly Dictionary<Type, string> Successors = new()
     {
         [typeof(Anchor)] = "opsync.anchor",
-        [typeof(AskItem)] = "opsync.fetch-item",
+        [typeof(BlockRequest)] = "opsync.fetch-item",
         [typeof(BlockRange)] = "opsync.span",
-        [typeof(Contradiction)] = "opsync.contradiction",
+        [typeof(HashConflict)] = "opsync.contradiction",
         [typeof(FetchOutcome)] = "FetchVerdict",
         [typeof(FetchReply)] = "opsync.reply",
-        [typeof(Island)] = "opsync.island",
-        [typeof(PeerOffer)] = "opsync.peer-offer",
-        [typeof(PeerShare)] = "opsync.peer-share",
+        [typeof(BlockRun)] = "opsync.island",
+        [typeof(AvailablePeer)] = "opsync.peer-offer",
+        [typeof(PeerContribution)] = "opsync.peer-share",
         [typeof(RangeKey)] = "opsync.range-tag",
         [typeof(RefusalReason)] = "FetchRefusal",
         [typeof(StoreAck)] = "opsync.ack",
         [typeof(TrustRank)] = "Byte",
+
+        // Types without an alias, recorded under their first names. Only their values are sent.
+        [typeof(PeerPreference)] = "AskOrder",
+        [typeof(StateItemKey)] = "PieceKey",
+        [typeof(BlockPostOutcome)] = "PostVerdict",
+        [typeof(Reorg)] = "Reorganisation",
+        [typeof(ChainRulesMismatch)] = "RulesGap",
+        [typeof(Severity)] = "TroubleLevel",
+        [typeof(RollingRestartStage)] = "TurnStage",
+        [typeof(HealthState)] = "VerdictState",
     };
 
     /// <summary>The facts of an application's types, sorted.</summary>

@@ -3,13 +3,13 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using OpSync.Grains.Accounts;
+using OpSync.Grains.Documents;
 using OpSync.Grains.Heads;
+using OpSync.Grains.Monitoring;
 using OpSync.Grains.Nodes;
 using OpSync.Grains.Peers;
 using OpSync.Grains.Ranges;
-using OpSync.Grains.Storing;
-using OpSync.Grains.Watching;
+using OpSync.Grains.StateSync;
 using OpSync.Libp2p.Identity;
 using OpSync.TestKit;
 using Xunit;
@@ -27,7 +27,7 @@ public sealed class StoredKeysTests
         [typeof(ClusterDocument)] = "cluster",
         [typeof(HeadDocument)] = "heads",
         [typeof(HistoryDocument)] = "history",
-        [typeof(NodeBookDocument)] = "nodebook",
+        [typeof(NodeRegistryDocument)] = "nodebook",
         [typeof(NodeDocument)] = "node",
         [typeof(PairDocument)] = "pair",
         [typeof(PeerDocument)] = "peer",
@@ -35,8 +35,8 @@ public sealed class StoredKeysTests
         [typeof(SealedDocument)] = "sealed",
         [typeof(StatesDocument)] = "states",
         [typeof(TargetsDocument)] = "targets",
-        [typeof(TurnDocument)] = "turn",
-        [typeof(WatchDocument)] = "watch",
+        [typeof(FleetDocument)] = "turn",
+        [typeof(HealthMonitorDocument)] = "watch",
     };
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class StoredKeysTests
         Assert.All(File.ReadLines(file).Select(static l => l.Split(' ', 4)), line =>
         {
             (string grain, string state) = ($"{line[0]}/{line[1]}", line[2]);
-            Assert.True(box.TryOpen(grain, Encoding.UTF8.GetBytes(line[3]), out byte[]? json), $"Cannot decrypt {grain}.");
+            Assert.True(box.TryDecrypt(grain, Encoding.UTF8.GetBytes(line[3]), out byte[]? json), $"Cannot decrypt {grain}.");
             JsonTypeInfo type = StateJson.Default.GetTypeInfo(s_roots.Single(r => r.Value == state).Key)!;
 
             JsonNode? written = JsonSerializer.SerializeToNode(JsonSerializer.Deserialize(json, type), type);

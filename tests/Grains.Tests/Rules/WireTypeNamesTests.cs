@@ -1,5 +1,5 @@
 using System.Reflection;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Rules;
@@ -16,7 +16,7 @@ public sealed class WireTypeNamesTests
     ];
 
     /// <summary>Exceptions that are caught before any grain call returns.</summary>
-    private static readonly Type[] s_caughtLocally = [typeof(NoRoomException)];
+    private static readonly Type[] s_caughtLocally = [typeof(MemoryBudgetExceededException)];
 
     [Fact]
     public Task Unaliased_result_types_and_exceptions_keep_their_full_names()

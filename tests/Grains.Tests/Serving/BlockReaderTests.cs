@@ -1,6 +1,6 @@
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Serving;
@@ -60,7 +60,7 @@ public sealed class BlockReaderTests
         int asked = world.Crowd.Log.Length;
 
         Assert.Empty(await ReadAsync(world, Query(41, 60)));
-        Assert.Empty((await world.Reader.GetIslands(new BlockRange(1, 100))).Islands);
+        Assert.Empty((await world.Reader.GetRuns(new BlockRange(1, 100))).Runs);
         Assert.NotNull(await world.Reader.GetByHash(TestChain.Right.HashAt(50)));
 
         await world.EndAsync(await world.PostAsync(41, 60));
@@ -74,10 +74,10 @@ public sealed class BlockReaderTests
         await using World world = await FilledAsync(1, 20);
         await world.EndAsync(await world.PostAsync(41, 60));
 
-        IslandList list = await world.Reader.GetIslands(new BlockRange(11, 50));
+        BlockRunList list = await world.Reader.GetRuns(new BlockRange(11, 50));
 
-        Assert.Equal([Island(11, 20), Island(41, 50)], list.Islands);
-        Assert.Empty((await world.Reader.GetIslands(new BlockRange(21, 40))).Islands);
+        Assert.Equal([Island(11, 20), Island(41, 50)], list.Runs);
+        Assert.Empty((await world.Reader.GetRuns(new BlockRange(21, 40))).Runs);
     }
 
     private static async Task<World> FilledAsync(ulong first, ulong last, TrustRank rank = TrustRank.Configured)
@@ -103,6 +103,6 @@ public sealed class BlockReaderTests
 
     private static ulong[] Numbers(int first, int last) => [.. Enumerable.Range(first, last - first + 1).Select(n => (ulong)n)];
 
-    private static Island Island(ulong first, ulong last) =>
+    private static BlockRun Island(ulong first, ulong last) =>
         new(new BlockRange(first, last), TestChain.Right.HashAt(last), TestChain.Right[first].ParentHash);
 }

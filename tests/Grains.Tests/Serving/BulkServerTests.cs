@@ -1,17 +1,18 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
-using OpSync.Contracts.Asking;
-using OpSync.Grains.Tests.Kit;
+using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Libp2p.Swarms;
-using OpSync.Silo.Asking;
 using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
 using OpSync.Silo.Serving;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.Storage;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -178,8 +179,8 @@ public sealed class BulkServerTests : IAsyncLifetime
     [Fact]
     public async Task Payloads_of_absent_heights_and_spans_upside_down_are_refused()
     {
-        Assert.Equal(BulkAnswer.Refuse(BulkCode.NotFound), await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(450, 460, 9))));
-        Assert.Equal(BulkAnswer.Refuse(BulkCode.InvalidRequest), await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(460, 450, 9))));
+        Assert.Equal(BulkResponse.CreateError(BulkCode.NotFound), await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(450, 460, 9))));
+        Assert.Equal(BulkResponse.CreateError(BulkCode.InvalidRequest), await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(460, 450, 9))));
     }
 
     [Fact]
@@ -188,7 +189,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         byte[] answer = await AskAsync(BulkProtocols.Status(s_chain), [0]);
 
         Assert.Equal(BulkFault.None, StatusReply.Read(answer, out _, out StatusReply? status));
-        Assert.Equal([new HeldSpan(100, 400), new HeldSpan(500, 600)], status!.Held);
+        Assert.Equal([new AvailableSpan(100, 400), new AvailableSpan(500, 600)], status!.Available);
         Assert.Equal((20.0, 40, 32), (status.BlocksPerSecond, status.Burst, status.HeadersPerBlock));
     }
 
@@ -197,7 +198,7 @@ public sealed class BulkServerTests : IAsyncLifetime
     {
         AncestorsReply whole = await AncestorsAsync(new AncestorsRequest(TestChain.Right.HashAt(400), 20, int.MaxValue));
         Assert.Equal((BulkCode.Success, BulkEnd.Complete), (whole.Code, whole.End));
-        Assert.All(whole.Blocks, static (block, i) => Assert.Equal(TestChain.Right.IdAt(400 - (ulong)i), block.Facts.Id));
+        Assert.All(whole.Blocks, static (block, i) => Assert.Equal(TestChain.Right.IdAt(400 - (ulong)i), block.Info.Id));
         Assert.Equal(20, whole.Blocks.Count);
         Assert.Equal(TestChain.Right.WireAt(400), whole.Blocks[0].Wire);
 
@@ -217,10 +218,10 @@ public sealed class BulkServerTests : IAsyncLifetime
         List<long> whileReading = [];
         ServeProtocol protocol = null!;
         bool fails = false;
-        IBlockStore store = StandIn.Over<IBlockStore>(_directory.Blocks, (method, _) =>
+        IBlockStore store = StubProxy.Over<IBlockStore>(_directory.Blocks, (method, _) =>
         {
             if (method.Name != nameof(IBlockStore.ReadAsync)) return null;
-            whileReading.Add(protocol.AnswerBytes);
+            whileReading.Add(protocol.ResponseBytes);
             return fails ? throw new IOException("The disk had a bad moment.") : null;
         });
         protocol = new ServeProtocol(new ChainRegistry([new ServedChain(TestChain.Right.Spec, store)]), Options.Create(new ServeOptions()), TimeProvider.System);
@@ -237,7 +238,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((byte)BulkCode.Failed, (await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)))[0]);
 
         Assert.Equal(Enumerable.Repeat((long)new BulkOptions().PageBytes, 3), whileReading);
-        await World.UntilAsync(() => Task.FromResult(protocol.AnswerBytes == 0), () => $"{protocol.AnswerBytes} bytes are still accounted.");
+        await World.UntilAsync(() => Task.FromResult(protocol.ResponseBytes == 0), () => $"{protocol.ResponseBytes} bytes are still accounted.");
         protocol.Dispose();
     }
 
@@ -248,8 +249,8 @@ public sealed class BulkServerTests : IAsyncLifetime
         ServedChain chain = new(TestChain.Right.Spec, _directory.Blocks);
         foreach (ulong? number in (ulong?[])[null, 600])
         {
-            Answer answer = await DeafLinks.AskAsync(
-                _client!, _serverIdentity.Id, chain, new AncestorsQuestion(TestChain.Right.HashAt(600), number, 1));
+            PeerResponse answer = await DeafLinks.AskAsync(
+                _client!, _serverIdentity.Id, chain, new GetAncestorsRequest(TestChain.Right.HashAt(600), number, 1));
 
             Assert.Equal(FetchOutcome.Good, answer.Outcome);
             Assert.Equal(TestChain.Right.IdAt(600), Assert.Single(Assert.IsType<CheckedBlock[]>(answer.Value)).Id);
@@ -261,18 +262,18 @@ public sealed class BulkServerTests : IAsyncLifetime
     {
         await RestartAsync(new ServeOptions());
         ServedChain chain = new(TestChain.Right.Spec, _directory.Blocks);
-        Answer newest = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new NewestQuestion());
+        PeerResponse newest = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new GetHighestBlockRequest());
         Assert.Equal((FetchOutcome.Good, 600UL), (newest.Outcome, newest.Value));
 
         foreach (ulong number in (ulong[])[102, 103])
         {
-            Answer signed = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new SignedQuestion(number));
+            PeerResponse signed = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new GetSignedBlockRequest(number));
             CheckedBlock block = Assert.IsType<CheckedBlock>(signed.Value);
             Assert.Equal((TestChain.Right.IdAt(number), number == 102), (block.Id, block.Signature is not null));
             Assert.Equal(TestChain.Right.WireAt(number), block.Wire);
         }
 
-        Answer none = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new SignedQuestion(450));
+        PeerResponse none = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new GetSignedBlockRequest(450));
         Assert.Equal((FetchOutcome.NotFound, null), (none.Outcome, none.Value));
     }
 
@@ -283,7 +284,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         {
             ForNext = accounted,
         };
-        return SpanAnswer.OfSeveralAsync(
+        return Libp2pSpanReader.ReadSpanAsync(
             _client!, _serverIdentity.Id, chain, new PayloadsRequest(395, 410, int.MaxValue), room, new ExchangeLimits(),
             NullLogger.Instance, Token);
     }

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Serving;
+using OpSync.SiloKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -58,7 +58,7 @@ public sealed class ServeLeasesTests : IAsyncLifetime
         Assert.Equal((16, TimeSpan.Zero), await a.TakeUpToAsync(_peer, 20, Token));
         Assert.Equal((0, TimeSpan.FromMilliseconds(125)), await a.TakeUpToAsync(_peer, 1, Token));
 
-        a.GiveBack(_peer, 3);
+        a.Refund(_peer, 3);
 
         Assert.Equal((3, TimeSpan.Zero), await a.TakeUpToAsync(_peer, 3, Token));
     }

@@ -2,11 +2,11 @@ using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Rlp;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Devp2p.Eth;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Serving;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.Storage;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
@@ -89,7 +89,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     public async Task Answer_is_of_one_chain_if_it_is_reorganised_between_two_reads(int skip, bool isDown, int readsBefore)
     {
         int reads = 0;
-        StoredEthBlocks blocks = Open(TestChain.Right.Spec, inner => StandIn.Over(
+        StoredEthBlocks blocks = Open(TestChain.Right.Spec, inner => StubProxy.Over(
             inner, (method, args) => method.Name == nameof(IBlockStore.ReadHeadersAsync) ? ReadAsync(inner, args) : null));
         await AddAsync(TestChain.Right, 280, 320);
         await AddAsync(TestChain.Fork, 300, 320);
@@ -105,7 +105,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
             if (++reads == readsBefore)
             {
                 BlockId[] fork = [.. Enumerable.Range(300, 21).Select(static n => TestChain.Fork.IdAt((ulong)n))];
-                Assert.True(await inner.RepointAsync(fork, TrustRank.Signed, Token));
+                Assert.True(await inner.SetCanonicalAsync(fork, TrustRank.Signed, Token));
             }
 
             return await inner.ReadHeadersAsync((ulong)args[0]!, (TrustRank)args[1]!, Math.Min((int)args[2]!, 8), Token);
@@ -131,7 +131,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
 
         await AddAsync(TestChain.Fork, 300, 304);
         BlockId[] fork = [.. Enumerable.Range(300, 5).Select(static n => TestChain.Fork.IdAt((ulong)n))];
-        Assert.True(await Store.RepointAsync(fork, TrustRank.Signed, Token));
+        Assert.True(await Store.SetCanonicalAsync(fork, TrustRank.Signed, Token));
         await UntilHeldAsync(280, TestChain.Fork.IdAt(304));
         await Store.LowerRankAsync(new BlockRange(302, 304), TrustRank.None, Token);
         await UntilHeldAsync(280, TestChain.Fork.IdAt(301));
@@ -142,10 +142,10 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
             () =>
             {
                 _time.Advance(TimeSpan.FromMilliseconds(100));
-                HeldBlocks held = blocks.Held;
+                ServedBlockRange held = blocks.Served;
                 return Task.FromResult((held.First, held.Last, held.LastHash) == (first, last.Number, last.Hash));
             },
-            () => $"{blocks.Held}, not {first} to {last}");
+            () => $"{blocks.Served}, not {first} to {last}");
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
     private static async Task AssertWholeAsync(StoredEthBlocks blocks, BlockId[] expected)
     {
         Hash32[] hashes = [.. expected.Select(static b => b.Hash)];
-        using EthAnswer answer = new(hashes.Length);
+        using EthResponseBuilder answer = new(hashes.Length);
         await blocks.ReadHeadersAsync(new HeadersQuery(expected[0].Number, null, hashes.Length), answer, Token);
         List<ReadOnlyMemory<byte>> headers = ItemsOf(answer);
         Assert.Equal(hashes, headers.Select(HashOf));
@@ -190,25 +190,25 @@ public sealed class StoredEthBlocksTests : IAsyncDisposable
 
     private static async Task<Hash32[]> HashesAsync(StoredEthBlocks blocks, HeadersQuery query)
     {
-        using EthAnswer answer = new(query.Count);
+        using EthResponseBuilder answer = new(query.Count);
         await blocks.ReadHeadersAsync(query, answer, Token);
         return [.. ItemsOf(answer).Select(HashOf)];
     }
 
     private static async Task<List<ReadOnlyMemory<byte>>> BodiesAsync(StoredEthBlocks blocks, Hash32[] hashes)
     {
-        using EthAnswer answer = new(hashes.Length);
+        using EthResponseBuilder answer = new(hashes.Length);
         await blocks.ReadBodiesAsync(hashes, answer, Token);
         return ItemsOf(answer);
     }
 
     private static Hash32 HashOf(ReadOnlyMemory<byte> header)
     {
-        Assert.True(HeaderFacts.TryRead(header.Span, out HeaderFacts facts));
+        Assert.True(HeaderInfo.TryRead(header.Span, out HeaderInfo facts));
         return facts.Hash;
     }
 
-    private static List<ReadOnlyMemory<byte>> ItemsOf(EthAnswer answer)
+    private static List<ReadOnlyMemory<byte>> ItemsOf(EthResponseBuilder answer)
     {
         byte[] message = answer.Finish(1).ToArray();
         RlpReader reader = new(message);

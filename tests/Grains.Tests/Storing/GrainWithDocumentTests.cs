@@ -1,9 +1,10 @@
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
 using OpSync.Grains.Nodes;
-using OpSync.Grains.Storing;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using Orleans.Storage;
 using Xunit;
 
@@ -83,7 +84,7 @@ public sealed class GrainWithDocumentTests
             ServiceDescriptor known = services.Last(
                 static d => d.ServiceType == typeof(IGrainStorage) && GrainStorageNames.OpSync.Equals(d.ServiceKey));
             IGrainStorage storage = (IGrainStorage)known.KeyedImplementationInstance!;
-            services.AddKeyedSingleton(GrainStorageNames.OpSync, StandIn.Over(storage, (method, args) =>
+            services.AddKeyedSingleton(GrainStorageNames.OpSync, StubProxy.Over(storage, (method, args) =>
                 method.Name == nameof(IGrainStorage.WriteStateAsync) && args[0] is "writer" ? WriteAsync(method, args) : null));
 
             async Task WriteAsync(MethodInfo method, object?[] args)
@@ -120,7 +121,7 @@ internal interface IWriterGrain : IGrainWithStringKey
 internal sealed class WriterGrain(
     [PersistentState("writer", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     TimeProvider time, GrainWithDocumentTests.Script script)
-    : GrainWithDocument<NodeBookDocument>(state, new Epoch(time)), IWriterGrain
+    : GrainWithDocument<NodeRegistryDocument>(state, new FencingEpoch(time)), IWriterGrain
 {
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {

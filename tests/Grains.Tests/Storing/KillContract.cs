@@ -1,6 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
 using OpSync.TestKit;
 using Xunit;
@@ -29,7 +29,7 @@ public abstract class KillContract
         ShiftedTime time = new();
         await using World world = await StartAsync(new WorldOptions { Time = time });
         await world.AddAsync(ScriptedPeer.Honest("liar"));
-        for (ulong number = 1; number <= 3; number++) await world.Peer("liar").Charge(PeerMessages.Lie(number));
+        for (ulong number = 1; number <= 3; number++) await world.Peer("liar").ReportHashMismatch(PeerMessages.Lie(number));
         PeerReport before = await world.Peer("liar").GetReport();
         Assert.NotNull(before.BannedUntil);
 
@@ -58,7 +58,7 @@ public abstract class KillContract
         Random random = Seeds.Create(round);
         await using World world = await StartAsync(new WorldOptions { Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
         ScriptedPeer[] peers = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"), ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))];
-        Tap tap = new(300);   // enough for the first kill, which must not come after the end
+        ResponseGate tap = new(300);   // enough for the first kill, which must not come after the end
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
         await world.AddAsync(peers);
         string range = await world.PostAsync(First, Last);
@@ -78,7 +78,7 @@ public abstract class KillContract
             HashSet<ulong> durable = [];
             await world.StartSiloAsync(async found =>
             {
-                foreach (Island island in await found.GetIslandsAsync(new BlockRange(First, Last), TrustRank.Configured, Token))
+                foreach (BlockRun island in await found.GetIslandsAsync(new BlockRange(First, Last), TrustRank.Configured, Token))
                 {
                     for (ulong number = island.Range.First; number <= island.Range.Last; number++) durable.Add(number);
                 }

@@ -1,4 +1,4 @@
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 
 namespace OpSync.Grains.Tests.Storing;
 

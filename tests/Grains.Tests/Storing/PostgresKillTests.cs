@@ -1,4 +1,4 @@
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;

@@ -1,5 +1,5 @@
 using OpSync.Contracts.Ranges;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;
@@ -29,7 +29,7 @@ public sealed class PostgresOutageTests
         };
         await using World world = await World.StartAsync(new WorldOptions { Postgres = postgres });
         ScriptedPeer[] peers = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2")];
-        Tap tap = new(100);
+        ResponseGate tap = new(100);
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
         await world.AddAsync(peers);
         string range = await world.PostAsync(First, Last);

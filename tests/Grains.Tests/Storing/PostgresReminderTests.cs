@@ -1,5 +1,5 @@
 using Npgsql;
-using OpSync.Grains.Tests.Kit;
+using OpSync.SiloKit;
 using OpSync.Storage.Postgres;
 using OpSync.TestKit;
 using Xunit;

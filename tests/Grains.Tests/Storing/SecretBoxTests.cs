@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using OpSync.Grains.Storing;
+using OpSync.Grains.Documents;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
@@ -14,20 +14,20 @@ public sealed class SecretBoxTests
     [Fact]
     public void Sealed_document_opens_with_any_key_of_the_service_and_shows_nothing()
     {
-        byte[] stored = new SecretBox([s_first, s_second]).Seal("node/a", s_json);
+        byte[] stored = new SecretBox([s_first, s_second]).Encrypt("node/a", s_json);
         Assert.DoesNotContain("password", Encoding.UTF8.GetString(stored), StringComparison.Ordinal);
-        Assert.True(new SecretBox([s_second]).TryOpen("node/a", stored, out byte[]? json));
+        Assert.True(new SecretBox([s_second]).TryDecrypt("node/a", stored, out byte[]? json));
         Assert.Equal(s_json, json);
-        Assert.False(new SecretBox([s_second]).TryOpen("node/b", stored, out _));
-        Assert.False(new SecretBox([RandomNumberGenerator.GetBytes(32)]).TryOpen("node/a", stored, out _));
-        Assert.False(new SecretBox([]).TryOpen("node/a", stored, out _));
+        Assert.False(new SecretBox([s_second]).TryDecrypt("node/b", stored, out _));
+        Assert.False(new SecretBox([RandomNumberGenerator.GetBytes(32)]).TryDecrypt("node/a", stored, out _));
+        Assert.False(new SecretBox([]).TryDecrypt("node/a", stored, out _));
     }
 
     [Fact]
     public void Document_of_a_former_version_is_read_and_without_keys_nothing_changes()
     {
-        Assert.True(new SecretBox([s_first]).TryOpen("node/a", s_json, out byte[]? json));
+        Assert.True(new SecretBox([s_first]).TryDecrypt("node/a", s_json, out byte[]? json));
         Assert.Equal(s_json, json);
-        Assert.Equal(s_json, new SecretBox([]).Seal("node/a", s_json));
+        Assert.Equal(s_json, new SecretBox([]).Encrypt("node/a", s_json));
     }
 }

@@ -1,8 +1,9 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Storing;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Chains;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -19,10 +20,10 @@ public sealed class StoreKeeperTests
     [Fact]
     public async Task Oldest_blocks_beyond_the_rule_are_deleted()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new KeepRule(KeepUnit.Blocks, 5_500) });
+        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
         await FillAsync(world.Store);
-        Assert.Equal("5500", (await Keeper(world).Look()).Keep);
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Blocks == 5_500, () => "Too many blocks are kept.");
+        Assert.Equal("5500", (await Keeper(world).Reconcile()).Keep);
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
         Assert.Equal(new BlockRange(501, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
     }
 
@@ -30,35 +31,35 @@ public sealed class StoreKeeperTests
     [Fact]
     public async Task Rule_in_bytes_leaves_as_many_as_it_says()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new KeepRule(KeepUnit.Bytes, 1_000_000) });
+        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         await FillAsync(world.Store, static n => n <= 500 ? 10_000 : 180);
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
-        Assert.Equal(1_000_000, (await Keeper(world).Look()).Bytes);
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
+        Assert.Equal(1_000_000, (await Keeper(world).Reconcile()).Bytes);
     }
 
     [Fact]
     public async Task Receipts_that_cannot_be_read_keep_no_block()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new KeepRule(KeepUnit.Bytes, 1_000_000) });
-        world.Store.Receipts = StandIn.Of<IReceiptStore>(static (_, _) => throw new IOException("They are damaged."));
+        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
+        world.Store.Receipts = StubProxy.Of<IReceiptStore>(static (_, _) => throw new IOException("They are damaged."));
         await FillAsync(world.Store, static n => n <= 500 ? 10_000 : 180);
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
     }
 
     /// <summary>A measure that does not fall when blocks are deleted, as the size of a table.</summary>
     [Fact]
     public async Task Rule_that_comes_no_nearer_to_its_aim_stops()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new KeepRule(KeepUnit.Bytes, 1_000_000) });
+        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         world.Store.FindCut = async () => (await IslandsAsync(world.Store))[0].Range.First + 100;
         await FillAsync(world.Store, static _ => 1_000);
         await World.UntilAsync(
-            async () => (await Keeper(world).Look()) is { Pruning: null, Blocks: 5_700 }, () => "It did not delete three times.");
-        for (int look = 0; look < 20; look++) Assert.Equal(5_700, (await Keeper(world).Look()).Blocks);
+            async () => (await Keeper(world).Reconcile()) is { Pruning: null, Blocks: 5_700 }, () => "It did not delete three times.");
+        for (int look = 0; look < 20; look++) Assert.Equal(5_700, (await Keeper(world).Reconcile()).Blocks);
 
         // Another rule is not to blame for that.
-        Change(world, new KeepRule(KeepUnit.Blocks, 5_500));
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Blocks == 5_500, () => "The new rule does not count.");
+        Change(world, new RetentionPolicy(RetentionUnit.Blocks, 5_500));
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "The new rule does not count.");
     }
 
     /// <summary>Somebody has saved a wrong size, and mends it at once.</summary>
@@ -69,12 +70,12 @@ public sealed class StoreKeeperTests
         await FillAsync(world.Store, static _ => 1_000);
         world.Store.FindCut = () =>
         {
-            Change(world, new KeepRule(KeepUnit.Blocks, 5_900));
+            Change(world, new RetentionPolicy(RetentionUnit.Blocks, 5_900));
             return Task.FromResult(900ul);
         };
-        Change(world, new KeepRule(KeepUnit.Bytes, 1_000_000));
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Blocks < 6_000, () => "The new rule does not count.");
-        Assert.Equal(5_900, (await Keeper(world).Look()).Blocks);
+        Change(world, new RetentionPolicy(RetentionUnit.Bytes, 1_000_000));
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks < 6_000, () => "The new rule does not count.");
+        Assert.Equal(5_900, (await Keeper(world).Reconcile()).Blocks);
     }
 
     [Fact]
@@ -84,24 +85,24 @@ public sealed class StoreKeeperTests
         await FillAsync(world.Store);
         await world.PostAsync(300, 400, TrustRank.Finalized);   // another branch, and nobody is there to ask
 
-        PrunePosted refused = await Keeper(world).Prune(350, force: false);
+        PrunePostResult refused = await Keeper(world).Prune(350, force: false);
         Assert.Contains("open range 300 to 400", refused.NeededBy, StringComparison.Ordinal);
-        Assert.Equal(new PrunePosted(299, null), await Keeper(world).Prune(300, force: false));
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Pruning is null, () => "Nothing is deleted.");
-        Assert.Equal(new PrunePosted(50, null), await Keeper(world).Prune(350, force: true));
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Pruning is null, () => "Nothing is deleted.");
+        Assert.Equal(new PrunePostResult(299, null), await Keeper(world).Prune(300, force: false));
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Pruning is null, () => "Nothing is deleted.");
+        Assert.Equal(new PrunePostResult(50, null), await Keeper(world).Prune(350, force: true));
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Pruning is null, () => "Nothing is deleted.");
         Assert.Equal(new BlockRange(350, Last), Assert.Single(await IslandsAsync(world.Store)).Range);
-        Assert.Equal(new PrunePosted(0, null), await Keeper(world).Prune(350, force: false));
+        Assert.Equal(new PrunePostResult(0, null), await Keeper(world).Prune(350, force: false));
     }
 
     /// <summary>A full disk stops the service, but a node that loses its next blocks stays behind.</summary>
     [Fact]
     public async Task Blocks_that_a_node_needs_stay_on_a_full_disk_and_the_trouble_names_it()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new KeepRule(KeepUnit.Blocks, 5_500) });
+        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = world.Grains.GetNode("replica");
-        await world.Grains.GetNodeBook().Add("replica");
+        await world.Grains.GetNodeRegistry().Add("replica");
         await node.Configure(new NodeSetup
         {
             ChainId = TestChain.Id,
@@ -113,14 +114,14 @@ public sealed class StoreKeeperTests
         await FillAsync(world.Store);
         world.Store.Full = "No room.";
         await World.UntilAsync(
-            async () => (await Keeper(world).Look()).Problem!.Contains(
+            async () => (await Keeper(world).Reconcile()).Problem!.Contains(
                 "node replica, which is at block 0", StringComparison.Ordinal),
             "Nobody says why there is no room.");
-        Assert.Equal(6_000, (await Keeper(world).Look()).Blocks);
+        Assert.Equal(6_000, (await Keeper(world).Reconcile()).Blocks);
 
-        await world.Grains.GetNodeBook().Remove("replica");
-        await World.UntilAsync(async () => (await Keeper(world).Look()).Blocks == 5_500, () => "Too many blocks are kept.");
-        Assert.Equal("No room.", (await Keeper(world).Look()).Problem);
+        await world.Grains.GetNodeRegistry().Remove("replica");
+        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
+        Assert.Equal("No room.", (await Keeper(world).Reconcile()).Problem);
     }
 
     [Fact]
@@ -128,20 +129,20 @@ public sealed class StoreKeeperTests
     {
         await using World world = await World.StartAsync(new WorldOptions());
         world.Store.Full = "No room, free some.";
-        Assert.Equal("No room, free some.", (await Keeper(world).Look()).Problem);
+        Assert.Equal("No room, free some.", (await Keeper(world).Reconcile()).Problem);
         world.Store.Full = null;
-        Assert.Null((await Keeper(world).Look()).Problem);
+        Assert.Null((await Keeper(world).Reconcile()).Problem);
     }
 
-    private static void Change(World world, KeepRule keep)
+    private static void Change(World world, RetentionPolicy keep)
     {
         ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
-        chain.Take(new ServedChain(chain.Spec, chain.Store) { Following = chain.Following, Keep = keep });
+        chain.Reload(new ServedChain(chain.Spec, chain.Store) { Following = chain.Following, Retention = keep });
     }
 
-    private static IStoreKeeperGrain Keeper(World world) => world.Grains.GetStoreKeeper(TestChain.Id);
+    private static IPrunerGrain Keeper(World world) => world.Grains.GetPruner(TestChain.Id);
 
-    private static async Task<IReadOnlyList<Island>> IslandsAsync(IBlockStore store) =>
+    private static async Task<IReadOnlyList<BlockRun>> IslandsAsync(IBlockStore store) =>
         await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.None, Token);
 
     private static async Task FillAsync(IBlockStore store, Func<ulong, int>? length = null)

@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.OpStack;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Storing;
+using OpSync.SiloKit;
 using OpSync.Storage;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
 using Xunit;
 
@@ -32,7 +32,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
         StoreWriterOptions options = new() { RetryAfter = TimeSpan.FromMilliseconds(1), TriesMax = 3 };
         _writer = new StoreWriter(
             new ChainRegistry([new ServedChain(own, _broken), new ServedChain(other, _well)]), SilentGrains.Create(),
-            Options.Create(options), _budget, new StoreWriterFigures(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
+            Options.Create(options), _budget, new StoreWriterStats(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
         await _writer.StartAsync(Token);
     }
 
@@ -80,7 +80,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
 
         bool TryHandOver(ulong number)
         {
-            if (PaidBytes.TryTake(_budget, size, urgent: isGossiped) is not { } paid) return false;
+            if (BudgetLease.TryTake(_budget, size, urgent: isGossiped) is not { } paid) return false;
             var facts = TestChain.Right[number];
             StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, new byte[size]);
             Action<AppendResult?>? done = isGossiped ? static _ => { } : null;
@@ -101,7 +101,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
         using StoreWriter writer = new(
             new ChainRegistry([.. Enumerable.Range(1, chains).Select(id => new ServedChain(
                 new ChainSpec((ulong)id, own.Genesis, own.GenesisTime, own.L1Genesis, own.Forks, own.BlockTimes), _broken))]),
-            SilentGrains.Create(), Options.Create(new StoreWriterOptions()), _budget, new StoreWriterFigures(),
+            SilentGrains.Create(), Options.Create(new StoreWriterOptions()), _budget, new StoreWriterStats(),
             TimeProvider.System, NullLogger<StoreWriter>.Instance);
         byte[] wire = new byte[size];
         for (int id = 1; id < chains; id++) Assert.InRange(Enumerable.Range(1, 200).Count(n => TryHandOver(id, n)), 1, 199);
@@ -110,7 +110,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
 
         bool TryHandOver(int chainId, int number)
         {
-            if (PaidBytes.TryTake(_budget, size, urgent: true) is not { } paid) return false;
+            if (BudgetLease.TryTake(_budget, size, urgent: true) is not { } paid) return false;
             var facts = TestChain.Right[(ulong)number];
             AppendItem item = new(new StoredBlock(facts.Number, facts.Hash, facts.ParentHash, 0, wire), TrustRank.Signed);
             if (writer.TryEnqueue(new StoreJob((ulong)chainId, item, null, paid))) return true;
@@ -143,7 +143,7 @@ public sealed class StoreLanesTests : IAsyncLifetime
     {
         var facts = TestChain.Right[number];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
-        PaidBytes paid = PaidBytes.TryTake(_budget, block.Wire.Length, urgent: false)!;
+        BudgetLease paid = BudgetLease.TryTake(_budget, block.Wire.Length, urgent: false)!;
         Assert.True(_writer.TryEnqueue(new StoreJob(chainId, new AppendItem(block, TrustRank.Signed), null, paid)));
     }
 }

@@ -1,12 +1,13 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Keccak;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Chains;
 using OpSync.Silo.Storing;
+using OpSync.SiloKit;
 using OpSync.Storage;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Storing;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
@@ -138,7 +139,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
         _writer = new StoreWriter(
             new ChainRegistry([new ServedChain(TestChain.Right.Spec, _store)]), SilentGrains.Create(),
             Options.Create((options ?? new StoreWriterOptions()) with { RetryAfter = TimeSpan.FromMilliseconds(50) }), _budget,
-            new StoreWriterFigures(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
+            new StoreWriterStats(), TimeProvider.System, NullLogger<StoreWriter>.Instance);
         Assert.All(group, job => Assert.True(_writer.TryEnqueue(job)));
         return _writer.StartAsync(Token);
     }
@@ -157,7 +158,7 @@ public sealed class StoreQueueTests : IAsyncDisposable
     {
         var facts = TestChain.Right[number];
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number));
-        PaidBytes paid = new(_budget, urgent: false, owner ?? new Buffer());
+        BudgetLease paid = new(_budget, urgent: false, owner ?? new Buffer());
         Assert.True(paid.TryGrow(block.Wire.Length));
         return new StoreJob(TestChain.Id, new AppendItem(block, rank), null, paid);
     }

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
-using OpSync.Grains.Tests.Kit;
 using OpSync.Silo.Storing;
+using OpSync.SiloKit;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
@@ -30,7 +30,7 @@ public sealed class StoreWriterTests
         Assert.Equal((int)(Last - First + 1), groups.Sum());
         Assert.All(groups, size => Assert.InRange(size, 1, new StoreWriterOptions().GroupBlocksMax));
         Assert.True(groups.Average() > 32, string.Join(", ", groups));
-        StoreWriterFigures[] figures = [.. world.Silos.Services.Select(s => s.GetRequiredService<StoreWriterFigures>())];
+        StoreWriterStats[] figures = [.. world.Silos.Services.Select(s => s.GetRequiredService<StoreWriterStats>())];
         Assert.Equal((groups.Length, groups.Sum()), (figures.Sum(f => f.Commits), figures.Sum(f => f.Blocks)));
     }
 

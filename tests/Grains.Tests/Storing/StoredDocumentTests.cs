@@ -1,8 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using OpSync.Grains.Heads;
-using OpSync.Grains.Storing;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
@@ -62,12 +61,12 @@ public sealed class StoredDocumentTests
     public void Block_that_a_former_version_refused_can_be_acquitted_by_clients()
     {
         HeadDocument document = JsonSerializer.Deserialize(Heads, StateJson.Default.HeadDocument)!;
-        Evidence evidence = document.ToRecord().Evidence;
+        ForkChoiceStore evidence = document.ToRecord().Inputs;
         Assert.Empty(evidence.Replaced);
         Assert.Equal(2, evidence.Clients.Values.Count(c => c.Invalid.Exists(i => i.Block == document.Refused!.Roots[0])));
 
         document.Safe = document.Unsafe;   // then the source may have replaced it
-        evidence = document.ToRecord().Evidence;
+        evidence = document.ToRecord().Inputs;
         Assert.Equal(document.Refused!.Roots, evidence.Replaced);
         Assert.Empty(evidence.Clients);
     }

@@ -40,7 +40,7 @@ public sealed class DiscoveryTests
     {
         await using JsPeer js = await JsPeer.StartAsync("secp256k1", "Discovery");
         Assert.True(NodeRecord.TryParse(js.Address, out NodeRecord? theirs));
-        Assert.True(Bootnode.TryParse(byEnode ? EnodeUrl.Of(theirs)!.ToString() : js.Address, out Bootnode? bootnode));
+        Assert.True(Bootnode.TryParse(byEnode ? EnodeUrl.From(theirs)!.ToString() : js.Address, out Bootnode? bootnode));
         using NodeKey first = NodeKey.Create(), second = NodeKey.Create();
         await using DiscoveryService a = Start(first, bootnode), b = Start(second, bootnode);
 

@@ -4,9 +4,10 @@ using OpSync.Codec.OpStack;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway;
-using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Model;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;
@@ -56,7 +57,7 @@ public sealed class AnvilReceiptTests
     private static async Task<RpcHost> StoreAsync(Anvil anvil, int last)
     {
         ChainSpec chain = AnvilTests.Chain(await anvil.CallAsync("eth_getBlockByNumber", "0x0", false));
-        BlockEndpoint endpoint = new(anvil.Url, AskOrder.Usual, []);
+        BlockEndpoint endpoint = new(anvil.Url, PeerPreference.Usual, []);
         RpcHost host = await RpcHost.StartAsync(
             new GatewaySettings { Chains = [RpcHost.Chain(chain) with { TrustPostedBlocks = true }] }, endpoint: endpoint);
         await host.Grains.GetPeer(endpoint.Key.Value).Configure(

@@ -6,10 +6,11 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Gateway;
-using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Model;
-using OpSync.Sync.Accounts;
+using OpSync.SiloKit;
 using OpSync.Sync.Peers;
+using OpSync.Sync.StateSync;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;
@@ -54,7 +55,7 @@ public sealed class AnvilStateTests
         await using Anvil anvil = await StartAsync();
         (string contract, JsonNode block) = await MineAsync(anvil);
         string height = (string)block["number"]!;
-        await using RpcHost host = await StoreAsync(anvil, block, new BlockEndpoint(anvil.Url, AskOrder.Usual, []));
+        await using RpcHost host = await StoreAsync(anvil, block, new BlockEndpoint(anvil.Url, PeerPreference.Usual, []));
         string query = JsonSerializer.Serialize(new object[] { contract, height });
         for (int tries = 0; tries < 2_400; tries++)   // until the endpoint was looked at
         {

@@ -7,9 +7,10 @@ using System.Text.Json.Nodes;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.EndToEnd;
 using OpSync.Gateway;
-using OpSync.Gateway.Rpc.Tests.Kit;
+using OpSync.ProcessKit;
+using OpSync.SiloKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;

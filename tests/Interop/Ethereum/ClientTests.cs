@@ -5,9 +5,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Demo.Samples;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;
@@ -26,7 +26,7 @@ public sealed class ClientTests
         PayloadResponseReader reader = new(DevnetChain.Spec);
         JsonNode read = await ReadAsync(DevnetChain.Spec, DevnetChain.Responses().Select(r =>
         {
-            Assert.Equal(PayloadFault.None, reader.Read(r.Response, r.Number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(r.Response, r.Number, out BlockInfo facts));
             return Envelope(reader.Ssz, facts.Version);
         }));
         Assert.Equal((521, 1_168, 1_000), ((int)read["deposits"]!, (int)read["signed"]!, (int)read["largestBatch"]!));

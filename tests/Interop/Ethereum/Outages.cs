@@ -1,6 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
 using OpSync.Storage;
 using OpSync.TestKit;
 using Xunit;

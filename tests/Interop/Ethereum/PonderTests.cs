@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;

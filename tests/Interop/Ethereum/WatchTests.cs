@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.Interop.Ethereum;

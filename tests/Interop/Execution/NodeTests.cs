@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using OpSync.Codec.OpStack;
-using OpSync.EndToEnd;
+using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Records;
-using OpSync.Devp2p.Tests.Eth;
+using OpSync.PeerKit;
 
 namespace OpSync.Interop.Rlpx;
 
@@ -14,7 +14,7 @@ internal static class EthereumJs
     /// <param name="receipts">File with the receipts that it gives, by block, in the form of eth/69.</param>
     public static Task<JsPeer> StartAsync(string chain, bool serves, string? receipts = null)
     {
-        HeldBlocks held = DevnetFile.Blocks.Held;
+        ServedBlockRange held = DevnetFile.Blocks.Served;
         EthChain own = DevnetFile.Genesis.Chain;
         ForkId forkId = own.Forks.At(held.Last, held.LastTimestamp);
         object[] status =

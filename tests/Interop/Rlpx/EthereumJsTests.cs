@@ -8,7 +8,7 @@ using OpSync.Codec.Primitives;
 using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Eth;
 using OpSync.Devp2p.Rlpx;
-using OpSync.Devp2p.Tests.Eth;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -75,7 +75,7 @@ public sealed class EthereumJsTests : IAsyncDisposable
         EthPeer peer = await DialAsync(js);
         HeadersQuery query = new(DevnetBlocks.Last, null, DevnetBlocks.Last, 0, IsDownwards: true);
         using EthReply headers = await peer.GetHeadersAsync(query, s_patience, Token);
-        Assert.True(query.TryMatch(headers.Items!, out HeaderFacts[]? facts));
+        Assert.True(query.TryMatch(headers.Items!, out HeaderInfo[]? facts));
         Assert.Equal(DevnetBlocks.Last, facts.Length);
 
         Hash32[] hashes = [.. facts.Select(static header => header.Hash)];

@@ -4,13 +4,11 @@ using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
-using OpSync.Codec.Tests.OpStack;
 using OpSync.Contracts.Ranges;
-using OpSync.Devp2p.Tests.Eth;
-using OpSync.EndToEnd;
 using OpSync.Gateway;
-using OpSync.Gateway.Rpc.Tests.Kit;
 using OpSync.Model;
+using OpSync.PeerKit;
+using OpSync.SiloKit;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -58,7 +56,7 @@ public sealed class ReceiptTests : IDisposable
         List<AppendItem> items = [];
         foreach ((ulong number, byte[] response) in DevnetChain.Responses())
         {
-            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockFacts facts));
+            Assert.Equal(PayloadFault.None, reader.Read(response, number, out BlockInfo facts));
             StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, response);
             items.Add(new AppendItem(block, TrustRank.Configured));
         }

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using OpSync.Interop;
 using OpSync.K8s.Manifests;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.K8s.Kustomize;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using OpSync.Interop;
 using OpSync.K8s.Kustomize;
+using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.K8s.Manifests;

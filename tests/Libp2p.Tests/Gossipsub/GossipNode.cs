@@ -9,7 +9,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
 using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Swarms;
-using OpSync.Libp2p.Tests.TestKit;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 using GossipMember = OpSync.Libp2p.Protocols.Gossipsub.Gossipsub;

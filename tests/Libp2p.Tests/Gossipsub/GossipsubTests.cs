@@ -39,7 +39,7 @@ public sealed class GossipsubTests
         await using GossipNode a = await GossipNode.StartAsync(), b = await GossipNode.StartAsync(topic: null);
         await a.DialAsync(b);
         Connection connection = a.Swarm.Find(b.Id, a.Swarm.Connections.Single().Id)!;
-        await GossipNode.UntilAsync(() => connection.Session is { OutboundCount: 1, PassingCount: 0 });
+        await GossipNode.UntilAsync(() => connection.Session is { OutboundCount: 1, ShortLivedCount: 0 });
         await GossipNode.UntilAsync(() => BeatAndGetIdleTime() > pause);
 
         b.Gossip.Subscribe(GossipNode.Topic);

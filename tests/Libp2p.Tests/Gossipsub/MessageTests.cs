@@ -25,7 +25,7 @@ public sealed class MessageTests
         GossipFrame message = Message(1);
         Assert.Equal(GossipArrival.New, harness.Arrive(1, message, out _));
         Assert.Equal(GossipArrival.Duplicate, harness.Arrive(2, message, out _));
-        Assert.Equal([3, 4, 5, 6, 7, 8], ReceiversOf(harness.Router.Judge(message, GossipVerdict.Accept, harness.Now)));
+        Assert.Equal([3, 4, 5, 6, 7, 8], ReceiversOf(harness.Router.OnValidated(message, GossipVerdict.Accept, harness.Now)));
         Assert.Equal(GossipArrival.Duplicate, harness.Arrive(3, message, out _));
     }
 
@@ -67,7 +67,7 @@ public sealed class MessageTests
             GossipFrame message = Message(i);
             harness.Arrive(1, message, out _);
             harness.Arrive(2, message, out _);
-            harness.Router.Judge(message, GossipVerdict.Reject, harness.Now);
+            harness.Router.OnValidated(message, GossipVerdict.Reject, harness.Now);
             harness.Arrive(3, message, out _);
         }
         Assert.All([1, 2, 3], peer => Assert.Equal(-10, harness.Router.ScoreOf(Peer(peer), harness.Now)));
@@ -236,8 +236,8 @@ public sealed class MessageTests
     {
         RouterHarness harness = Meshed();
         GossipFrame message = Message(1, size: 5_000);
-        GossipArrival arrival = harness.Router.Arrive(
-            Peer(1), Topic, message.Id, size: 5_000, hasRoom: false, harness.Now, out IReadOnlyList<GossipCommand> commands);
+        GossipArrival arrival = harness.Router.OnMessage(
+            Peer(1), Topic, message.Id, size: 5_000, hasCapacity: false, harness.Now, out IReadOnlyList<GossipCommand> commands);
         Assert.Equal(GossipArrival.NoRoom, arrival);
         Assert.Empty(commands);
         Assert.Equal(GossipArrival.New, harness.Arrive(2, message, out _));

@@ -69,19 +69,19 @@ internal sealed class RouterHarness(GossipsubOptions? options = null, int seed =
         for (int i = 0; i < times; i++)
         {
             Now += Options.HeartbeatInterval;
-            commands = Router.Beat(Now);
+            commands = Router.Heartbeat(Now);
         }
         return commands;
     }
 
     public GossipArrival Arrive(int peer, GossipFrame message, out IReadOnlyList<GossipCommand> commands) =>
-        Router.Arrive(Peer(peer), message.Topic, message.Id, message.Data.Length, hasRoom: true, Now, out commands);
+        Router.OnMessage(Peer(peer), message.Topic, message.Id, message.Data.Length, hasCapacity: true, Now, out commands);
 
     /// <summary>A message comes and is judged. Gives who gets it.</summary>
     public int[] Pass(int from, GossipFrame message, GossipVerdict verdict = GossipVerdict.Accept)
     {
         Assert.Equal(GossipArrival.New, Arrive(from, message, out _));
-        return ReceiversOf(Router.Judge(message, verdict, Now));
+        return ReceiversOf(Router.OnValidated(message, verdict, Now));
     }
 
     public static int[] ReceiversOf(IEnumerable<GossipCommand> commands) =>

@@ -105,10 +105,10 @@ public sealed class RouterStormTests
                 case 7 when _judging.Count > 0:
                     message = _judging[^1];
                     _judging.RemoveAt(_judging.Count - 1);
-                    return router.Judge(message, (GossipVerdict)(random.Next(20) / 9), _harness.Now);
+                    return router.OnValidated(message, (GossipVerdict)(random.Next(20) / 9), _harness.Now);
                 case 8 or 9 when Connected.Contains(peer):
                     bool hasRoom = random.Next(9) > 0;
-                    GossipArrival arrival = router.Arrive(
+                    GossipArrival arrival = router.OnMessage(
                         Peer(peer), topic, message.Id, message.Data.Length, hasRoom, _harness.Now, out commands);
                     if (arrival == GossipArrival.New) _judging.Add(message);
                     return commands;

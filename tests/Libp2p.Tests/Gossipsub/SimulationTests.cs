@@ -97,7 +97,7 @@ public sealed class SimulationTests
             if (node.Arrive(parcel.From, message, out IReadOnlyList<GossipCommand> commands) != GossipArrival.New) return;
             Do(parcel.To, commands);
             Assert.True(received[parcel.To].Add(BinaryPrimitives.ReadInt32BigEndian(message.Data.Span)));
-            Do(parcel.To, node.Router.Judge(message, GossipVerdict.Accept, node.Now));
+            Do(parcel.To, node.Router.OnValidated(message, GossipVerdict.Accept, node.Now));
         }
     }
 

@@ -162,7 +162,7 @@ public sealed class NoiseUpgradeTests : IDisposable
     public async Task Static_key_the_identity_did_not_sign_is_refused()
     {
         // Bob's genuine payload, replayed by somebody with a static key of his own.
-        NoiseStaticKey genuine = NoiseStaticKey.Of(_bob);
+        NoiseStaticKey genuine = NoiseStaticKey.For(_bob);
         byte[] payload = NoisePayload.Write(_bob, genuine.Signature, [Yamux]);
         Assert.Equal(NoiseVerdict.BadSignature, (await DialScriptedAsync(_ => payload)).Verdict);
         Assert.Equal(NoiseVerdict.BadSignature, (await ListenScriptedAsync(_ => payload)).Verdict);

@@ -5,6 +5,7 @@ using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
 using OpSync.Libp2p.Yamux;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -67,7 +68,7 @@ public sealed class ExchangeTests
         await using Node _ = client, __ = server;
         server.Swarm.Handle("/block/0", ServeAsync);
         await client.IdentifiedAsync(server.Id);
-        client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.Learn(s_echo[0], speaks: true);   // as if it had been so once
+        client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.SetSupported(s_echo[0], isSupported: true);   // as if it had been so once
         for (int i = 0; i < 2; i++)
         {
             ExchangeResult result = await AskAsync(client, server);

@@ -6,6 +6,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -100,7 +101,7 @@ public sealed class IdentifyTests
         Assert.Equal(("other/1", "news 6"), (told.ProtocolVersion, told.AgentVersion));
         Assert.Equal(["/new/1"], told.Protocols);
         Assert.Equal(known.ListenAddresses, told.ListenAddresses);
-        Assert.Equal("/new/1", a.Swarm.Find(b.Id, a.Swarm.Connections[0].Id)!.FirstSpoken(["/old/1", "/new/1"]));
+        Assert.Equal("/new/1", a.Swarm.Find(b.Id, a.Swarm.Connections[0].Id)!.FirstSupported(["/old/1", "/new/1"]));
 
         int sent = 0;
         while (await PushAsync(new IdentifyInfo { AgentVersion = "more" }))

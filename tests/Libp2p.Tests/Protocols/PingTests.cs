@@ -2,6 +2,7 @@ using OpSync.Libp2p.Protocols.Ping;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
+using OpSync.PeerKit;
 using Xunit;
 
 namespace OpSync.Libp2p.Tests.Protocols;

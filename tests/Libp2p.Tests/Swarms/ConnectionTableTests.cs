@@ -115,8 +115,8 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     {
         ConnectionTable table = Table(new SwarmOptions { InboundConnectionsMax = 2 });
         Connection gossips = Connect(table, "10.0.0.1")!, answers = Connect(table, "10.0.1.1")!;
-        Assert.NotNull(gossips.Session.TryOpen(Connection.IsLasting("/meshsub/1.2.0")));
-        Assert.NotNull(answers.Session.TryOpen(Connection.IsLasting("/opstack/req/payload_by_number/10/0")));
+        Assert.NotNull(gossips.Session.TryOpen(Connection.IsLongLived("/meshsub/1.2.0")));
+        Assert.NotNull(answers.Session.TryOpen(Connection.IsLongLived("/opstack/req/payload_by_number/10/0")));
 
         _harness.Time.Advance(new SwarmOptions().IdleGrace);
         Assert.NotNull(Connect(table, "10.0.2.1", gossips));
@@ -175,7 +175,7 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     [Fact]
     public void Streams_are_shared_so_that_the_next_subnet_and_the_next_host_always_get_some()
     {
-        FairShares shares = new(2_048);
+        FairShareQuota shares = new(2_048);
         IPAddress[] greedy = [.. Enumerable.Range(0, 200).Select(static i => new IPAddress([10, 0, (byte)i, 1]))];
         int first = Take(greedy[0]);
         Assert.InRange(first, 128, 256);

@@ -11,6 +11,7 @@ using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
 using OpSync.Libp2p.Transport;
 using OpSync.Libp2p.Yamux;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -116,12 +117,12 @@ public sealed class SwarmDialTests
         FakeTime time = new();
         await using Node a = await Node.StartAsync(new SwarmOptions(), time: time);
         await using Node b = await Node.StartAsync();
-        using DeafPort deaf = new("127.0.0.1", 0);
+        using BlackholePort deaf = new("127.0.0.1", 0);
         int armed = time.TimersArmed;
         Task<DialResult> dial = a.Swarm.DialAsync(
             b.Id, [Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Loopback, deaf.Port)), b.Address], Ct).AsTask();
         await time.WhenArmedAsync(armed + 3, Ct);   // the time of the dial, that of its lookups, and the pause
-        time.Advance(TcpRace.NextAfter);
+        time.Advance(TcpRace.AttemptDelay);
         Assert.True((await dial.WaitAsync(TestTime.Max, Ct)).IsConnected);
     }
 

@@ -5,6 +5,7 @@ using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Identify;
 using OpSync.Libp2p.Swarms;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 

@@ -8,6 +8,7 @@ using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Tests.TestKit;
 using OpSync.Libp2p.Transport;
+using OpSync.PeerKit;
 using Xunit;
 
 namespace OpSync.Libp2p.Tests.Transport;

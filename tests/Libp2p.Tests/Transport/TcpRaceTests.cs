@@ -18,18 +18,18 @@ public sealed class TcpRaceTests : IDisposable
     [Fact]
     public async Task More_addresses_that_lead_nowhere_than_are_tried_at_once_keep_nobody_from_the_last()
     {
-        DeafPort[] deaf = [.. Enumerable.Range(0, 6).Select(static _ => new DeafPort("127.0.0.1", 0))];
+        BlackholePort[] deaf = [.. Enumerable.Range(0, 6).Select(static _ => new BlackholePort("127.0.0.1", 0))];
         TcpRace race = new([.. deaf.Select(static d => new IPEndPoint(IPAddress.Loopback, d.Port)), _server.EndPoint], _time);
         Task<TcpWinner?> connecting = race.ConnectAsync(Ct);
         for (int i = 0; i < deaf.Length; i++)
         {
             await _time.WhenArmedAsync(1, Ct);
-            _time.Advance(TcpRace.NextAfter);
+            _time.Advance(TcpRace.AttemptDelay);
         }
 
         Assert.Equal(_server.EndPoint, await AddressOfAsync(connecting));
         Assert.Equal(3, race.Left);   // three have given way
-        foreach (DeafPort port in deaf) port.Dispose();
+        foreach (BlackholePort port in deaf) port.Dispose();
     }
 
     [Fact]

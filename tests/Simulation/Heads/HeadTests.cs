@@ -1,6 +1,7 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
@@ -10,13 +11,13 @@ using static OpSync.Simulation.Service;
 namespace OpSync.Simulation.Heads;
 
 /// <summary>The grain of a followed chain among the others: what it writes down, what it orders, and what it tells. Which head it
-/// chooses is tested with <c>HeadLook</c>.</summary>
+/// chooses is tested with <c>HeadReconciler</c>.</summary>
 public sealed class HeadTests
 {
     private static readonly Address s_signer = new(Enumerable.Repeat((byte)1, Address.Size).ToArray());
-    private static readonly SourceOffer s_source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
+    private static readonly GatewaySourceConfig s_source = new("http://127.0.0.1:1/", SourceKind.OpNode, []);
 
-    private World _world = Follow(new ChainFollowing { Signer = s_signer });
+    private World _world = Follow(new FollowOptions { Signer = s_signer });
 
     private IHeadGrain Heads => _world.Grains.GetHeads(Scenario.ChainId);
 
@@ -46,7 +47,7 @@ public sealed class HeadTests
 
         Hear(360, Other);
 
-        Reorganisation change = Assert.Single(Until(static r => r.Stored == Id(360, Other)).Reorganisations);
+        Reorg change = Assert.Single(Until(static r => r.Stored == Id(360, Other)).Reorganisations);
         Assert.Equal((300UL, Id(350), Id(change.Taken.Number, Other)), (change.First, change.Left, change.Taken));
         Assert.InRange(change.Taken.Number, 351UL, 360UL);   // with those that waited for their parents
         _world.Holds(250, 360, Signed, Other);
@@ -73,13 +74,13 @@ public sealed class HeadTests
         FillUpTo(400);
         _world.Add(Forked());
 
-        _world.Wait(Heads.SourceTold(new SourceNews(null, RefOf(320, Other), null, null)));
+        _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, RefOf(320, Other), null, null)));
 
         Until(static r => r.Stored == Id(320, Other));
         for (int life = 0; life < 2; life++)
         {
-            HeardBlocks next = new([new HeardBlock(RefOf(401), false, false)], 1, "silo");
-            Assert.True(_world.Wait(Heads.Heard(next)).OnlyLinked);
+            GossipedBlocks next = new([new GossipedBlock(RefOf(401), false, false)], 1, "silo");
+            Assert.True(_world.Wait(Heads.ReportGossip(next)).OnlyLinked);
             _world.Pass(5);
             Assert.Equal((Id(320, Other), None), (Report.Unsafe?.Id, _world.Store().At(350)?.Rank));
             _world.Restart();
@@ -99,7 +100,7 @@ public sealed class HeadTests
         _world.Until(() =>
         {
             foreach (string client in (string[])["reth", "Geth"])
-                _world.Wait(Heads.ClientStands(new ClientStanding(client, client, null, null, Id(280), "")));
+                _world.Wait(Heads.ReportClientHead(new ClientHeadUpdate(client, client, null, null, Id(280), "")));
             return _world.Store().At(290)?.Rank == None;
         });
 
@@ -116,7 +117,7 @@ public sealed class HeadTests
         Assert.Null(Until(static r => r.Safe?.Id == Id(350)).Finalized);
 
         _world.Time.Slept += TimeSpan.FromHours(4);
-        _world.Wait(Heads.Heard(new HeardBlocks([], 1, "silo")));
+        _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo")));
         Tell(400, 350, 330);
 
         Until(static r => r.Finalized?.Id == Id(330));
@@ -125,7 +126,7 @@ public sealed class HeadTests
     [Fact]
     public void Heads_of_the_trusted_source_are_anchors_of_which_only_the_latest_stay()
     {
-        _world = Follow(new ChainFollowing());
+        _world = Follow(new FollowOptions());
         Assert.Equal((FollowState.Off, true), (Report.State, Report.Text.Contains("vouches", StringComparison.Ordinal)));
         _world.Wait(Heads.OfferSource(s_source));
         _world.Add(Honest());
@@ -143,8 +144,8 @@ public sealed class HeadTests
     [Fact]
     public void Two_sources_that_disagree_are_named_together_and_a_third_decides()
     {
-        _world = Follow(new ChainFollowing());
-        SourceOffer[] offers = [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
+        _world = Follow(new FollowOptions());
+        GatewaySourceConfig[] offers = [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
         _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
         Tell(330, 320, 310, source: offers[0].Url);
         Tell(330, 320, 310, Other, offers[1].Url);
@@ -164,8 +165,8 @@ public sealed class HeadTests
     {
         Hear(100);
         _world.Wait(Heads.OfferSource(s_source));
-        _world.Wait(Heads.SourceTold(new SourceNews(null, null, null, null, "the connection fails")));
-        _world.Wait(Heads.Heard(new HeardBlocks([], 1, "silo", ClockAhead: 20)));
+        _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "the connection fails")));
+        _world.Wait(Heads.ReportGossip(new GossipedBlocks([], 1, "silo", ClockAhead: 20)));
         _world.Pass(1);
 
         Assert.StartsWith("The clock of this machine is about 20 s behind", Report.Text, StringComparison.Ordinal);
@@ -177,13 +178,13 @@ public sealed class HeadTests
     [Fact]
     public void Note_names_the_source_from_which_alone_new_blocks_come()
     {
-        _world = Follow(new ChainFollowing());
+        _world = Follow(new FollowOptions());
         _world.Store().Import(100, 100, Signed);
         _world.Wait(Heads.OfferSource(s_source));
         Tell(100, 90, 80);
         Assert.DoesNotContain("says nothing", Until(static r => r.Stored == Id(100)).Text, StringComparison.Ordinal);
 
-        _world.Wait(Heads.SourceTold(new SourceNews(null, null, null, null, "connection refused")));
+        _world.Wait(Heads.ReportSourceHeads(new SourceUpdate(null, null, null, null, "connection refused")));
 
         Assert.Contains("that says nothing: 127.0.0.1:1: connection refused. Start it", Report.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("stand still", Report.Text, StringComparison.Ordinal);
@@ -194,18 +195,18 @@ public sealed class HeadTests
     public void Signer_read_from_L1_replaces_the_one_of_the_network_and_the_former_counts_on()
     {
         string next = $"{new Address(Enumerable.Repeat((byte)2, Address.Size).ToArray())}";
-        _world = Follow(new ChainFollowing { Signer = s_signer, IsNetworkSigner = true, L1 = new Uri(s_source.Url) });
-        HeardBlocks nothing = new([], 0, "silo");
-        Assert.Equal(new SignerSet($"{s_signer}"), _world.Wait(Heads.Heard(nothing)));
+        _world = Follow(new FollowOptions { Signer = s_signer, IsNetworkSigner = true, L1 = new Uri(s_source.Url) });
+        GossipedBlocks nothing = new([], 0, "silo");
+        Assert.Equal(new SignerSet($"{s_signer}"), _world.Wait(Heads.ReportGossip(nothing)));
 
-        _world.Wait(Heads.SignerRead(new SignerNews(next)));
+        _world.Wait(Heads.ReportSigner(new SignerUpdate(next)));
 
-        Assert.Equal((new SignerSet(next, $"{s_signer}"), "L1"), (_world.Wait(Heads.Heard(nothing)), Report.SignerFrom));
-        _world.Wait(Heads.SignerRead(new SignerNews(null, "no answer")));
+        Assert.Equal((new SignerSet(next, $"{s_signer}"), "L1"), (_world.Wait(Heads.ReportGossip(nothing)), Report.SignerFrom));
+        _world.Wait(Heads.ReportSigner(new SignerUpdate(null, "no answer")));
         Assert.Contains("no answer", Report.Text, StringComparison.Ordinal);
     }
 
-    private static World Follow(ChainFollowing following) => new(Plan with { Following = following });
+    private static World Follow(FollowOptions following) => new(Plan with { Following = following });
 
     private static L2BlockRef RefOf(ulong number, ulong fork = 0) =>
         new(Id(number, fork), Chain.Parent(number, fork), Chain.Block(number).Timestamp, null, 0);
@@ -222,12 +223,12 @@ public sealed class HeadTests
     private void Hear(ulong number, ulong fork = 0)
     {
         AppendResult result = _world.Store().Append(new AppendItem(SimChain.ToStored(Chain.Block(number, fork)), Signed));
-        HeardBlock heard = new(RefOf(number, fork), true, result.Conflict is null);
-        _world.Wait(Heads.Heard(new HeardBlocks([heard], 1, "silo")));
+        GossipedBlock heard = new(RefOf(number, fork), true, result.Conflict is null);
+        _world.Wait(Heads.ReportGossip(new GossipedBlocks([heard], 1, "silo")));
     }
 
     private void Tell(ulong tip, ulong safe, ulong finalized, ulong fork = 0, string? source = null) => _world.Wait(
-        Heads.SourceTold(new SourceNews(RefOf(tip, fork), RefOf(safe, fork), RefOf(finalized, fork), null, Source: source)));
+        Heads.ReportSourceHeads(new SourceUpdate(RefOf(tip, fork), RefOf(safe, fork), RefOf(finalized, fork), null, Source: source)));
 
     private HeadsReport Until(Func<HeadsReport, bool> isSo) => _world.Until(() => Report, isSo);
 }

@@ -1,5 +1,6 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
+using OpSync.GrainSimulationKit;
 
 namespace OpSync.Simulation.Nodes;
 
@@ -10,7 +11,7 @@ internal static class Fleet
 
     extension(World world)
     {
-        public ITurnGrain Turn => world.Grains.GetTurn();
+        public IFleetGrain Turn => world.Grains.GetFleet();
 
         public NodeReport? Node(string name) => world.Wait(world.Grains.GetNode(name).GetReport());
 
@@ -21,7 +22,7 @@ internal static class Fleet
 
         public void AddNode(string name, bool isConfigured = false)
         {
-            world.Wait(world.Grains.GetNodeBook().Add(name));
+            world.Wait(world.Grains.GetNodeRegistry().Add(name));
             world.Wait(world.Grains.GetNode(name).Configure(new NodeSetup
             {
                 ChainId = Scenario.ChainId,
@@ -35,7 +36,7 @@ internal static class Fleet
         public void RemoveNode(string name)
         {
             world.Wait(world.Grains.GetNode(name).Remove());
-            world.Wait(world.Grains.GetNodeBook().Remove(name));
+            world.Wait(world.Grains.GetNodeRegistry().Remove(name));
         }
     }
 }
@@ -49,6 +50,6 @@ internal sealed class PairLine : IPairLink
 
     public string? Address => "http://other";
 
-    public async Task<(PairNews? Answer, string? Problem)> TellAsync(PairNews news) =>
-        IsCut || To is not { } other ? (null, "cut") : (await other.Grains.GetPair().Hear(news), null);
+    public async Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage news) =>
+        IsCut || To is not { } other ? (null, "cut") : (await other.Grains.GetPair().Exchange(news), null);
 }

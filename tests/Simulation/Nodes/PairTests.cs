@@ -1,5 +1,6 @@
 using OpSync.Contracts.Nodes;
-using OpSync.GrainKit.Hosting;
+using OpSync.GrainSimulationKit;
+using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Nodes;
@@ -18,7 +19,7 @@ public sealed class PairTests
         // Each would draw its name by chance, and the names say which one is the first.
         _one.Disk.Put(SimSilo.IdOf(_one.Grains.GetPair()), 1, """{"Id":"1","Decisions":[]}"""u8.ToArray());
         _other.Disk.Put(SimSilo.IdOf(_other.Grains.GetPair()), 1, """{"Id":"2","Decisions":[]}"""u8.ToArray());
-        foreach (World world in Both) world.Wait(world.Grains.GetPair().Look("All is well.", []));   // as the watch does
+        foreach (World world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));   // as the watch does
     }
 
     private World[] Both => [_one, _other];
@@ -33,7 +34,7 @@ public sealed class PairTests
     {
         _one.AddNode("a");
         AreAtBoth(false, null);
-        Assert.Equal(Fleet.Secret, _other.Wait(_other.Grains.GetNode("a").GetOrders())!.Setup.JwtSecret);
+        Assert.Equal(Fleet.Secret, _other.Wait(_other.Grains.GetNode("a").GetOverrides())!.Setup.JwtSecret);
         _other.Pause("a", true);
         AreAtBoth(true, null);
 
@@ -42,7 +43,7 @@ public sealed class PairTests
         _one.Pause("a", false);
         _one.AddNode("b");
         _one.Pass(10);
-        Assert.Equal(("cut", true), (_one.Wait(_one.Grains.GetPair().Look("", []))!.Problem, _other.IsPaused("a")));
+        Assert.Equal(("cut", true), (_one.Wait(_one.Grains.GetPair().ExchangeStatus("", []))!.Problem, _other.IsPaused("a")));
         IsCut = false;
         AreAtBoth(false, false);
 
@@ -85,16 +86,16 @@ public sealed class PairTests
         (World one, World other) = (Both[which], Both[1 - which]);
         one.AddNode("a");
         AreAtBoth(false, null);
-        TurnPost post = new() { Command = "first", Drain = 0, Settle = 0 };
-        Assert.Null(one.Wait(one.Turn.Begin(post)).Refusal);
+        RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
+        Assert.Null(one.Wait(one.Turn.BeginRollingRestart(post)).Refusal);
 
         one.Until(() =>
         {
-            one.Wait(one.Turn.Step(new TurnStepPost { Command = "first" }));
+            one.Wait(one.Turn.StepRollingRestart(new RollingRestartStepPost { Command = "first" }));
             return other.Wait(other.Turn.GetReport()).Restarts("a");
         });
 
-        Assert.NotNull(other.Wait(other.Turn.Begin(post with { Command = "second" })).Refusal);
+        Assert.NotNull(other.Wait(other.Turn.BeginRollingRestart(post with { Command = "second" })).Refusal);
     }
 
     [Theory]
@@ -106,16 +107,16 @@ public sealed class PairTests
         foreach (World world in Both)
         {
             world.AddNode("a");
-            Assert.Null(world.Wait(world.Turn.Begin(new TurnPost { Command = "x", Drain = drain })).Refusal);
+            Assert.Null(world.Wait(world.Turn.BeginRollingRestart(new RollingRestartPost { Command = "x", Drain = drain })).Refusal);
         }
 
         IsCut = false;
-        TurnReport[] turns = [];
+        RollingRestartReport[] turns = [];
         for (int second = 0; second < 20; second++)
         {
             _one.Pass(1);
-            turns = [.. Both.Select(static w => w.Wait(w.Turn.Step(new TurnStepPost { Command = "x" })))];
-            Assert.InRange(turns.Count(static t => t.Nodes.Any(static n => n.Stage == TurnStage.Away)), 0, 1);
+            turns = [.. Both.Select(static w => w.Wait(w.Turn.StepRollingRestart(new RollingRestartStepPost { Command = "x" })))];
+            Assert.InRange(turns.Count(static t => t.Nodes.Any(static n => n.Stage == RollingRestartStage.Away)), 0, 1);
         }
 
         Assert.Single(turns.SelectMany(static t => t.Nodes), static n => n.IsOut);
@@ -128,13 +129,13 @@ public sealed class PairTests
         IsCut = true;
         _one.AddNode("a");
         PairEntry pause = new() { Key = "pause/a", Value = "paused ", Own = 1, Others = 0 };
-        PairNews news = new() { Run = "1", Decisions = [pause] };
+        PairSyncMessage news = new() { Run = "1", Decisions = [pause] };
 
         _one.Disk.Unwritable.Add("pair");
-        Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Hear(news)));
+        Assert.ThrowsAny<Exception>(() => _one.Wait(_one.Grains.GetPair().Exchange(news)));
         Assert.False(_one.IsPaused("a"));
         _one.Disk.Unwritable.Clear();
-        _one.Wait(_one.Grains.GetPair().Hear(news));
+        _one.Wait(_one.Grains.GetPair().Exchange(news));
         Assert.True(_one.IsPaused("a"));
     }
 
@@ -142,8 +143,8 @@ public sealed class PairTests
     public void Without_the_setting_nobody_is_heard()
     {
         World alone = Start();
-        Assert.Null(alone.Wait(alone.Grains.GetPair().Hear(new PairNews { Run = "1" })));
-        Assert.Null(alone.Wait(alone.Grains.GetPair().Look("", [])));
+        Assert.Null(alone.Wait(alone.Grains.GetPair().Exchange(new PairSyncMessage { Run = "1" })));
+        Assert.Null(alone.Wait(alone.Grains.GetPair().ExchangeStatus("", [])));
     }
 
     /// <summary>After a while, both say of the nodes a and b whether they are paused, or that there is none.</summary>

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Nodes;
+using OpSync.GrainSimulationKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Nodes;
@@ -66,13 +67,13 @@ public sealed class PauseTests
     [Fact]
     public void Killed_command_leaves_no_node_out()
     {
-        TurnPost post = new() { Command = "first", Drain = 0, Settle = 0 };
-        TurnReport begun = _world.Wait(_world.Turn.Begin(post));
+        RollingRestartPost post = new() { Command = "first", Drain = 0, Settle = 0 };
+        RollingRestartReport begun = _world.Wait(_world.Turn.BeginRollingRestart(post));
         Assert.Equal((true, false), (begun.Restarts("a"), begun.IsOut("a")));   // readers have no other
 
         _world.Pass(70);
 
         Assert.False(_world.Wait(_world.Turn.GetReport()).Restarts("a"));
-        Assert.Null(_world.Wait(_world.Turn.Begin(post with { Command = "second" })).Refusal);
+        Assert.Null(_world.Wait(_world.Turn.BeginRollingRestart(post with { Command = "second" })).Refusal);
     }
 }

@@ -1,6 +1,7 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainKit.Hosting;
+using OpSync.GrainSimulationKit;
+using OpSync.GrainSimulationKit.Hosting;
 using OpSync.Sync.Peers;
 using static OpSync.Simulation.Service;
 
@@ -30,9 +31,9 @@ public sealed class AskingTests
         world.Pass(0.01);
         if (how == "slept") world.Time.Slept += TimeSpan.FromSeconds(6);
 
-        FetchAnswer answer = Fetch(world, 1, 2, 3);
+        FetchBatchResult answer = Fetch(world, 1, 2, 3);
 
-        Assert.Equal((taken, reason, taken < 3), (answer.Taken, answer.Reason, answer.RetryAfter > TimeSpan.Zero));
+        Assert.Equal((taken, reason, taken < 3), (answer.Accepted, answer.Reason, answer.RetryAfter > TimeSpan.Zero));
         Assert.Equal((taken, problem), (world.Peer("peer").InFlight, world.Peer("peer").Problem));
         Assert.Equal(["peer"], world.ChainReport.PeerIds);
         Assert.Equal(isUsable, world.ChainReport.UsablePeerIds is ["peer"]);
@@ -48,7 +49,7 @@ public sealed class AskingTests
         Assert.Equal((0, 1), (Ask("long", 0), Ask("urgent", 2)));
 
         int Ask(string range, int priority) => world.Wait(world.Grains.GetPeer("peer").Fetch(
-            Order(1, 2, 3) with { Range = new RangeKey(Scenario.ChainId, range, 1), Priority = priority })).Taken;
+            Order(1, 2, 3) with { Range = new RangeKey(Scenario.ChainId, range, 1), Priority = priority })).Accepted;
     }
 
     [Fact]
@@ -61,7 +62,7 @@ public sealed class AskingTests
             FetchOutcome.Failed, FetchOutcome.OurFault,
         ];
         Guid sender = Guid.NewGuid();
-        FetchEnd[] ends = [.. outcomes.Select(static o => new FetchEnd(o, 100, TimeSpan.FromMilliseconds(1)))];
+        CompletedRequest[] ends = [.. outcomes.Select(static o => new CompletedRequest(o, 100, TimeSpan.FromMilliseconds(1)))];
 
         foreach (long sequence in (long[])[5, 5, 4])
             world.Wait(world.Grains.GetPeer("peer").Report(new OutcomeBatch(ends, sender, sequence)));
@@ -84,8 +85,8 @@ public sealed class AskingTests
     public void Notice_is_believed_unless_a_later_one_came_before_it(long sequence, bool isBelieved)
     {
         World world = Start();
-        world.Wait(world.ChainGrain.PeerChanged(new PeerNotice("peer", true, 16, Sequence: 1_000_002)));
-        world.Wait(world.ChainGrain.PeerChanged(new PeerNotice("peer", false, 16, Sequence: sequence)));
+        world.Wait(world.ChainGrain.PeerChanged(new PeerAvailabilityUpdate("peer", true, 16, Sequence: 1_000_002)));
+        world.Wait(world.ChainGrain.PeerChanged(new PeerAvailabilityUpdate("peer", false, 16, Sequence: sequence)));
         Assert.Equal(isBelieved, world.ChainReport.UsablePeerIds is []);
     }
 
@@ -162,20 +163,20 @@ public sealed class AskingTests
     public void Grain_that_has_slept_asks_nothing_once_another_has_written()
     {
         World world = Start(Honest("peer"));
-        Assert.Equal(1, Fetch(world, 1).Taken);
+        Assert.Equal(1, Fetch(world, 1).Accepted);
         world.Disk.Put(SimSilo.IdOf(world.Grains.GetPeer("peer")), 1, """{"Epoch":2}"""u8.ToArray());
         world.Time.Slept += TimeSpan.FromSeconds(6);
 
-        FetchAnswer answer = Fetch(world, 2);
+        FetchBatchResult answer = Fetch(world, 2);
         world.Pass(0.01);
 
-        Assert.Equal((0, RefusalReason.NotConnected), (answer.Taken, answer.Reason));
+        Assert.Equal((0, RefusalReason.NotConnected), (answer.Accepted, answer.Reason));
         Assert.Equal((1, 0), (world.Requests, world.Links.CountOpen(new PeerKey("peer"))));
     }
 
-    private static FetchOrder Order(params ulong[] numbers) =>
-        new(new RangeKey(Scenario.ChainId, "test", 1), [.. numbers.Select(static n => new AskItem(n, n, false, BlockSize))]);
+    private static FetchBatch Order(params ulong[] numbers) =>
+        new(new RangeKey(Scenario.ChainId, "test", 1), [.. numbers.Select(static n => new BlockRequest(n, n, false, BlockSize))]);
 
-    private static FetchAnswer Fetch(World world, params ulong[] numbers) =>
+    private static FetchBatchResult Fetch(World world, params ulong[] numbers) =>
         world.Wait(world.Grains.GetPeer("peer").Fetch(Order(numbers)));
 }

@@ -1,6 +1,7 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainKit.Hosting;
+using OpSync.GrainSimulationKit;
+using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 
@@ -30,7 +31,7 @@ public sealed class BanTests
     {
         _world.Store().Import(320, 345, Finalized);
         _world.Store().Import(346, 350, Safe);
-        _world.Wait(Grain.Charge(new PeerCharge(Scenario.ChainId, Id(number, sent), Id(number, Nobodys).Hash, anchor)));
+        _world.Wait(Grain.ReportHashMismatch(new HashMismatchReport(Scenario.ChainId, Id(number, sent), Id(number, Nobodys).Hash, anchor)));
         _world.Pass(10);
         Assert.Equal((lies, lies > 0), (Report.Rejected, Report.RestingUntil is not null));
 
@@ -133,7 +134,7 @@ public sealed class BanTests
     [InlineData(6, 1)]
     public void Score_is_written_within_five_seconds(int seconds, long kept)
     {
-        _world.Wait(Grain.Report(new OutcomeBatch([new FetchEnd(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
+        _world.Wait(Grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
         _world.Pass(seconds);
         _world.Restart();
         Assert.Equal((kept, 1_000 * kept), (Report.Ok, Report.Bytes));
@@ -185,7 +186,7 @@ public sealed class BanTests
     [InlineData(true, "is banned until .*: it sent another block [1-9] than the chain has")]
     public void Unblocked_peer_is_asked_at_once_by_a_range_that_waits(bool isBanned, string reason)
     {
-        _world = Start(Forked("peer") with { Manner = Manner.HalfFork });
+        _world = Start(Forked("peer") with { Manner = PeerBehavior.HalfFork });
         string range = _world.Post(Wish(318, 320, Finalized));
         _world.Until(() => Report.RestingUntil is not null);
         if (isBanned) Lie(3);
@@ -201,7 +202,7 @@ public sealed class BanTests
     private void Lie(int times)
     {
         for (ulong number = 1; number <= (ulong)times; number++)
-            _world.Wait(Grain.Charge(new PeerCharge(Scenario.ChainId, new(number, default), Id(number).Hash, Finalized)));
+            _world.Wait(Grain.ReportHashMismatch(new HashMismatchReport(Scenario.ChainId, new(number, default), Id(number).Hash, Finalized)));
         _world.Pass(0.01);
     }
 

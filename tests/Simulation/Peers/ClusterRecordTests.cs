@@ -1,4 +1,5 @@
 using OpSync.Contracts.Peers;
+using OpSync.GrainSimulationKit;
 using OpSync.Sync.Peers;
 using static OpSync.Simulation.Service;
 
@@ -8,7 +9,7 @@ namespace OpSync.Simulation.Peers;
 /// decide does not wait.</summary>
 public sealed class ClusterRecordTests
 {
-    private readonly World _world = new(Plan with { Access = new AccessOptions { BlockedNetworksMax = 3 } });
+    private readonly World _world = new(Plan with { Access = new BlocklistOptions { BlockedNetworksMax = 3 } });
 
     private IClusterGrain Cluster => _world.Grains.GetCluster();
 
@@ -30,10 +31,10 @@ public sealed class ClusterRecordTests
         for (int peer = 0; peer < 500; peer++) Ban(peer);
         Assert.Equal((1, 1), Counts);   // the first at once
 
-        _world.RunOn(AccessOptions.BanWritePeriod * 1.1);
+        _world.RunOn(BlocklistOptions.BanWritePeriod * 1.1);
         Assert.Equal((2, 500), Counts);
 
-        _world.RunOn(AccessOptions.BanWritePeriod);
+        _world.RunOn(BlocklistOptions.BanWritePeriod);
         Ban(500);
         Assert.Equal((3, 501), Counts);   // nothing was written for a period
     }
@@ -81,7 +82,7 @@ public sealed class ClusterRecordTests
     public void Bans_that_ended_by_themselves_are_taken_out_at_the_same_pace()
     {
         for (int peer = 0; peer < 100; peer++) Ban(peer);
-        _world.RunOn(AccessOptions.BanWritePeriod * 1.1);
+        _world.RunOn(BlocklistOptions.BanWritePeriod * 1.1);
         Assert.Equal((2, 100), Counts);
         _world.Time.Slept += TimeSpan.FromHours(1);
         for (int peer = 0; peer < 100; peer++) Readmit(peer);
@@ -104,9 +105,9 @@ public sealed class ClusterRecordTests
 
     private BlockVerdict Block(string network, DateTimeOffset? until = null) => _world.Wait(Cluster.BlockNetwork(network, until));
 
-    private void Ban(int peer, bool byOperator = false) => _world.Wait(Cluster.PeerStanding(
-        new PeerStandingNotice($"peer {peer}", IsAway: true, _world.Agenda.Wall.Date.AddHours(1), [], byOperator, 1)));
+    private void Ban(int peer, bool byOperator = false) => _world.Wait(Cluster.ReportPeerBan(
+        new PeerBanUpdate($"peer {peer}", IsBanned: true, _world.Agenda.Wall.Date.AddHours(1), [], byOperator, 1)));
 
     private void Readmit(int peer) =>
-        _world.Wait(Cluster.PeerStanding(new PeerStandingNotice($"peer {peer}", IsAway: false, null, [], ByOperator: false, 2)));
+        _world.Wait(Cluster.ReportPeerBan(new PeerBanUpdate($"peer {peer}", IsBanned: false, null, [], ByOperator: false, 2)));
 }

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
@@ -21,7 +22,7 @@ public sealed class AnchorTests
         World world = Start();
         world.Anchor(400, Configured, Other);
 
-        Assert.Equal(new AnchorPosted(isTaken, namesOther ? Id(400, Other).Hash : null), world.Anchor(400, rank));
+        Assert.Equal(new AnchorPostResult(isTaken, namesOther ? Id(400, Other).Hash : null), world.Anchor(400, rank));
 
         world.Restart();
         Assert.Equal([isTaken ? new Anchor(Id(400), rank) : new Anchor(Id(400, Other), Configured)], world.ChainReport.Anchors);
@@ -82,7 +83,7 @@ public sealed class AnchorTests
         RangeReport report = world.End(world.Post(Wish(300, 400, rank, Nobodys)));
 
         Assert.Equal((RangeState.AnchorMismatch, 0UL), (report.State, report.Stored));
-        Contradiction found = Assert.Single(report.Contradictions);
+        HashConflict found = Assert.Single(report.Contradictions);
         Assert.Equal((400UL, Id(400, Nobodys).Hash, Id(400).Hash), (found.Number, found.Expected, found.Found));
         Assert.Contains($"{found.Expected}", report.StallText, StringComparison.Ordinal);
         Assert.Contains($"{found.Found}", report.StallText, StringComparison.Ordinal);
@@ -140,7 +141,7 @@ public sealed class AnchorTests
 
         Assert.Equal((RangeState.Complete, 71UL, advice is null), (report.State, report.Stored, report.StallText.Length == 0));
         Assert.Contains(advice ?? "", report.StallText, StringComparison.Ordinal);
-        Contradiction found = Assert.Single(report.Contradictions);
+        HashConflict found = Assert.Single(report.Contradictions);
         Assert.Equal((Id(360, Other).Hash, Id(360).Hash), (found.Expected, found.Found));
         if (advice is null) world.Holds(300, 360, rank, Other);
         else world.Holds(290, 360, stands);
@@ -170,7 +171,7 @@ public sealed class AnchorTests
     public void Range_below_an_anchor_that_somebody_named_ends_with_the_reason(TrustRank rank, string? wish)
     {
         World world = StartBelowHead();
-        string range = world.Post(Wish(280, 600, rank) with { Wish = wish });
+        string range = world.Post(Wish(280, 600, rank) with { Purpose = wish });
         world.Pass(3);
 
         world.Replace(600);

@@ -1,4 +1,5 @@
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
@@ -42,10 +43,10 @@ public sealed class HeaderTests
     }
 
     [Theory]
-    [InlineData(Manner.Honest, 1)]
-    [InlineData(Manner.Fork, 1_024)]
-    [InlineData(Manner.Silent, 1_024)]
-    public void Source_that_gives_hardly_any_headers_is_not_asked_in_a_loop_and_another_takes_its_place(Manner manner, int most)
+    [InlineData(PeerBehavior.Honest, 1)]
+    [InlineData(PeerBehavior.Fork, 1_024)]
+    [InlineData(PeerBehavior.Silent, 1_024)]
+    public void Source_that_gives_hardly_any_headers_is_not_asked_in_a_loop_and_another_takes_its_place(PeerBehavior manner, int most)
     {
         World world = Start(s_headers with { Name = "poor", Manner = manner, HeadersMax = most });
         string range = world.Post(Wish(First, Last));

@@ -1,5 +1,6 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
@@ -115,8 +116,8 @@ public sealed class LifeTests
         world.Completes(ended);
         world.Pass(1);
 
-        world.Wait(world.ChainGrain.RangeMoved(new RangeMove(ended, 9, 9, RangeState.Complete)));
-        world.Wait(world.ChainGrain.RangeMoved(new RangeMove("unknown", 1, 1, RangeState.Complete)));
+        world.Wait(world.ChainGrain.RangeStateChanged(new RangeStateChange(ended, 9, 9, RangeState.Complete)));
+        world.Wait(world.ChainGrain.RangeStateChanged(new RangeStateChange("unknown", 1, 1, RangeState.Complete)));
 
         Assert.Equal([open], world.ChainReport.RangeIds);
         Assert.Equal([ended], world.ChainReport.EndedRangeIds);
@@ -155,7 +156,7 @@ public sealed class LifeTests
     [Fact]
     public void Cursor_that_a_silent_peer_holds_is_given_by_another_and_the_silent_one_is_not_blamed()
     {
-        World world = Start(Scenario.Bad("silent", Manner.Silent), Honest());
+        World world = Start(Scenario.Bad("silent", PeerBehavior.Silent), Honest());
 
         RangeReport report = world.End(world.Post(Wish(100, 100) with { PreferredPeer = "silent" }));
 

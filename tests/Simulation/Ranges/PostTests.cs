@@ -1,5 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 
@@ -27,7 +28,7 @@ public sealed class PostTests
     public void Refused_range_names_the_reason_and_leaves_no_trace(RangePost post, string reason)
     {
         World world = Start();
-        RangePosted posted = world.Offer(post);
+        RangePostResult posted = world.Offer(post);
 
         Assert.Null(posted.RangeId);
         Assert.StartsWith(reason, posted.Refusal, StringComparison.Ordinal);
@@ -39,7 +40,7 @@ public sealed class PostTests
     public void Range_of_a_chain_without_a_store_is_refused()
     {
         World world = Start();
-        RangePosted posted = world.Wait(world.Grains.GetChain(11).PostRange(Wish(1, 9)));
+        RangePostResult posted = world.Wait(world.Grains.GetChain(11).PostRange(Wish(1, 9)));
         Assert.Equal((null, "Chain 11 is not followed here; add it to the configuration."), (posted.RangeId, posted.Refusal));
     }
 
@@ -83,7 +84,7 @@ public sealed class PostTests
         World world = Start();
         string first = world.Post(Wish(390, 400, open));
         RangePost post = Wish(390, 400, second);
-        RangePosted posted = world.Offer(other switch
+        RangePostResult posted = world.Offer(other switch
         {
             "peer" => post with { PreferredPeer = "mine" },
             "priority" => post with { Priority = 3 },
@@ -91,7 +92,7 @@ public sealed class PostTests
             "first" => post with { First = 391 },
             "anchor" => post with { Anchor = Id(400, Other) },
             "link" => post with { LowerLink = Id(389) },
-            "wish" => post with { Wish = "node/a" },
+            "wish" => post with { Purpose = "node/a" },
             _ => post,
         });
         Assert.Equal((null, isSame, isSame), (posted.Refusal, posted.Existing, posted.RangeId == first));
@@ -138,7 +139,7 @@ public sealed class PostTests
         world.Pass(1);
         world.Wait(world.ChainGrain.PauseRange(id, false));
         RangeReport report = world.End(id);
-        Assert.Equal([new PeerShare(new PeerKey("mine"), 3, 3 * BlockSize)], report.Shares);
+        Assert.Equal([new PeerContribution(new PeerKey("mine"), 3, 3 * BlockSize)], report.Shares);
         Assert.Equal((3, 0, 3 * BlockSize), (report.Requests, report.Copies, report.Bytes));
     }
 
@@ -149,7 +150,7 @@ public sealed class PostTests
         string[] open = [.. Enumerable.Range(1, 256).Select(n => world.Post(Wish((ulong)n, (ulong)n)))];
 
         Assert.Equal("256 ranges of this chain are open already; cancel one or wait.", world.Offer(Wish(300, 300)).Refusal);
-        world.Post(Wish(300, 300, Signed) with { Wish = "head/Chain" });   // the service has room of its own
+        world.Post(Wish(300, 300, Signed) with { Purpose = "head/Chain" });   // the service has room of its own
         world.Wait(world.ChainGrain.CancelRange(open[^1]));
         world.Post(Wish(300, 300));
     }
@@ -164,7 +165,7 @@ public sealed class PostTests
         string now = Want(60, "head/Chain");
 
         Assert.Equal([ordered], world.ChainReport.RangeIds);
-        Assert.Equal([other, now], world.ChainReport.OwnRangeIds!);
+        Assert.Equal([other, now], world.ChainReport.InternalRangeIds!);
         Assert.Equal(RangeState.Cancelled, world.Range(former).State);
 
         // Once it has ended, nothing of it is kept.
@@ -176,7 +177,7 @@ public sealed class PostTests
         world.Pass(1);
         Assert.Equal((RangeState.Unknown, RangeState.Complete), (world.Range(now).State, world.Range(ordered).State));
 
-        string Want(ulong last, string wish) => world.Post(Wish(1, last, Signed) with { Wish = wish });
+        string Want(ulong last, string wish) => world.Post(Wish(1, last, Signed) with { Purpose = wish });
     }
 
     [Fact]

@@ -1,7 +1,8 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
-using OpSync.Sync.Asking;
+using OpSync.GrainSimulationKit;
+using OpSync.Sync.Fetching;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 
@@ -103,9 +104,9 @@ public sealed class QuarantineTests
     [InlineData(false, HoldVerdict.KeptHere, 1)]
     public void Bytes_of_a_payload_have_one_owner(bool givesUpBefore, HoldVerdict verdict, long held)
     {
-        PaidBytes paid = PaidBytes.TryTake(_world.Budget, BlockSize, urgent: false)!;
+        BudgetLease paid = BudgetLease.TryTake(_world.Budget, BlockSize, urgent: false)!;
         if (givesUpBefore) paid.Dispose();
-        Assert.Equal(verdict, _world.Wait(Block.Hold(Payload(0) with { Paid = paid })));
+        Assert.Equal(verdict, _world.Wait(Block.Hold(Payload(0) with { Lease = paid })));
         Assert.Equal((false, held), (paid.TryReturn(), Held));
     }
 
@@ -127,45 +128,45 @@ public sealed class QuarantineTests
     /// <summary>A block comes from outside, and the chain has one of the same height, below or above it.</summary>
     /// <param name="rankAfter">Its rank in the store afterwards.</param>
     [Theory]
-    [InlineData(null, None, 0UL, Configured, PostVerdict.Queued, Configured)]
-    [InlineData(null, None, 0UL, None, PostVerdict.Quarantined, null)]
-    [InlineData(Number, Configured, 0UL, Configured, PostVerdict.Stored, Configured)]
-    [InlineData(Number, Configured, Other, Configured, PostVerdict.Contradicted, null)]
-    [InlineData(Number + 1, Safe, 0UL, None, PostVerdict.Queued, Safe)]   // trust passes from child to parent
-    [InlineData(Number + 1, Safe, Other, None, PostVerdict.Contradicted, null)]
-    [InlineData(Number + 1, Safe, Other, Configured, PostVerdict.Contradicted, null)]
-    [InlineData(Number - 1, Safe, 0UL, None, PostVerdict.Quarantined, null)]   // and not upwards
-    [InlineData(Number - 1, Configured, Other, Configured, PostVerdict.Contradicted, null)]
+    [InlineData(null, None, 0UL, Configured, BlockPostOutcome.Queued, Configured)]
+    [InlineData(null, None, 0UL, None, BlockPostOutcome.Quarantined, null)]
+    [InlineData(Number, Configured, 0UL, Configured, BlockPostOutcome.Stored, Configured)]
+    [InlineData(Number, Configured, Other, Configured, BlockPostOutcome.Contradicted, null)]
+    [InlineData(Number + 1, Safe, 0UL, None, BlockPostOutcome.Queued, Safe)]   // trust passes from child to parent
+    [InlineData(Number + 1, Safe, Other, None, BlockPostOutcome.Contradicted, null)]
+    [InlineData(Number + 1, Safe, Other, Configured, BlockPostOutcome.Contradicted, null)]
+    [InlineData(Number - 1, Safe, 0UL, None, BlockPostOutcome.Quarantined, null)]   // and not upwards
+    [InlineData(Number - 1, Configured, Other, Configured, BlockPostOutcome.Contradicted, null)]
     public void Who_vouches_for_a_posted_block_decides(
-        ulong? stored, TrustRank itsRank, ulong fork, TrustRank rank, PostVerdict verdict, TrustRank? rankAfter)
+        ulong? stored, TrustRank itsRank, ulong fork, TrustRank rank, BlockPostOutcome verdict, TrustRank? rankAfter)
     {
         if (stored is { } number) _world.Store().Import(number, number, itsRank);
 
-        PostAnswer answer = Post(fork, rank);
+        BlockPostResult answer = Post(fork, rank);
         _world.Pass(1);
 
-        BlockId? stands = verdict == PostVerdict.Contradicted ? Id(Math.Min(Number, stored!.Value)) : null;
-        Assert.Equal(new PostAnswer(verdict, stands), answer);
+        BlockId? stands = verdict == BlockPostOutcome.Contradicted ? Id(Math.Min(Number, stored!.Value)) : null;
+        Assert.Equal(new BlockPostResult(verdict, stands), answer);
         Assert.Equal((byte?)rankAfter, _world.Wait(_world.Grains.GetReader(Scenario.ChainId).GetRank(Id(Number, fork))));
-        Assert.Equal(verdict == PostVerdict.Quarantined ? 1 : 0, Held);
+        Assert.Equal(verdict == BlockPostOutcome.Quarantined ? 1 : 0, Held);
     }
 
     /// <summary>Whoever asked for it has it by then. Op-nodes that ask for old blocks would fill the memory with them.</summary>
     [Fact]
     public void Block_that_only_passes_is_stored_where_somebody_vouches_for_it_and_kept_nowhere_else()
     {
-        Assert.Equal((PostVerdict.NoRoom, 0), (Post(0, None, isPassing: true).Verdict, Held));
+        Assert.Equal((BlockPostOutcome.NoRoom, 0), (Post(0, None, isPassing: true).Outcome, Held));
         _world.Store().Import(Number + 1, Number + 1, Signed);
-        Assert.Equal(PostVerdict.Queued, Post(0, None, isPassing: true).Verdict);
+        Assert.Equal(BlockPostOutcome.Queued, Post(0, None, isPassing: true).Outcome);
     }
 
     [Fact]
     public void Posted_block_takes_no_place_of_another_and_keeps_no_bytes_without_room()
     {
-        foreach (ulong fork in (ulong[])[1, 2, 3, 4, 4]) Assert.Equal(PostVerdict.Quarantined, Post(fork, None).Verdict);
-        Assert.Equal((PostVerdict.NoRoom, 4), (Post(0, None).Verdict, Held));
+        foreach (ulong fork in (ulong[])[1, 2, 3, 4, 4]) Assert.Equal(BlockPostOutcome.Quarantined, Post(fork, None).Outcome);
+        Assert.Equal((BlockPostOutcome.NoRoom, 4), (Post(0, None).Outcome, Held));
         FillWriter();
-        Assert.Equal((PostVerdict.NoRoom, 6), (Post(0, Configured).Verdict, Held));
+        Assert.Equal((BlockPostOutcome.NoRoom, 6), (Post(0, Configured).Outcome, Held));
     }
 
     private static HeldPayload Payload(ulong fork) =>
@@ -174,19 +175,19 @@ public sealed class QuarantineTests
     /// <summary>Hands a payload over as the verifier does: its bytes are paid, and given back unless they pass over.</summary>
     private HoldVerdict Hold(ulong fork)
     {
-        using PaidBytes paid = PaidBytes.TryTake(_world.Budget, BlockSize, urgent: false)!;
-        return _world.Wait(Block.Hold(Payload(fork) with { Paid = paid }));
+        using BudgetLease paid = BudgetLease.TryTake(_world.Budget, BlockSize, urgent: false)!;
+        return _world.Wait(Block.Hold(Payload(fork) with { Lease = paid }));
     }
 
     private PromoteVerdict Promote(ulong fork) => _world.Wait(
-        Block.Promote(new PromoteOrder(Id(Number, fork).Hash, Configured, new RangeKey(Scenario.ChainId, "test", 1))));
+        Block.Promote(new PromoteRequest(Id(Number, fork).Hash, Configured, new RangeKey(Scenario.ChainId, "test", 1))));
 
-    private PostAnswer Post(ulong fork, TrustRank rank, bool isPassing = false, ulong number = Number) => _world.Wait(
+    private BlockPostResult Post(ulong fork, TrustRank rank, bool isPassing = false, ulong number = Number) => _world.Wait(
         _world.Grains.GetBlock(Scenario.ChainId, number).Post(
             new PostedBlock(Id(number, fork).Hash, Chain.Parent(number, fork), 0, new byte[BlockSize], rank, isPassing)));
 
     private void FillWriter()
     {
-        foreach (ulong number in (ulong[])[1, 3]) Assert.Equal(PostVerdict.Queued, Post(0, Configured, number: number).Verdict);
+        foreach (ulong number in (ulong[])[1, 3]) Assert.Equal(BlockPostOutcome.Queued, Post(0, Configured, number: number).Outcome);
     }
 }

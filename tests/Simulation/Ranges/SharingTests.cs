@@ -1,4 +1,5 @@
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 
@@ -82,7 +83,7 @@ public sealed class SharingTests
         world.Store().Import(311, 320, Signed);
         world.Until(world.Post(Wish(290, 320)), static r => r.Stall == StallReason.HashMismatch);
 
-        RangeReport own = world.End(world.Post(Wish(290, 310, Signed, Other) with { Priority = 1, Wish = "head/Chain" }));
+        RangeReport own = world.End(world.Post(Wish(290, 310, Signed, Other) with { Priority = 1, Purpose = "head/Chain" }));
 
         Assert.Equal((RangeState.Complete, 21UL), (own.State, own.Stored));
         world.NobodySuffers();

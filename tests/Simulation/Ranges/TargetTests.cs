@@ -1,5 +1,6 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
+using OpSync.GrainSimulationKit;
 using OpSync.Sync.Heads;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
@@ -9,7 +10,7 @@ namespace OpSync.Simulation.Ranges;
 /// <summary>A chain that is made complete up to one trusted block. Block 400 is stored.</summary>
 public sealed class TargetTests
 {
-    private readonly World _world = new(Plan with { Following = new ChainFollowing() });
+    private readonly World _world = new(Plan with { Following = new FollowOptions() });
 
     public TargetTests() => _world.Store().Import(400, 400, Configured);
 
@@ -42,7 +43,7 @@ public sealed class TargetTests
         foreach (ulong number in (ulong[])[415, 412, 420]) Post(To(number));
         UntilAllAreComplete();
         _world.Holds(400, 420);
-        Assert.Equal(20, _world.Record("a").Questions.Sum(static q => ((Contracts.Asking.AncestorsQuestion)q).Count));
+        Assert.Equal(20, _world.Record("a").Questions.Sum(static q => ((OpSync.Contracts.Fetching.GetAncestorsRequest)q).Count));
     }
 
     [Fact]
@@ -62,7 +63,7 @@ public sealed class TargetTests
     [Fact]
     public void Killed_service_goes_on_with_what_was_written_down()
     {
-        Add(Giving("silent") with { Manner = Manner.Silent });
+        Add(Giving("silent") with { Manner = PeerBehavior.Silent });
         Post(To(430));
         Post(To(900));
         _world.Restart();
@@ -113,7 +114,7 @@ public sealed class TargetTests
     [Fact]
     public void Silent_source_is_asked_again()
     {
-        Add(Giving("silent") with { Manner = Manner.Silent });
+        Add(Giving("silent") with { Manner = PeerBehavior.Silent });
         Post(To(405) with { Number = null });
         _world.Until(() => _world.Record("silent").Questions.Count == 2);
         _world.Record("silent").Plan = Giving("silent");

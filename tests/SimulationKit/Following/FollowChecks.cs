@@ -24,12 +24,12 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     {
         bool counts = _signers[^1].Signer == message.Signer
             || (_signers.Count > 1 && _signers[^2].Signer == message.Signer
-                && node.Now - _signers[^1].At < SignerBook.Grace);
+                && node.Now - _signers[^1].At < SignerRotation.Grace);
         Unless(counts, $"took block {message.Block.Id.Number} of {message.Signer}, whose signature does not count");
         Vouch(message.Block.Id.Hash);
     }
 
-    public void OnTold(in SourceAgreement told)
+    public void OnTold(in QuorumHeads told)
     {
         foreach (L2BlockRef? head in (L2BlockRef?[])[told.Unsafe, told.Safe, told.Finalized])
         {
@@ -51,14 +51,14 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     /// <param name="isDone">True if all that was wanted lately could be carried out.</param>
     public void OnStepped(bool isDone)
     {
-        FollowRecord record = node.Record;
+        LegacyFollowState record = node.Record;
         ulong head = record.Unsafe?.Id.Number ?? 0, safe = record.Safe?.Id.Number ?? 0;
         Unless(safe <= head, $"has its safe head {safe} above its head {head}");
         Unless((record.Finalized?.Id.Number ?? 0) <= safe, $"has its finalized head {record.Finalized?.Id.Number} above {safe}");
         if (record.Finalized is { } final) OnFinal(final.Id);
         if (isDone) CheckRefused(record);
-        if (FindTwice(record.Filling.Values) is var (one, other)) Unless(false, $"has {one} and {other} fetched at a time");
-        if (record.Solid == _whole || record.Solid != record.Unsafe?.Id || record.Solid is not { } whole) return;
+        if (FindTwice(record.Backfills.Values) is var (one, other)) Unless(false, $"has {one} and {other} fetched at a time");
+        if (record.ContiguousHead == _whole || record.ContiguousHead != record.Unsafe?.Id || record.ContiguousHead is not { } whole) return;
         string? fault = node.Store.FindBreak(record.From ?? 0, whole);
         Unless(fault is null, $"says that it is whole up to {whole.Number}, but {fault}");
         _whole = whole;
@@ -69,13 +69,13 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     /// <returns>Null if there are none.</returns>
     public static (Gap, Gap)? FindTwice(IEnumerable<Gap> filling)
     {
-        static bool IsOfChain(Gap gap) => !gap.IsClaim && gap.Wish is GapWish.Chain or GapWish.Beside;
-        Gap[] open = [.. filling.Where(static g => g.Wish != GapWish.None)];
+        static bool IsOfChain(Gap gap) => !gap.IsClaim && gap.Purpose is GapPurpose.Chain or GapPurpose.Beside;
+        Gap[] open = [.. filling.Where(static g => g.Purpose != GapPurpose.None)];
         for (int i = 0; i < open.Length; i++)
         {
             foreach (Gap other in open.AsSpan(i + 1))
             {
-                if (open[i].IsSameWish(other)
+                if (open[i].HasSamePurpose(other)
                     || (IsOfChain(open[i]) && IsOfChain(other) && open[i].Range.Overlaps(other.Range))) return (open[i], other);
             }
         }
@@ -91,9 +91,9 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
     }
 
     /// <summary>What nodes get hangs on the safe head, and nobody can read a block that is refused.</summary>
-    private void CheckRefused(FollowRecord record)
+    private void CheckRefused(LegacyFollowState record)
     {
-        if (record is { Solid: { } solid, Safe: { } safe } && solid.Number >= safe.Id.Number
+        if (record is { ContiguousHead: { } solid, Safe: { } safe } && solid.Number >= safe.Id.Number
             && safe.Id.Number >= record.From && world.Tree.Find(solid.Hash) is { } top)
         {
             bool isOfSource = world.Tree.Ancestor(top, safe.Id.Number).Id == safe.Id;

@@ -27,7 +27,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
         ClientPlan plan = new(ClientKind.Reth, 0, IsDeadFinal: false, Short(), HasPeers: false, NodeSyncMode.ConsensusLayer);
         Feed = new ClientFeed(this, Model, plan, this, name)
         {
-            Options = new EngineQueueOptions { BlockTime = world.Plan.BlockTime },
+            Options = new EngineDriverOptions { BlockTime = world.Plan.BlockTime },
             Said = node.Take,
             Ordered = Fetch,
         };
@@ -37,13 +37,13 @@ public sealed class FollowClient : IFedChain, IFeedWorld
 
     public ClientFeed Feed { get; }
 
-    public Agenda Agenda => _world.Agenda;
+    public EventScheduler Agenda => _world.Agenda;
 
     public Trace Trace => _world.Trace;
 
     public BlockId Genesis => _world.Chain.Genesis;
 
-    public BlockId? Stored => _node.IsUnsure ? null : _node.Record.Solid;
+    public BlockId? Stored => _node.IsUnsure ? null : _node.Record.ContiguousHead;
 
     public BlockId? Safe => _node.Record.Safe?.Id;
 
@@ -80,7 +80,7 @@ public sealed class FollowClient : IFedChain, IFeedWorld
     /// <summary>It gets a version that knows the upgrade.</summary>
     public void Upgrade()
     {
-        (Model.OutdatedFrom, Feed.Calls.Program) = (null, new NodeProgram(Model.Name, "new"));
+        (Model.OutdatedFrom, Feed.Calls.Program) = (null, new NodeSoftwareInfo(Model.Name, "new"));
         Kill(TimeSpan.FromSeconds(_world.Random.Next(1, 20)));
     }
 

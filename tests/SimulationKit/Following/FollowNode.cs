@@ -1,11 +1,11 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>One service that follows the chain: a <see cref="HeadLook"/> with small stand-ins for the silo's gossip, the store
+/// <summary>One service that follows the chain: a <see cref="HeadReconciler"/> with small stand-ins for the silo's gossip, the store
 /// and the ranges of the chain. The store goes away, the process dies and others write before any call of a look.</summary>
 public sealed class FollowNode
 {
@@ -16,13 +16,13 @@ public sealed class FollowNode
     private readonly FollowReader _reader = new();
     private readonly SimHeadStore _store;
     private readonly SimHeadRanges _ranges;
-    private SignerBook _signers = new(null, null, default);
+    private SignerRotation _signers = new(null, null, default);
     private SeenBlocks _seen = new();
-    private SyncTracker _tracker = new(SilenceMin);
-    private SourceVotes _votes = new(default);
+    private CatchUpDetector _tracker = new(SilenceMin);
+    private SourceQuorum _votes = new(default);
     private (BlockSigners Signers, DateTimeOffset ChangedAt) _writtenSigners;
-    private HeadRecord _written = new();
-    private HeadLook _look = null!;
+    private PersistedHeadState _written = new();
+    private HeadReconciler _look = null!;
     private (DateTimeOffset Wall, TimeSpan At) _begun;
     private TimeSpan _awayUntil, _failedAt = TimeSpan.MinValue / 2;
     private bool _hasLooked;   // false if the last look has failed, or others wrote during it: what it knows is old
@@ -54,10 +54,10 @@ public sealed class FollowNode
     public StoredChain Store { get; }
 
     /// <summary>What it knows and tells.</summary>
-    public FollowRecord Record { get; private set; } = new();
+    public LegacyFollowState Record { get; private set; } = new();
 
     /// <summary>True if none of its blocks is known to be right.</summary>
-    public bool IsUnsure => _look.Heads.IsUnsure;
+    public bool IsUnsure => _look.Heads.IsUnconfirmed;
 
     public bool IsUp { get; private set; }
 
@@ -70,8 +70,8 @@ public sealed class FollowNode
     public DateTimeOffset Now => _world.Agenda.Wall + Skew;
 
     /// <summary>How it says that it stands.</summary>
-    public FollowState State => FollowVerdict.Of(
-        _world.Chain, HeadView.FactsOf(_look, Record), _tracker, isGossiping: true, isToldOf: _plan.SourceLag is not null,
+    public FollowState State => FollowStatus.Evaluate(
+        _world.Chain, LegacyHeadProjection.ToSnapshot(_look, Record), _tracker, isGossiping: true, isSourceResponding: _plan.SourceLag is not null,
         Now).State;
 
     /// <summary>A clock that only goes forward, as the head grain has it.</summary>
@@ -82,17 +82,17 @@ public sealed class FollowNode
     {
         if (IsUp) return;
         IsUp = true;
-        _signers = new SignerBook(_writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
+        _signers = new SignerRotation(_writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
         (_seen, _taken) = (new SeenBlocks(), default);
-        _tracker = new SyncTracker(SilenceMin);
-        _votes = new SourceVotes(_world.Agenda.Now);
-        _votes.Name([.. Sources.Select(static s => s.Name)]);
+        _tracker = new CatchUpDetector(SilenceMin);
+        _votes = new SourceQuorum(_world.Agenda.Now);
+        _votes.SetSources([.. Sources.Select(static s => s.Name)]);
         _begun = (Now, _world.Agenda.Now);
         _store.CallsLeft = null;
-        ChainFollowing following = new() { Depth = _plan.Depth, Signer = _world.Signer };
-        _look = new HeadLook(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
-        Record = HeadView.Of(_look);
-        _solid = Record.Solid;
+        FollowOptions following = new() { Depth = _plan.Depth, Signer = _world.Signer };
+        _look = new HeadReconciler(_world.Chain, following, _store, _ranges, WriteAsync, _written, Steady);
+        Record = LegacyHeadProjection.ToLegacyState(_look);
+        _solid = Record.ContiguousHead;
         if (_solid is { } solid) Came(solid, 0);
         After(_world.Short(), ReadSigner);
         After(_world.Short(), Tick);
@@ -127,7 +127,7 @@ public sealed class FollowNode
             // While anything is refused, silos store only what hangs on a block that readers have, or on the last one stored.
             bool isLinked = block.ParentHash == _taken
                 || (Store.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below && below.Hash == block.ParentHash);
-            if (isLinked || !_look.IsCareful)
+            if (isLinked || !_look.RequiresAncestryCheck)
             {
                 _taken = block.Id.Hash;
                 Store.Append(block.Id, block.ParentHash, TrustRank.Signed);
@@ -138,7 +138,7 @@ public sealed class FollowNode
     }
 
     /// <summary>An execution client says where it stands.</summary>
-    public void Take(ClientWord word) => _look.Take(word, Steady);
+    public void Take(ClientHeadStatus word) => _look.OnClientStatus(word, Steady);
 
     /// <summary>Arranges something within this life.</summary>
     public void After(TimeSpan delay, Action act)
@@ -153,7 +153,7 @@ public sealed class FollowNode
     private void Take(L2BlockRef block)
     {
         _world.Trace.Add(_world.Agenda.Now, $"{Name} signed {EventText.Of(block.Id)} on {EventText.Of(block.ParentHash)}");
-        Do(() => _look.HearAsync(block, Steady));
+        Do(() => _look.OnSignedBlockAsync(block, Steady));
     }
 
     private void Tick()
@@ -170,7 +170,7 @@ public sealed class FollowNode
         _ranges.Advance();
     }
 
-    private ValueTask WriteAsync(HeadRecord record)
+    private ValueTask WriteAsync(PersistedHeadState record)
     {
         _store.Call();
         (_written, _writtenSigners) = (record, (_signers.At(Now), _signers.ChangedAt));
@@ -203,12 +203,12 @@ public sealed class FollowNode
             return;
         }
 
-        FollowRecord before = Record;
-        Record = HeadView.Of(_look);
-        if ((before.Solid, before.Unsafe?.Id, before.Safe?.Id) != (Record.Solid, Record.Unsafe?.Id, Record.Safe?.Id))
+        LegacyFollowState before = Record;
+        Record = LegacyHeadProjection.ToLegacyState(_look);
+        if ((before.ContiguousHead, before.Unsafe?.Id, before.Safe?.Id) != (Record.ContiguousHead, Record.Unsafe?.Id, Record.Safe?.Id))
         {
             _world.Trace.Add(
-                _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Record.Solid)} below "
+                _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Record.ContiguousHead)} below "
                     + $"{EventText.Of(Record.Unsafe?.Id)}, safe {EventText.Of(Record.Safe?.Id)}");
             foreach (FollowClient client in Clients) client.Feed.Hear();
         }
@@ -223,7 +223,7 @@ public sealed class FollowNode
     {
         _reader.Hear(Record, Store);
         Checks.OnStepped(isDone: _world.Agenda.Now - _failedAt > TimeSpan.FromSeconds(12));
-        if (Record.Solid is not { } whole || whole == _solid) return;
+        if (Record.ContiguousHead is not { } whole || whole == _solid) return;
         Came(whole, whole.Number - Math.Min(whole.Number, _solid?.Number ?? whole.Number));
         _solid = whole;
     }
@@ -236,7 +236,7 @@ public sealed class FollowNode
         long now = Now.ToUnixTimeSeconds(), time = (long)message.Block.Timestamp;
         if (time < now - GossipTimes.PastMaxSeconds) return GossipRule.TooOld;
         if (time > now + GossipTimes.FutureMaxSeconds) return GossipRule.TooEarly;
-        return _seen.Take(message.Block.Id);
+        return _seen.Validate(message.Block.Id);
     }
 
     private void ReadSigner()
@@ -247,17 +247,17 @@ public sealed class FollowNode
 
     private void AskSources()
     {
-        ulong? ask = _votes.Ask ?? _look.Heads.Choice?.Ask;
+        ulong? ask = _votes.QueryHeight ?? _look.Heads.ForkChoice?.QueryHeight;
         foreach (SimSource source in Sources)
         {
-            _votes.Take(source.Name, _world.Roll(_world.Plan.Outages) ? null : source.Say(ask), _world.Agenda.Now);
-            SourceAgreement agreed = _votes.Agree(_look.SignedAt, _world.Agenda.Now);
+            _votes.OnResponse(source.Name, _world.Roll(_world.Plan.Outages) ? null : source.Say(ask), _world.Agenda.Now);
+            QuorumHeads agreed = _votes.ComputeQuorum(_look.SignedAt, _world.Agenda.Now);
             if (agreed.IsEmpty) continue;
             Checks.OnTold(agreed);
             _world.Trace.Add(
                 _world.Agenda.Now, $"{Name} told {EventText.Of(agreed.Unsafe?.Id)}, safe {EventText.Of(agreed.Safe?.Id)}, "
                     + $"final {EventText.Of(agreed.Finalized?.Id)}, at {EventText.Of(agreed.At?.Id)}");
-            _look.Tell(agreed);
+            _look.OnQuorum(agreed);
         }
 
         After(TimeSpan.FromSeconds(_world.IsCalm ? 2 : 12), AskSources);
@@ -271,5 +271,5 @@ public sealed class FollowNode
         After(_world.Others.Pause(), Meddle);
     }
 
-    private void Came(BlockId block, ulong blocks) => _tracker.Came(_world.Chain.TimeOf(block.Number), blocks, Now);
+    private void Came(BlockId block, ulong blocks) => _tracker.OnBlock(_world.Chain.TimeOf(block.Number), blocks, Now);
 }

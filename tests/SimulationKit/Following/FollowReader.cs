@@ -13,11 +13,11 @@ internal sealed class FollowReader
 
     /// <summary>The chain says how it stands.</summary>
     /// <exception cref="SimulationException">The copy is not what the store has.</exception>
-    public void Hear(FollowRecord record, StoredChain store)
+    public void Hear(LegacyFollowState record, StoredChain store)
     {
-        if (record.Solid is not { } stored) return;
+        if (record.ContiguousHead is not { } stored) return;
         ulong from = record.From ?? stored.Number, next = _told is { } told ? told.Number + 1 : from;
-        foreach (Reorganisation one in record.Reorganisations.Where(r => r.Sequence > _seen && r.Left.Number >= from))
+        foreach (Reorg one in record.Reorgs.Where(r => r.Sequence > _seen && r.Left.Number >= from))
             next = Math.Min(next, Math.Max(one.First, from));
         if (next > stored.Number && stored == _told) return;
         for (ulong n = next; n <= stored.Number; n++)
@@ -27,7 +27,7 @@ internal sealed class FollowReader
 
         _copy.RemoveAll(b => b.Number >= next || b.Number < from);
         for (ulong n = next; n <= stored.Number; n++) _copy.Add(new BlockId(n, store.Find(n)!.Value.Hash));
-        (_told, _seen) = (stored, record.Reorganisations is [.., var latest] ? latest.Sequence : 0);
+        (_told, _seen) = (stored, record.Reorgs is [.., var latest] ? latest.Sequence : 0);
         foreach ((ulong n, Hash32 hash) in _copy)
         {
             if (store.Find(n) is { Rank: >= TrustRank.Signed } entry && entry.Hash != hash)

@@ -59,7 +59,7 @@ public sealed class GossipWorld
 
     public FollowPlan Plan { get; }
 
-    public Agenda Agenda { get; } = new();
+    public EventScheduler Agenda { get; } = new();
 
     public Trace Trace { get; }
 
@@ -134,7 +134,7 @@ public sealed class GossipWorld
 
     /// <summary>What a trusted source says now, and its newest block; null if there is none.</summary>
     /// <param name="isElsewhere">True for one that missed an upgrade.</param>
-    public (L2BlockRef Head, SourceAgreement Told)? SeenBySource(FollowerPlan plan, bool isElsewhere)
+    public (L2BlockRef Head, QuorumHeads Told)? SeenBySource(FollowerPlan plan, bool isElsewhere)
     {
         if (plan.SourceLag is not { } lag || _tips.Count == 0) return null;
         int behind = IsCalm ? 0 : Roll(0.05) ? lag * 5 : lag;   // sometimes another one answers, which has just begun
@@ -150,7 +150,7 @@ public sealed class GossipWorld
         // Below the upgrade all derive the same blocks from L1. So L1 has not finalized one there that the sequencer has left.
         ulong shared = Math.Min(finalized.Id.Number, _lostFrom);
         bool isFinal = !isElsewhere || (shared <= _tip.Id.Number && Tree.Ancestor(_tip, shared) == Tree.Ancestor(head, shared));
-        return (head, new SourceAgreement(
+        return (head, new QuorumHeads(
             Roll(0.1) ? null : head, Roll(0.1) ? null : safe, Roll(0.1) || !isFinal ? null : finalized));
     }
 
@@ -165,9 +165,9 @@ public sealed class GossipWorld
 
     private string? FindLack(FollowNode node)
     {
-        FollowRecord record = node.Record;
+        LegacyFollowState record = node.Record;
         if (record.Unsafe?.Id != _tip.Id) return $"has the head {record.Unsafe?.Id}, not {_tip.Id}";
-        if (record.Solid != _tip.Id) return $"is whole up to {record.Solid} only, not {_tip.Id}";
+        if (record.ContiguousHead != _tip.Id) return $"is whole up to {record.ContiguousHead} only, not {_tip.Id}";
         if (record.Dispute is { } dispute) return $"is in {dispute}";
         if (node.Clients.FirstOrDefault(c => c.Model.OutdatedFrom is null && c.Model.Head != _tip.Id) is { } client)
             return $"leaves {client} at {client.Model.Head}: {client.Feed.Queue.Status}";
@@ -223,7 +223,7 @@ public sealed class GossipWorld
             foreach (string client in clients)
             {
                 TimeSpan delay = TimeSpan.FromSeconds(20 * Random.NextDouble());
-                Agenda.AfterAnyway(delay, () => node.Take(new ClientWord(client, client, "", null, block, IsKept: true)));
+                Agenda.AfterAnyway(delay, () => node.Take(new ClientHeadStatus(client, client, "", null, block, IsKept: true)));
             }
         }
     }
@@ -285,7 +285,7 @@ public sealed class GossipWorld
         // The key of a signer that was replaced is stolen: its signature counts for a while, whatever it signs. In the end it
         // must not count any more, and whoever was down at the change learns of it up to an hour later.
         bool isStolen = Signer != Named(1)
-            && (!IsCalm || Agenda.Wall - _rotatedAt > SignerBook.Grace + TimeSpan.FromMinutes(75));
+            && (!IsCalm || Agenda.Wall - _rotatedAt > SignerRotation.Grace + TimeSpan.FromMinutes(75));
         L2BlockRef parent = Tree.Ancestor(_tip, _tip.Id.Number - (ulong)Random.Next((int)Math.Min(5, _tip.Id.Number)));
         BlockId below = Random.Next(3) == 0 ? new BlockId((ulong)Random.NextInt64(), parent.Id.Hash) : parent.Id;
         L2BlockRef forged = Tree.Extend(below) with { Timestamp = (ulong)Agenda.Wall.ToUnixTimeSeconds() };

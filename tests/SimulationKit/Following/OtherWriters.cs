@@ -66,7 +66,7 @@ public sealed class OtherWriters(GossipWorld world)
         world.Trace.Add(world.Agenda.Now, "gets a range with an anchor", node.Name, top.Id.Number, count);
         if (Write(node, top, count, TrustRank.Configured)) return;
         ulong first = top.Id.Number - Math.Min(count - 1, top.Id.Number - 1);
-        node.Store.Switch(new ForkOrder(top.Id, TrustRank.Configured, first));
+        node.Store.Switch(new SetCanonicalRequest(top.Id, TrustRank.Configured, first));
     }
 
     private bool Write(FollowNode node, L2BlockRef top, ulong count, TrustRank rank)

@@ -2,7 +2,7 @@ using System.Globalization;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 
@@ -10,7 +10,7 @@ namespace OpSync.SimulationKit.Following;
 /// gives.</summary>
 /// <param name="fetch">A block, if anybody gives it.</param>
 /// <param name="call">Done before each call; fails if nobody can be reached.</param>
-public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fetch, Action call) : IHeadRanges
+public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fetch, Action call) : IBackfillRanges
 {
     private const int PageMax = 40;
 
@@ -23,18 +23,18 @@ public sealed class SimHeadRanges(StoredChain rows, Func<Hash32, L2BlockRef?> fe
     {
         call();
         if (_open.FirstOrDefault(r => r.Value.Gap == gap).Key is { } same) return new((same, gap));
-        foreach (string former in _open.Keys.Where(r => _open[r].Gap.IsSameWish(gap)).ToArray()) _open.Remove(former);
+        foreach (string former in _open.Keys.Where(r => _open[r].Gap.HasSamePurpose(gap)).ToArray()) _open.Remove(former);
         string id = (++_posted).ToString(CultureInfo.InvariantCulture);
         _open[id] = new Open(gap);
         return new((id, gap));
     }
 
-    public ValueTask<RangeStanding> FindAsync(string rangeId)
+    public ValueTask<BackfillProgress> FindAsync(string rangeId)
     {
         call();
         return new(_open.TryGetValue(rangeId, out Open? range)
-            ? new RangeStanding(false, range.Gap.Range.Last - range.At.Number, range.IsStuck)
-            : new RangeStanding(true, 0, false));
+            ? new BackfillProgress(false, range.Gap.Range.Last - range.At.Number, range.IsStuck)
+            : new BackfillProgress(true, 0, false));
     }
 
     public ValueTask EndAsync(string rangeId)

@@ -24,13 +24,13 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 
     private Mood _mood;
     private TimeSpan _until;
-    private SourceWord? _last;
+    private SourceHeads? _last;
 
     public string Name => name;
 
     /// <summary>What it answers.</summary>
     /// <param name="ask">A height at which its block is wanted, or null.</param>
-    public SourceWord? Say(ulong? ask)
+    public SourceHeads? Say(ulong? ask)
     {
         if (world.IsCalm) _mood = Mood.Well;
         else if (world.Plan.HasWrongSources && world.Agenda.Now >= _until)
@@ -41,11 +41,11 @@ public sealed class SimSource(GossipWorld world, FollowerPlan plan, string name)
 
         if (_mood == Mood.Silent) return null;
         if (_mood == Mood.Stopped && _last is not null) return _last;
-        (L2BlockRef Head, SourceAgreement Told)? seen = world.SeenBySource(plan, _mood == Mood.Elsewhere);
+        (L2BlockRef Head, QuorumHeads Told)? seen = world.SeenBySource(plan, _mood == Mood.Elsewhere);
         if (seen is not { } now) return null;
         L2BlockRef? old = _mood == Mood.Restarting ? world.Tree.Ancestor(now.Head, 1) : null;
         L2BlockRef? at = ask <= now.Head.Id.Number ? world.Tree.Ancestor(now.Head, ask.Value) : null;
         ulong l1 = (ulong)world.Agenda.Now.TotalSeconds;
-        return _last = new SourceWord(now.Told.Unsafe, old ?? now.Told.Safe, old ?? now.Told.Finalized, at, l1);
+        return _last = new SourceHeads(now.Told.Unsafe, old ?? now.Told.Safe, old ?? now.Told.Finalized, at, l1);
     }
 }

@@ -5,15 +5,15 @@ using OpSync.Sync.Storing;
 namespace OpSync.SimulationKit.Following;
 
 /// <summary>The block store of one chain in small: blocks by hash, and the canonical one of each height with its rank. It follows
-/// the rules of the real ones (<see cref="LinkRules"/>, <see cref="Takeover"/>, <see cref="RankRaise"/>), and after each change
+/// the rules of the real ones (<see cref="CanonicalAppendRules"/>, <see cref="CanonicalSwitch"/>, <see cref="RankPropagation"/>), and after each change
 /// it looks whether what readers have is one chain.</summary>
 /// <param name="pointed">Told whenever a block becomes the canonical one of its height.</param>
 public sealed class StoredChain(Action<BlockId>? pointed = null)
 {
     private readonly RowTable _rows = new();
     private readonly Dictionary<Hash32, Hash32> _parents = [];   // of every stored block
-    private readonly List<BranchChange> _changes = [];
-    private readonly Dictionary<TrustRank, (long Version, List<Island> Runs)> _runs = [];
+    private readonly List<StoredReorg> _changes = [];
+    private readonly Dictionary<TrustRank, (long Version, List<BlockRun> Runs)> _runs = [];
     private readonly Dictionary<(Anchor, ulong), long> _raised = [];
     private long _version;   // of the rows: worlds look at them far more often than they change
 
@@ -37,7 +37,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         CanonicalRow? stands = Row(block.Number);
         Placement put = IsCareless
             ? new Placement(stands is null || rank > stands.Value.Rank, rank, null, null)
-            : LinkRules.Place(
+            : CanonicalAppendRules.Place(
                 block.Hash, parent, rank, stands, block.Number == 0 ? null : Row(block.Number - 1), Row(block.Number + 1));
         if (put.IsCanonical) Set(block, put.Rank);
         Check(block.Number);
@@ -47,14 +47,14 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     /// <summary>Makes stored blocks canonical, all or none.</summary>
     public bool Repoint(IReadOnlyList<BlockId> blocks, TrustRank rank)
     {
-        Takeover change = new([.. blocks.Select(b => (b, _parents[b.Hash]))], rank);
+        CanonicalSwitch change = new([.. blocks.Select(b => (b, _parents[b.Hash]))], rank);
         foreach ((ulong number, CanonicalRow row) in _rows.In(new BlockRange(change.From, ulong.MaxValue)))
         {
-            if (!change.Take(number, row)) break;
+            if (!change.Visit(number, row)) break;
         }
 
         if (!change.IsAllowed) return false;
-        foreach (BlockId block in change.Raised.Concat(change.Taken.Select(static t => t.Block))) Set(block, rank);
+        foreach (BlockId block in change.Raised.Concat(change.Replacements.Select(static t => t.Block))) Set(block, rank);
         if (change.Doubted is { } below) SetRank(below, TrustRank.Doubted);
         if (change.Above is { } above)
         {
@@ -67,32 +67,32 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     }
 
     /// <summary>Makes a stored block and its ancestors canonical, as the order says.</summary>
-    public ForkSwitch Switch(ForkOrder order)
+    public SetCanonicalResult Switch(SetCanonicalRequest order)
     {
-        ForkWalk walk = new(order, int.MaxValue);
+        ReorgPlanner walk = new(order, int.MaxValue);
         while (walk.Outcome is null)
         {
             if (walk.Take(Find(walk.At.Number)))
                 walk.Descend(_parents.TryGetValue(walk.At.Hash, out Hash32 parent) ? parent : null);
         }
 
-        ForkSwitch outcome = walk.Outcome.Value;
-        if (outcome.Kind != ForkSwitchKind.Done || Repoint(walk.Changes, order.Rank)) return outcome;
+        SetCanonicalResult outcome = walk.Outcome.Value;
+        if (outcome.Kind != SetCanonicalOutcome.Done || Repoint(walk.Changes, order.Rank)) return outcome;
         foreach (ulong number in (ulong[])[walk.Changes[0].Number - 1, walk.Changes[^1].Number + 1])
         {
             if (Row(number) is { } row && row.Rank > order.Rank)
-                return new ForkSwitch(
-                    order.Target, ForkSwitchKind.Forbidden, walk.Changes[0], new BlockId(number, row.Hash), row.Rank);
+                return new SetCanonicalResult(
+                    order.Target, SetCanonicalOutcome.Forbidden, walk.Changes[0], new BlockId(number, row.Hash), row.Rank);
         }
 
-        return new ForkSwitch(order.Target, ForkSwitchKind.Missing, walk.Changes[^1]);
+        return new SetCanonicalResult(order.Target, SetCanonicalOutcome.Missing, walk.Changes[^1]);
     }
 
     /// <summary>True if readers have lost blocks since a change.</summary>
     public bool HasChangedSince(long sequence) => _changes is [.., var last] && last.Sequence > sequence;
 
     /// <summary>What readers have lost since a change.</summary>
-    public BranchChange[] ChangesAfter(long sequence) => [.. _changes.Where(c => c.Sequence > sequence)];
+    public StoredReorg[] ChangesAfter(long sequence) => [.. _changes.Where(c => c.Sequence > sequence)];
 
     /// <summary>The canonical entry of a height, refused ones too.</summary>
     public CanonicalEntry? Find(ulong number) => Row(number) is { } row ? new CanonicalEntry(number, row.Hash, row.Rank) : null;
@@ -106,17 +106,17 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
                 .Select(static r => (new BlockId(r.Number, r.Row.Hash), r.Row)).Reverse(),
         ];
         foreach ((BlockId block, _) in lowered) SetRank(block.Number, most);
-        if (most < TrustRank.Signed) Note(BranchChange.OfLowered(lowered));
+        if (most < TrustRank.Signed) Note(StoredReorg.FromLowered(lowered));
     }
 
     /// <summary>Raises the rank of canonical blocks that link to an anchor, if its own block is canonical.</summary>
     public void Raise(Anchor anchor, ulong first = 0)
     {
         if (_raised.GetValueOrDefault((anchor, first), -1) == _version) return;
-        RankRaise raise = new(anchor.Block, first);
+        RankPropagation raise = new(anchor.Block, first);
         for (ulong n = anchor.Number + 1; n != ulong.MaxValue; n--)
         {
-            if (Row(n) is { } row ? !raise.Take(n, row) : n <= anchor.Number) break;
+            if (Row(n) is { } row ? !raise.Visit(n, row) : n <= anchor.Number) break;
         }
 
         for (ulong n = raise.Reached ?? ulong.MaxValue; n <= anchor.Number; n++)
@@ -148,14 +148,14 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     }
 
     /// <summary>Canonical runs, ascending, hash-linked.</summary>
-    public List<Island> Islands(BlockRange span, TrustRank rankMin = TrustRank.Signed)
+    public List<BlockRun> Islands(BlockRange span, TrustRank rankMin = TrustRank.Signed)
     {
-        List<Island> islands = [];
-        foreach (Island run in Runs(rankMin))
+        List<BlockRun> islands = [];
+        foreach (BlockRun run in Runs(rankMin))
         {
             if (!run.Range.Overlaps(span)) continue;
             ulong first = Math.Max(run.Range.First, span.First), last = Math.Min(run.Range.Last, span.Last);
-            islands.Add(new Island(new BlockRange(first, last), _rows[last]!.Value.Hash, _rows[first]!.Value.Parent));
+            islands.Add(new BlockRun(new BlockRange(first, last), _rows[last]!.Value.Hash, _rows[first]!.Value.Parent));
         }
 
         return islands;
@@ -167,23 +167,23 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     {
         for (BlockId at = head; ; at = new BlockId(at.Number - 1, _parents[at.Hash]))
         {
-            if (Row(at.Number) is not { IsRead: true } row) return $"block {at.Number} is missing";
+            if (Row(at.Number) is not { IsVisible: true } row) return $"block {at.Number} is missing";
             if (row.Hash != at.Hash) return $"block {at.Number} is {row.Hash}, not {at.Hash}";
             if (at.Number <= from) return null;
         }
     }
 
     /// <summary>Those of the whole chain.</summary>
-    private List<Island> Runs(TrustRank rankMin)
+    private List<BlockRun> Runs(TrustRank rankMin)
     {
         if (_runs.TryGetValue(rankMin, out var known) && known.Version == _version) return known.Runs;
-        List<Island> runs = [];
+        List<BlockRun> runs = [];
         foreach ((ulong n, CanonicalRow row) in _rows.In(new BlockRange(0, ulong.MaxValue)))
         {
             if (row.Rank < rankMin) continue;
             if (runs is [.., { } last] && last.Range.Last == n - 1 && last.LastHash == row.Parent)
-                runs[^1] = new Island(new BlockRange(last.Range.First, n), row.Hash, last.FirstParentHash);
-            else runs.Add(new Island(new BlockRange(n, n), row.Hash, row.Parent));
+                runs[^1] = new BlockRun(new BlockRange(last.Range.First, n), row.Hash, last.FirstParentHash);
+            else runs.Add(new BlockRun(new BlockRange(n, n), row.Hash, row.Parent));
         }
 
         _runs[rankMin] = (_version, runs);
@@ -205,7 +205,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
         _version++;
     }
 
-    private void Note(BranchChange? change)
+    private void Note(StoredReorg? change)
     {
         if (change is { } c) _changes.Add(c with { Sequence = _changes.Count + 1 });
     }
@@ -215,7 +215,7 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     {
         for (ulong n = Math.Max(1, first); n <= (last ?? first + 1); n++)
         {
-            bool isBroken = Row(n - 1) is { IsRead: true } below && Row(n) is { IsRead: true } row && row.Parent != below.Hash;
+            bool isBroken = Row(n - 1) is { IsVisible: true } below && Row(n) is { IsVisible: true } row && row.Parent != below.Hash;
             if (!isBroken) OldBreaks.Remove(n);
             else if (!OldBreaks.Contains(n))
                 throw new SimulationException($"readers have block {n}, which does not descend from {n - 1}");

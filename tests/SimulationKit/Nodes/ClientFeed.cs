@@ -2,7 +2,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Feeds an execution client by the product's <see cref="EngineQueue"/>.</summary>
+/// <summary>Feeds an execution client by the product's <see cref="EngineDriver"/>.</summary>
 public sealed class ClientFeed : SimFeed
 {
     private readonly NodeSyncMode _mode;
@@ -18,7 +18,7 @@ public sealed class ClientFeed : SimFeed
         _mode = plan.Mode;
         Calls = new SimEngineCalls(model)
         {
-            Server = new NodeServer(name, 8551),
+            Server = new ResolvedNodeEndpoint(name, 8551),
             Hears = heads => world.OnChoose(plan.IsClamped ? heads with { Safe = heads.Safe ?? heads.Head } : heads, NamedSafe),
         };
     }
@@ -26,8 +26,8 @@ public sealed class ClientFeed : SimFeed
     public override SimEngineCalls Calls { get; }
 
     /// <summary>What the service knows of the chain and of itself.</summary>
-    public EngineQueueOptions Options { get; init; } = new();
+    public EngineDriverOptions Options { get; init; } = new();
 
-    protected override NodeFeed MakeQueue() =>
-        new EngineQueue(Options with { Refused = Memory.Refused, Mode = _mode, IsAlone = Memory.IsAlone }, Now);
+    protected override NodeDriver MakeQueue() =>
+        new EngineDriver(Options with { Refused = Memory.Refused, Mode = _mode, IsAlone = Memory.IsSoleDriver }, Now);
 }

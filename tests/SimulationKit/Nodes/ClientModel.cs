@@ -110,39 +110,39 @@ public sealed class ClientModel
     public (BlockId Id, Hash32 Parent)? Find(Hash32 hash) => _blocks.TryGetValue(hash, out var block) ? block : null;
 
     /// <summary><c>engine_newPayload</c>.</summary>
-    public NodeAnswer NewPayload(BlockId id, Hash32 parent)
+    public NodeRpcResponse NewPayload(BlockId id, Hash32 parent)
     {
         if (IsStaged) return Keep(id, parent);
-        if (IsInvalid(id.Hash, parent)) return new NodeAnswer(NodeStatusCode.Invalid, "links to previously rejected block");
+        if (IsInvalid(id.Hash, parent)) return new NodeRpcResponse(NodeStatusCode.Invalid, "links to previously rejected block");
         if (IsWrong(id))
         {
             Refuse(id.Hash);
             if (_kind == ClientKind.Reth && _invalid.Count < InvalidMax) _invalid[id.Hash] = 0;
-            return new NodeAnswer(NodeStatusCode.Invalid, "invalid merkle root");
+            return new NodeRpcResponse(NodeStatusCode.Invalid, "invalid merkle root");
         }
 
         if (id.Hash == _dazed) _dazed = null;
-        if (_blocks.ContainsKey(id.Hash)) return new NodeAnswer(NodeStatusCode.Valid);
-        if (parent == _dazed) return new NodeAnswer(NodeStatusCode.Accepted);
+        if (_blocks.ContainsKey(id.Hash)) return new NodeRpcResponse(NodeStatusCode.Valid);
+        if (parent == _dazed) return new NodeRpcResponse(NodeStatusCode.Accepted);
         if (!_blocks.TryGetValue(parent, out (BlockId Id, Hash32) below)) return Keep(id, parent);
-        if (_kind == ClientKind.Geth && id.Number > Head.Number + StatesMax) return new NodeAnswer(NodeStatusCode.Syncing);
-        if (_kind == ClientKind.Geth && below.Id.Number + StatesMax < Head.Number) return new NodeAnswer(NodeStatusCode.Accepted);
+        if (_kind == ClientKind.Geth && id.Number > Head.Number + StatesMax) return new NodeRpcResponse(NodeStatusCode.Syncing);
+        if (_kind == ClientKind.Geth && below.Id.Number + StatesMax < Head.Number) return new NodeRpcResponse(NodeStatusCode.Accepted);
         Insert(id, parent);
-        return new NodeAnswer(NodeStatusCode.Valid);
+        return new NodeRpcResponse(NodeStatusCode.Valid);
     }
 
     /// <summary><c>engine_forkchoiceUpdated</c> without attributes.</summary>
-    public NodeAnswer Choose(BlockId head, BlockId? safe, BlockId? finalized)
+    public NodeRpcResponse Choose(BlockId head, BlockId? safe, BlockId? finalized)
     {
         Replaced = 0;
         if (safe is { } isSafe) Named.Add(isSafe);
         if (finalized is { } isFinal) Named.Add(isFinal);
-        if (IsStaged) return new NodeAnswer(NodeStatusCode.Syncing);
-        if (IsWrong(head)) return new NodeAnswer(NodeStatusCode.Invalid, "links to previously rejected block");
-        if (!_blocks.ContainsKey(head.Hash) && !Fetch(head.Hash)) return new NodeAnswer(NodeStatusCode.Syncing);
-        if (_isFrozen) return new NodeAnswer(NodeStatusCode.Valid);
+        if (IsStaged) return new NodeRpcResponse(NodeStatusCode.Syncing);
+        if (IsWrong(head)) return new NodeRpcResponse(NodeStatusCode.Invalid, "links to previously rejected block");
+        if (!_blocks.ContainsKey(head.Hash) && !Fetch(head.Hash)) return new NodeRpcResponse(NodeStatusCode.Syncing);
+        if (_isFrozen) return new NodeRpcResponse(NodeStatusCode.Valid);
         bool isAncestor = At(head.Number) == head;
-        if (isAncestor && head != Head && _kind == ClientKind.Reth) return new NodeAnswer(NodeStatusCode.Valid);
+        if (isAncestor && head != Head && _kind == ClientKind.Reth) return new NodeRpcResponse(NodeStatusCode.Valid);
         if (!isAncestor)
         {
             ulong fork = Math.Min(head.Number, Head.Number);
@@ -150,10 +150,10 @@ public sealed class ClientModel
             (Replaced, Head, _isWaking) = (Head.Number - fork, head, false);
         }
 
-        if (!IsBelow(safe, head)) return new NodeAnswer(NodeStatusCode.BadHeads, "safe block not available in database");
-        if (!IsBelow(finalized, head)) return new NodeAnswer(NodeStatusCode.BadHeads, "final block not available in database");
+        if (!IsBelow(safe, head)) return new NodeRpcResponse(NodeStatusCode.BadHeads, "safe block not available in database");
+        if (!IsBelow(finalized, head)) return new NodeRpcResponse(NodeStatusCode.BadHeads, "final block not available in database");
         (Safe, Finalized) = (safe ?? Safe, finalized ?? Finalized);
-        return new NodeAnswer(NodeStatusCode.Valid);
+        return new NodeRpcResponse(NodeStatusCode.Valid);
     }
 
     /// <summary><c>debug_setHead</c>, or <c>stage unwind to-block</c> while it is stopped.</summary>
@@ -233,11 +233,11 @@ public sealed class ClientModel
         if (soon > SoonTimesMax) Mistakes.Add($"block {hash} was sent again and again after it was called invalid");
     }
 
-    private NodeAnswer Keep(BlockId id, Hash32 parent)
+    private NodeRpcResponse Keep(BlockId id, Hash32 parent)
     {
         if (_buffered.Count == BufferedMax) _buffered.RemoveAt(0);
         _buffered.Add((id, parent));
-        return new NodeAnswer(NodeStatusCode.Syncing);
+        return new NodeRpcResponse(NodeStatusCode.Syncing);
     }
 
     private void Insert(BlockId id, Hash32 parent)

@@ -44,7 +44,7 @@ public sealed class DriverWorld
         Agenda.AfterAnyway(TimeSpan.FromSeconds(30), Disturb);
     }
 
-    public Agenda Agenda { get; } = new();
+    public EventScheduler Agenda { get; } = new();
 
     public Trace Trace { get; } = new(200);
 
@@ -163,7 +163,7 @@ public sealed class DriverWorld
             ClientPlan plan = new(ClientKind.Reth, 0, false, world.Short(), false, default);
             Feed = new ClientFeed(world._chain, world.Client, plan, this, name)
             {
-                Options = new EngineQueueOptions { BlockTime = world._blockTime, Spread = world._random.NextDouble() },
+                Options = new EngineDriverOptions { BlockTime = world._blockTime, Spread = world._random.NextDouble() },
             };
             Start();
         }
@@ -174,7 +174,7 @@ public sealed class DriverWorld
 
         public bool IsUp { get; private set; }
 
-        Agenda IFeedWorld.Agenda => _world.Agenda;
+        EventScheduler IFeedWorld.Agenda => _world.Agenda;
 
         Trace IFeedWorld.Trace => _world.Trace;
 

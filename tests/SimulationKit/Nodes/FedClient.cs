@@ -20,7 +20,7 @@ public sealed partial class FedClient
         Feed = new ClientFeed(world.Chain, Model, plan, world, name)
         {
             Stepped = Check,
-            Options = new EngineQueueOptions { BlockTime = world.Plan.BlockTime },
+            Options = new EngineDriverOptions { BlockTime = world.Plan.BlockTime },
         };
         int has = (int)(world.Chain.Tip.Number * plan.Has);
         if (has > 0) Fill([.. world.Chain.Truth(1).Take(has)]);

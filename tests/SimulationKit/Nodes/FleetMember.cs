@@ -70,7 +70,7 @@ internal sealed class FleetClient : FleetMember
         };
         _feed = new ClientFeed(world.Chain, _model, plan with { Delay = plan.Delay / 4 }, world, name)
         {
-            Options = new EngineQueueOptions { Spread = world.Random.NextDouble() },
+            Options = new EngineDriverOptions { Spread = world.Random.NextDouble() },
         };
         _feed.Start();
     }

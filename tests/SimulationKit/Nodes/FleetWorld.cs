@@ -45,7 +45,7 @@ public sealed class FleetWorld : IFeedWorld
         Note(at);
     }
 
-    public Agenda Agenda { get; } = new();
+    public EventScheduler Agenda { get; } = new();
 
     public Trace Trace { get; }
 

@@ -6,7 +6,7 @@ namespace OpSync.SimulationKit.Nodes;
 /// <summary>The world around a <see cref="ClientFeed"/>.</summary>
 public interface IFeedWorld
 {
-    Agenda Agenda { get; }
+    EventScheduler Agenda { get; }
 
     Trace Trace { get; }
 

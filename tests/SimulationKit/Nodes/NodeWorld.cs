@@ -31,7 +31,7 @@ public sealed class NodeWorld : IFeedWorld
 
     public NodePlan Plan { get; }
 
-    public Agenda Agenda { get; } = new();
+    public EventScheduler Agenda { get; } = new();
 
     public Trace Trace { get; }
 

@@ -2,7 +2,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>Feeds an op-node by the product's <see cref="OpNodeQueue"/>.</summary>
+/// <summary>Feeds an op-node by the product's <see cref="OpNodeDriver"/>.</summary>
 /// <param name="chain">The chain as the service knows it.</param>
 /// <param name="model">The op-node.</param>
 /// <param name="world">Time, chance and the rules of the world.</param>
@@ -16,9 +16,9 @@ public sealed class OpNodeFeed(IFedChain chain, OpNodeModel model, IFeedWorld wo
 
     public override SimCalls Calls { get; } = new SimOpNodeCalls(model, () => Reset(model, world.Agenda));
 
-    protected override NodeFeed MakeQueue() => new OpNodeQueue(Now, Memory.Head?.Number);
+    protected override NodeDriver MakeQueue() => new OpNodeDriver(Now, Memory.Head?.Number);
 
-    private static TimeSpan Reset(OpNodeModel model, Agenda agenda)
+    private static TimeSpan Reset(OpNodeModel model, EventScheduler agenda)
     {
         agenda.AfterAnyway(s_reset, () => model.Reset());   // what it hears meanwhile does not count
         return s_reset;

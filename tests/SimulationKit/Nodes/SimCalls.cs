@@ -7,7 +7,7 @@ namespace OpSync.SimulationKit.Nodes;
 /// <summary>The calls of a simulated node, without JSON and HTTP.</summary>
 public abstract class SimCalls : INodeCalls
 {
-    private static readonly NodeAnswer s_unreachable = new(NodeStatusCode.Unreachable);
+    private static readonly NodeRpcResponse s_unreachable = new(NodeStatusCode.Unreachable);
 
     private int _deaths;
 
@@ -20,17 +20,17 @@ public abstract class SimCalls : INodeCalls
     /// <summary>The node dies. A call that is under way gets no answer, even if the node is back by then.</summary>
     public void Die() => (IsUp, _deaths) = (false, _deaths + 1);
 
-    public Task<(NodeHeads? Heads, NodeAnswer? Trouble)> LookAsync() =>
-        CallAsync<(NodeHeads?, NodeAnswer?)>(() => ((Look(), null), default), (null, s_unreachable));
+    public Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync() =>
+        CallAsync<(NodeHeads?, NodeRpcResponse?)>(() => ((Look(), null), default), (null, s_unreachable));
 
-    public Task<(BlockId? Block, NodeAnswer? Trouble)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeAnswer?)>(
-        () => (!Tells(number) ? (null, new NodeAnswer(NodeStatusCode.Failed))
-            : At(number) is { } block ? (block, null) : (null, new NodeAnswer(NodeStatusCode.Lacking)), default),
+    public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) => CallAsync<(BlockId?, NodeRpcResponse?)>(
+        () => (!Tells(number) ? (null, new NodeRpcResponse(NodeStatusCode.Failed))
+            : At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking)), default),
         (null, s_unreachable));
 
-    public Task<NodeAnswer> PushAsync(StoredBlock block, StoredBlock? following) => CallAsync(() => Take(block), s_unreachable);
+    public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following) => CallAsync(() => Take(block), s_unreachable);
 
-    public Task<NodeReply> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeReply.Failed(s_unreachable));
+    public Task<NodeStepResult> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeStepResult.Failed(s_unreachable));
 
     /// <summary>Null if it knows no heads.</summary>
     protected abstract NodeHeads? Look();
@@ -41,9 +41,9 @@ public abstract class SimCalls : INodeCalls
     /// <param name="number">Null for its newest block.</param>
     protected abstract BlockId? At(ulong? number);
 
-    protected abstract (NodeAnswer Answer, TimeSpan Work) Take(StoredBlock block);
+    protected abstract (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block);
 
-    protected abstract (NodeReply Reply, TimeSpan Work) Do(NodeStep step);
+    protected abstract (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step);
 
     private async Task<T> CallAsync<T>(Func<(T Answer, TimeSpan Work)> call, T lost)
     {
@@ -64,10 +64,10 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     private static readonly TimeSpan s_replacing = TimeSpan.FromMilliseconds(200);
 
     /// <summary>What the client says of its program; null for nothing.</summary>
-    public NodeProgram? Program { get; set; }
+    public NodeSoftwareInfo? Program { get; set; }
 
     /// <summary>Where it answers. Two clients of one program have a say together only from two machines.</summary>
-    public NodeServer? Server { get; init; }
+    public ResolvedNodeEndpoint? Server { get; init; }
 
     /// <summary>Sees the heads of which the client is about to hear.</summary>
     public Action<NodeStep.Choose> Hears { get; init; } = static _ => { };
@@ -82,17 +82,17 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
 
     protected override BlockId? At(ulong? number) => model.At(number ?? model.Head.Number);
 
-    protected override (NodeAnswer Answer, TimeSpan Work) Take(StoredBlock block)
+    protected override (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block)
     {
         int sides = model.SidePayloads;
         return (model.NewPayload(block.Id, block.ParentHash), (model.SidePayloads - sides) * s_sideBlock);
     }
 
-    protected override (NodeReply Reply, TimeSpan Work) Do(NodeStep step)
+    protected override (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step)
     {
         NodeStep.Choose heads = (NodeStep.Choose)step;
         Hears(heads);
-        return (new NodeReply.Chosen(model.Choose(heads.Head, heads.Safe, heads.Finalized)), model.Replaced * s_replacing);
+        return (new NodeStepResult.Chosen(model.Choose(heads.Head, heads.Safe, heads.Finalized)), model.Replaced * s_replacing);
     }
 }
 
@@ -107,20 +107,20 @@ public sealed class SimOpNodeCalls(OpNodeModel model, Func<TimeSpan> reset) : Si
     {
         model.Work();
         BlockId? head = model.Name.Length > 0 || !IsSilent ? model.Executed : model.HasSafe ? model.Head : null;
-        return head is { } newest ? new NodeHeads(newest, Client: model.Name) { Named = model.Head ?? newest } : null;
+        return head is { } newest ? new NodeHeads(newest, Client: model.Name) { Reported = model.Head ?? newest } : null;
     }
 
     protected override bool Tells(ulong? number) => !IsSilent;
 
     protected override BlockId? At(ulong? number) => model.At(number ?? model.Executed.Number);
 
-    protected override (NodeAnswer Answer, TimeSpan Work) Take(StoredBlock block)
+    protected override (NodeRpcResponse Answer, TimeSpan Work) Take(StoredBlock block)
     {
         model.Take(block.Id, block.ParentHash);
-        return (new NodeAnswer(NodeStatusCode.Valid), default);
+        return (new NodeRpcResponse(NodeStatusCode.Valid), default);
     }
 
     /// <summary>The other programs have no such method.</summary>
-    protected override (NodeReply Reply, TimeSpan Work) Do(NodeStep step) =>
-        (new NodeReply.WasReset(), model.Name.Length > 0 ? reset() : default);
+    protected override (NodeStepResult Reply, TimeSpan Work) Do(NodeStep step) =>
+        (new NodeStepResult.WasReset(), model.Name.Length > 0 ? reset() : default);
 }

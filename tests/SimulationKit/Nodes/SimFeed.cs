@@ -4,26 +4,26 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>The product's <see cref="NodeRunner"/> and <see cref="NodeSteps"/> for one node, in virtual time. Any chain can stand
+/// <summary>The product's <see cref="NodeRunner"/> and <see cref="NodeStepExecutor"/> for one node, in virtual time. Any chain can stand
 /// behind them.</summary>
 /// <param name="chain">The chain as the service knows it.</param>
 /// <param name="world">Time, chance and the rules of the world.</param>
 /// <param name="name">The node's name.</param>
 /// <param name="delay">Time of a call.</param>
-public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, TimeSpan delay) : INodeWorld
+public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, TimeSpan delay) : INodeRunnerHost
 {
-    private readonly NodeSteps _steps = new(chain);
+    private readonly NodeStepExecutor _steps = new(chain);
     private Task _running = Task.CompletedTask;
     private TaskCompletionSource? _awaited;   // the runner waits for one thing at a time
     private bool _isListening;
     private DateTimeOffset _resumedAt;
 
-    public NodeFeed Queue { get; private set; } = null!;
+    public NodeDriver Queue { get; private set; } = null!;
 
     public abstract SimCalls Calls { get; }
 
     /// <summary>All that outlives the service.</summary>
-    public NodeMemory Memory { get; private set; }
+    public PersistedNodeState Memory { get; private set; }
 
     /// <summary>Called after each step.</summary>
     public Action Stepped { get; init; } = static () => { };
@@ -32,7 +32,7 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
     public Action<NodeStep.Fetch> Ordered { get; init; } = static _ => { };
 
     /// <summary>Called with what the chain hears of the node.</summary>
-    public Action<ClientWord> Said { get; init; } = static _ => { };
+    public Action<ClientHeadStatus> Said { get; init; } = static _ => { };
 
     public Instant Now => world.Agenda.Steady;
 
@@ -69,39 +69,39 @@ public abstract class SimFeed(IFedChain chain, IFeedWorld world, string name, Ti
         if (_isListening) Continue(_awaited);
     }
 
-    async Task<NodeTip?> INodeWorld.FindTipAsync(CancellationToken cancellationToken)
+    async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken cancellationToken)
     {
         Stepped();
         NamedSafe = chain.Safe;
         return chain.Stored is { } top ? await _steps.FindTipAsync(top, chain.Safe, chain.Finalized) : null;
     }
 
-    Task INodeWorld.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken) => wait.Most >= TimeSpan.Zero
-        ? PassAsync(wait.Most, wait.IsForNews) : throw new SimulationException($"No timer takes {wait}");
+    Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken) => wait.Timeout >= TimeSpan.Zero
+        ? PassAsync(wait.Timeout, wait.WakesOnUpdate) : throw new SimulationException($"No timer takes {wait}");
 
-    async Task<NodeReply> INodeWorld.DoAsync(NodeStep step, CancellationToken cancellationToken)
+    async Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken cancellationToken)
     {
         await PassAsync(world.Short());   // the chain may change before the node hears of anything
         if (step is NodeStep.Fetch fetch) Ordered(fetch);
-        NodeReply reply = step is NodeStep.Fetch
-            ? new NodeReply.Ordered("They are being fetched.") : await _steps.DoAsync(step, Calls);
+        NodeStepResult reply = step is NodeStep.Fetch
+            ? new NodeStepResult.Ordered("They are being fetched.") : await _steps.DoAsync(step, Calls);
         world.Trace.Add(world.Agenda.Now, name, detail: (step, reply));
         return reply;
     }
 
-    Task INodeWorld.KeepAsync(NodeMemory memory)
+    Task INodeRunnerHost.PersistAsync(PersistedNodeState memory)
     {
         Memory = memory;
         return Task.CompletedTask;
     }
 
-    Task INodeWorld.SayAsync(ClientWord word)
+    Task INodeRunnerHost.ReportAsync(ClientHeadStatus word)
     {
         Said(word);
         return Task.CompletedTask;
     }
 
-    protected abstract NodeFeed MakeQueue();
+    protected abstract NodeDriver MakeQueue();
 
     private Task PassAsync(TimeSpan time, bool isForNews = false)
     {

@@ -14,13 +14,13 @@ public sealed class TurnWorld
 
     private readonly Random _random;
     private readonly SimClient[] _clients;
-    private readonly TurnRules _rules;
+    private readonly RollingRestartOptions _rules;
     private readonly int _least;
     private readonly Dictionary<string, int?> _scripts = [];   // those of the command that lives
-    private TurnOrder? _stored;
+    private RollingRestartState? _stored;
     private IReadOnlyDictionary<string, Instant> _storedRestarts = new Dictionary<string, Instant>();
-    private FleetTurn? _turn;      // null while OpSync is away
-    private StuckClients? _stuck;
+    private RollingRestartController? _turn;      // null while OpSync is away
+    private StuckClientRestartPolicy? _stuck;
     private string? _holder;       // null while no command runs
     private int _calls;
     private string? _restarted;    // the last one that its probe restarted
@@ -31,8 +31,8 @@ public sealed class TurnWorld
     {
         _random = new Random(seed);
         int count = _random.Next(3) == 0 ? _random.Next(1, 12) : 100;
-        _rules = new TurnRules { AtOnce = _random.Next(3) == 0 ? _random.Next(1, 6) : 1 };
-        _least = _rules.LeastOf(count);
+        _rules = new RollingRestartOptions { AtOnce = _random.Next(3) == 0 ? _random.Next(1, 6) : 1 };
+        _least = _rules.MinAvailable(count);
         _clients = [.. Enumerable.Range(0, count).Select(i => new SimClient($"node-{i}", _random, lives ?? LivesIn(count)))];
         StartService();
         Agenda.AfterAnyway(s_step, Step);
@@ -40,7 +40,7 @@ public sealed class TurnWorld
         Agenda.AfterAnyway(TimeSpan.FromMinutes(_random.Next(1, 60)), Disturb);
     }
 
-    public Agenda Agenda { get; } = new();
+    public EventScheduler Agenda { get; } = new();
 
     public Trace Trace { get; } = new(60);
 
@@ -72,7 +72,7 @@ public sealed class TurnWorld
     /// <exception cref="SimulationException">Too few were at the tip by the turn's doing, or it never ends.</exception>
     public void Run()
     {
-        while (_stored?.Nodes.All(static n => n.Stage == TurnStage.Done) != true)
+        while (_stored?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) != true)
         {
             if (!Agenda.TryStep(s_length)) throw new SimulationException("The turn does not end");
         }
@@ -94,8 +94,8 @@ public sealed class TurnWorld
 
     private void StartService()
     {
-        _turn = new FleetTurn(_stored, Agenda.Steady);
-        _stuck = new StuckClients(_storedRestarts);
+        _turn = new RollingRestartController(_stored, Agenda.Steady);
+        _stuck = new StuckClientRestartPolicy(_storedRestarts);
     }
 
     private void Step()
@@ -115,7 +115,7 @@ public sealed class TurnWorld
     /// <summary>What the command asks all the time: who is to be restarted now.</summary>
     private void Ask(string holder)
     {
-        if (!_turn!.Hear(holder, _scripts, Agenda.Steady))
+        if (!_turn!.OnHeartbeat(holder, _scripts, Agenda.Steady))
         {
             _holder = null;
             return;
@@ -123,25 +123,25 @@ public sealed class TurnWorld
 
         string[] before = [.. _turn.Out];
         FleetNode[] fleet = IsCareless ? [.. Fleet.Select(static f => f with { IsAtTip = true })] : Fleet;
-        _turn.Look(fleet, _stuck!.Current(fleet, Agenda.Steady) is not null, Agenda.Steady);
+        _turn.Reconcile(fleet, _stuck!.Current(fleet, Agenda.Steady) is not null, Agenda.Steady);
         Store();
         foreach (string name in _turn.Out.Except(before)) Check(name, "is taken out");
         if (_random.Next(50) == 0) return;   // the answer is lost
-        foreach (string known in _scripts.Keys.Where(k => StageOf(k) != TurnStage.Away).ToArray()) _scripts.Remove(known);
-        foreach (TurnNode node in _turn.Order!.Nodes.Where(n => n.Stage == TurnStage.Away && !_scripts.ContainsKey(n.Name)))
+        foreach (string known in _scripts.Keys.Where(k => StageOf(k) != RollingRestartStage.Away).ToArray()) _scripts.Remove(known);
+        foreach (RollingRestartNode node in _turn.State!.Nodes.Where(n => n.Stage == RollingRestartStage.Away && !_scripts.ContainsKey(n.Name)))
         {
             Check(node.Name, "is restarted");
             _scripts.Add(node.Name, null);
             Find(node.Name).BeginScript(Now, _random);
         }
 
-        if (!_turn.Order.IsOver) return;
-        foreach (TurnNode node in _turn.Order.Nodes.Where(static n => n.HasFailed))
+        if (!_turn.State.IsOver) return;
+        foreach (RollingRestartNode node in _turn.State.Nodes.Where(static n => n.HasFailed))
             Trace.Add(Agenda.Now, "stops at", node.Name, 0, node.Stage);
         EndCommand(isKilled: false);
     }
 
-    private TurnStage StageOf(string name) => _turn!.Order!.Nodes.First(n => n.Name == name).Stage;
+    private RollingRestartStage StageOf(string name) => _turn!.State!.Nodes.First(n => n.Name == name).Stage;
 
     /// <summary>Enough others are at the tip. Who left it since OpSync heard of it last did so by itself.</summary>
     private void Check(string name, string what)
@@ -158,7 +158,7 @@ public sealed class TurnWorld
         {
             if (!client.Told.IsStuck && client.Failures == 0 && client.Name != _restarted) continue;   // saves time
             bool isFree = !_turn!.Out.Any();
-            if (!_stuck!.Ask(client.Name, Fleet, isFree, Agenda.Steady))
+            if (!_stuck!.ShouldRestart(client.Name, Fleet, isFree, Agenda.Steady))
             {
                 client.Failures = 0;
                 continue;
@@ -175,7 +175,7 @@ public sealed class TurnWorld
         }
     }
 
-    private void Store() => _stored = _turn!.Order;
+    private void Store() => _stored = _turn!.State;
 
     private SimClient Find(string name) => Array.Find(_clients, c => c.Name == name)!;
 
@@ -185,7 +185,7 @@ public sealed class TurnWorld
         if (_holder is null && _turn is not null)
         {
             foreach (SimClient client in _clients.Where(static c => c.IsBroken)) client.Mend(Now, _random);
-            TurnWish wish = new($"command {++_calls}", null, _rules);
+            RollingRestartSpec wish = new($"command {++_calls}", null, _rules);
             string? refusal = _turn.Begin(wish, Fleet, Agenda.Steady);
             Store();
             Trace.Add(Agenda.Now, "calls", wish.Holder, 0, refusal);

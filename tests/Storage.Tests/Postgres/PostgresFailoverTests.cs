@@ -1,6 +1,6 @@
 using Npgsql;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -15,7 +15,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     private const ulong Group = 16;
 
     private readonly TestChain _chain = new(seed: 1);
-    private readonly MovingName _name = new();
+    private readonly FailoverAddress _name = new();
     private readonly List<PostgresServer> _servers = [];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -45,9 +45,9 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         };
         await using PostgresDatabase database = await PostgresDatabase.OpenAsync(options, cancellationToken: Token);
         await using PostgresBlockStore store = await database.OpenBlocksAsync(TestChain.Identity, Token);
-        await using PostgresSoleUse use = await PostgresSoleUse.TakeAsync(database, null, Token);
+        await using PostgresSchemaLock use = await PostgresSchemaLock.TakeAsync(database, null, Token);
         await AppendAsync(store, 0);
-        Assert.Null((await store.GetRoomAsync(Token)).Problem);
+        Assert.Null((await store.GetUsageAsync(Token)).Problem);
         await FollowedAsync();
 
         await _servers[0].StopAsync(crash: true);
@@ -57,7 +57,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
 
         IOException refused = await Assert.ThrowsAsync<StoreUnavailableException>(() => AppendAsync(store, 1));
         Assert.Contains("takes no changes", refused.Message, StringComparison.Ordinal);
-        StoreRoom room = await store.GetRoomAsync(Token);
+        StoreUsage room = await store.GetUsageAsync(Token);
         Assert.True(room.IsReadOnly);
         Assert.Contains("takes no changes", room.Problem, StringComparison.Ordinal);
 
@@ -66,7 +66,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
 
         _name.LeadTo(_servers[1]);
         await AppendAsync(store, 1);
-        Assert.Null((await store.GetRoomAsync(Token)).Problem);
+        Assert.Null((await store.GetUsageAsync(Token)).Problem);
         Assert.False(use.Lost.IsCompleted);
         await TestTime.UntilAsync(
             () => CountAsync(_servers[1], "pg_locks WHERE locktype = 'advisory' AND granted"), static c => c == 1);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Npgsql;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Orleans.Storage;
@@ -202,10 +202,10 @@ public sealed class PostgresFaultTests : IAsyncLifetime
     {
         await using PostgresDatabase other = await PostgresDatabase.OpenAsync(_options, null, Token);
         FakeTime time = new();
-        await using PostgresSoleUse use = await PostgresSoleUse.TakeAsync(_database, time, Token);
+        await using PostgresSchemaLock use = await PostgresSchemaLock.TakeAsync(_database, time, Token);
         await _server!.StopAsync(crash: true);
         await _server.StartAgainAsync();
-        await using (PostgresSoleUse thief = await PostgresSoleUse.TakeAsync(other, null, Token))
+        await using (PostgresSchemaLock thief = await PostgresSchemaLock.TakeAsync(other, null, Token))
         {
             while (!use.Lost.IsCompleted)
             {

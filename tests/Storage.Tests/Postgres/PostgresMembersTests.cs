@@ -59,12 +59,12 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         bool hasTls, bool isFast, bool joinsWithTls, bool? joinsFast, string? setting)
     {
         await using (PostgresDatabase database = await PostgresDatabase.OpenAsync(
-            _options with { Manner = new MemberManner(hasTls, isFast) }, cancellationToken: Token))
+            _options with { Manner = new MemberSettings(hasTls, isFast) }, cancellationToken: Token))
         {
             await JoinAsync(database.Source, "silo-1", TimeProvider.System.GetUtcNow().UtcDateTime);
         }
 
-        PostgresOptions next = _options with { Manner = new MemberManner(joinsWithTls, joinsFast) };
+        PostgresOptions next = _options with { Manner = new MemberSettings(joinsWithTls, joinsFast) };
         await PostgresMembers.CheckAsync(next, "c", "silo-1", Token);   // its own former life
         Task check = PostgresMembers.CheckAsync(next, "c", "silo-2", Token);
         if (setting is null) await check;

@@ -1,5 +1,5 @@
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Tests.Postgres;

@@ -1,7 +1,7 @@
 using Npgsql;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -21,7 +21,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     private PostgresOptions? _options;
     private PostgresDatabase _database = null!;
     private PostgresBlockStore _store = null!;
-    private PostgresPages _pages = null!;
+    private PostgresPartitions _pages = null!;
     private PostgresRuns _runs = null!;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -34,7 +34,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         await PostgresDatabase.QueryAsync(_options, async connection =>
         {
             await PostgresSchema.MigrateAsync(connection, former, Token);
-            _pages = await PostgresPages.BindAsync(connection, TestChain.Identity, _options.PageLength);
+            _pages = await PostgresPartitions.BindAsync(connection, TestChain.Identity, _options.PageLength);
             _runs = new PostgresRuns(_chain, _pages);
             ReleasedWriter writer = new(connection, _pages, _chain);
             await writer.AppendAsync([.. Chains[0].Items(3, 40), .. Chains[1].Items(41, 90)]);
@@ -107,18 +107,18 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         await _store.PruneBelowAsync(1_005, Token);   // in the middle of a page
         await AssertSizeAsync();
 
-        long all = (await _store.GetRoomAsync(Token)).Bytes, wanted = all / 2;
+        long all = (await _store.GetUsageAsync(Token)).Bytes, wanted = all / 2;
         ulong cut = await _store.FindCutAsync(wanted, Token);
         await _store.PruneBelowAsync(cut, Token);
         await AssertSizeAsync();
-        long left = (await _store.GetRoomAsync(Token)).Bytes;
+        long left = (await _store.GetUsageAsync(Token)).Bytes;
         Assert.InRange(left, wanted - 3_000, wanted);   // a block less at most
         Assert.Equal(0ul, await _store.FindCutAsync(wanted, Token));
 
         async Task AssertSizeAsync()
         {
             await using NpgsqlCommand sum = new("SELECT sum(octet_length(wire))::bigint FROM opsync_blocks", connection);
-            Assert.Equal(await sum.ExecuteScalarAsync(Token), (await _store.GetRoomAsync(Token)).Bytes);
+            Assert.Equal(await sum.ExecuteScalarAsync(Token), (await _store.GetUsageAsync(Token)).Bytes);
         }
     }
 
@@ -170,7 +170,7 @@ public sealed class PostgresRunsTests : IAsyncLifetime
                 await _store.LowerRankAsync(span, random.Next(2) == 0 ? TrustRank.None : rank, Token);
                 break;
             case 2:
-                await _store.RepointAsync([.. chain.Items(span.First, span.Last).Select(i => i.Block.Id)], rank, Token);
+                await _store.SetCanonicalAsync([.. chain.Items(span.First, span.Last).Select(i => i.Block.Id)], rank, Token);
                 break;
             case 3:
                 await _store.PruneBelowAsync((ulong)random.Next(60), Token);
@@ -206,9 +206,9 @@ public sealed class PostgresRunsTests : IAsyncLifetime
         Assert.Equal(await CountAsync(connection, "opsync_blocks"), await _store.CountAsync(Token));
         foreach (TrustRank rank in (TrustRank[])[TrustRank.None, .. Ranks])
         {
-            List<Island> all = await WalkAsync(connection, Everything, rank);
+            List<BlockRun> all = await WalkAsync(connection, Everything, rank);
             Assert.Equal(all, await _store.GetIslandsAsync(Everything, rank, Token));
-            BlockId? head = all is [.., Island last] ? new BlockId(last.Range.Last, last.LastHash) : null;
+            BlockId? head = all is [.., BlockRun last] ? new BlockId(last.Range.Last, last.LastHash) : null;
             Assert.Equal(head, await _store.GetHeadAsync(rank, Token));
             BlockRange part = Span(random, 60);
             Assert.Equal(await WalkAsync(connection, part, rank), await _store.GetIslandsAsync(part, rank, Token));
@@ -223,22 +223,22 @@ public sealed class PostgresRunsTests : IAsyncLifetime
     }
 
     /// <summary>The islands, row by row.</summary>
-    private async Task<List<Island>> WalkAsync(NpgsqlConnection connection, BlockRange range, TrustRank rankMin)
+    private async Task<List<BlockRun>> WalkAsync(NpgsqlConnection connection, BlockRange range, TrustRank rankMin)
     {
         await using NpgsqlCommand select = connection.Command("""
             SELECT number, hash, parent FROM opsync_canonical
             WHERE chain_id = $1 AND number BETWEEN $2 AND $3 AND rank >= $4 ORDER BY number
             """, _chain, (long)range.First, (long)range.Last, (short)rankMin);
-        List<Island> islands = [];
+        List<BlockRun> islands = [];
         await using NpgsqlDataReader reader = await select.ExecuteReaderAsync(Token);
         while (await reader.ReadAsync(Token))
         {
             ulong number = (ulong)reader.GetInt64(0);
             (Hash32 hash, Hash32 parent) = (reader.Hash(1), reader.Hash(2));
-            if (islands is [.., Island last] && last.Range.Last + 1 == number && last.LastHash == parent)
-                islands[^1] = new Island(new BlockRange(last.Range.First, number), hash, last.FirstParentHash);
+            if (islands is [.., BlockRun last] && last.Range.Last + 1 == number && last.LastHash == parent)
+                islands[^1] = new BlockRun(new BlockRange(last.Range.First, number), hash, last.FirstParentHash);
             else
-                islands.Add(new Island(new BlockRange(number, number), hash, parent));
+                islands.Add(new BlockRun(new BlockRange(number, number), hash, parent));
         }
 
         return islands;

@@ -1,7 +1,7 @@
 using Npgsql;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
@@ -144,11 +144,11 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     public async Task Second_process_is_kept_out_until_the_first_has_gone()
     {
         await using PostgresDatabase mine = await PostgresDatabase.OpenAsync(_options, null, Token), theirs = await PostgresDatabase.OpenAsync(_options, null, Token);
-        PostgresSoleUse first = await PostgresSoleUse.TakeAsync(mine, null, Token);
-        Task<PostgresSoleUse> second = PostgresSoleUse.TakeAsync(theirs, null, Token);
+        PostgresSchemaLock first = await PostgresSchemaLock.TakeAsync(mine, null, Token);
+        Task<PostgresSchemaLock> second = PostgresSchemaLock.TakeAsync(theirs, null, Token);
         Assert.False(second.IsCompleted);
         await first.DisposeAsync();
-        PostgresSoleUse taken = await second;
+        PostgresSchemaLock taken = await second;
         Assert.False(taken.Lost.IsCompleted);
         await taken.DisposeAsync();
     }
@@ -159,9 +159,9 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
         await using PostgresDatabase one = await PostgresDatabase.OpenAsync(_options, null, Token),
             other = await PostgresDatabase.OpenAsync(_options, null, Token),
             alone = await PostgresDatabase.OpenAsync(_options, null, Token);
-        PostgresSoleUse first = await PostgresSoleUse.TakeAsync(one, null, Token, isShared: true);
-        PostgresSoleUse second = await PostgresSoleUse.TakeAsync(other, null, Token, isShared: true);
-        Task<PostgresSoleUse> up = PostgresSoleUse.TakeAsync(alone, null, Token);
+        PostgresSchemaLock first = await PostgresSchemaLock.TakeAsync(one, null, Token, isShared: true);
+        PostgresSchemaLock second = await PostgresSchemaLock.TakeAsync(other, null, Token, isShared: true);
+        Task<PostgresSchemaLock> up = PostgresSchemaLock.TakeAsync(alone, null, Token);
         await first.DisposeAsync();
         Assert.False(up.IsCompleted);
         await second.DisposeAsync();

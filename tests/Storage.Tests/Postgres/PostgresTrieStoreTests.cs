@@ -1,7 +1,7 @@
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
-using OpSync.Sync.Accounts;
+using OpSync.StorageCrashHost;
+using OpSync.Sync.StateSync;
 using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
@@ -78,7 +78,7 @@ public sealed class PostgresTrieStoreTests : TrieStoreContract
             await PostgresDatabase.QueryAsync(options, async connection =>
             {
                 await PostgresSchema.MigrateAsync(connection, former, Token);
-                PostgresPages pages = await PostgresPages.BindAsync(connection, TestChain.Identity, options.PageLength);
+                PostgresPartitions pages = await PostgresPartitions.BindAsync(connection, TestChain.Identity, options.PageLength);
                 await new ReleasedWriter(connection, pages, (long)TestChain.Identity.ChainId).AppendAsync(chain.Items(1, 9));
                 return 0;
             }, Token);

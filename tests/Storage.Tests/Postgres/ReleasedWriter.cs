@@ -5,7 +5,7 @@ using OpSync.Sync.Storing;
 namespace OpSync.Storage.Tests.Postgres;
 
 /// <summary>Writes as a silo of version 0.1.0 does, in that version's statements: it may run beside a newer schema.</summary>
-internal sealed class ReleasedWriter(NpgsqlConnection connection, PostgresPages pages, long chain)
+internal sealed class ReleasedWriter(NpgsqlConnection connection, PostgresPartitions pages, long chain)
 {
     public async Task AppendAsync(IReadOnlyList<AppendItem> items)
     {
@@ -17,9 +17,9 @@ internal sealed class ReleasedWriter(NpgsqlConnection connection, PostgresPages 
                 await TryAppendAsync([.. items.OrderBy(i => i.Block.Number)]);
                 return;
             }
-            catch (PostgresException e) when (PostgresFaults.IsPageGone(e))
+            catch (PostgresException e) when (PostgresFaults.IsPartitionMissing(e))
             {
-                pages.Forget();
+                pages.InvalidateCache();
             }
         }
     }

@@ -1,6 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.TestKit;
 using Xunit;
 
@@ -38,7 +38,7 @@ public sealed class RunMapTests
                 ChangedSpans changes = new(notes.Where(n => n.Overlaps(part)).Order(), part, gapMax: 2);
                 RunMap runs = new(stored);
                 Renew(runs, changes.Take((ulong)random.Next(1, Heights), random.Next(1, 3)));
-                notes = [.. notes.Where(n => !n.Overlaps(part)), .. changes.Left];
+                notes = [.. notes.Where(n => !n.Overlaps(part)), .. changes.Remaining];
             }
 
             Assert.Equal(Walk(part), Look(part, stored, notes));

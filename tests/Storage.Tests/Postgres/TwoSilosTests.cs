@@ -1,7 +1,7 @@
 using Npgsql;
 using OpSync.Codec.Primitives;
 using OpSync.Storage.Postgres;
-using OpSync.StorageWriter;
+using OpSync.StorageCrashHost;
 using OpSync.Sync.Storing;
 using OpSync.TestKit;
 using Xunit;
@@ -178,7 +178,7 @@ public sealed class TwoSilosTests : IAsyncLifetime
         }, Token))];
         for (int round = 0; round < 4; round++) await _stores[0].PruneBelowAsync(1_000, Token);
         await Task.WhenAll(writers);
-        foreach (Island island in await _stores[0].GetIslandsAsync(Everything, TrustRank.None, Token))
+        foreach (BlockRun island in await _stores[0].GetIslandsAsync(Everything, TrustRank.None, Token))
         {
             IReadOnlyList<StoredBlock> blocks = await _stores[1].ReadAsync(island.Range, TrustRank.None, int.MaxValue, long.MaxValue, Token);
             Assert.Equal(island.Range.Count, (ulong)blocks.Count);

@@ -14,7 +14,7 @@ public sealed class ClockTests
     /// <summary>How long each pause is, and what begins it: that gives whether it is over at a time.</summary>
     private static readonly Dictionary<string, (TimeSpan Length, Func<Func<DateTimeOffset, bool>> Begin)> s_pauses = new()
     {
-        ["until the former signer counts no more"] = (SignerBook.Grace, ChangeSigner),
+        ["until the former signer counts no more"] = (SignerRotation.Grace, ChangeSigner),
         ["until a silent chain counts as caught up"] = (TimeSpan.FromSeconds(30), FallSilent),
     };
 
@@ -39,15 +39,15 @@ public sealed class ClockTests
     {
         Span<byte> other = stackalloc byte[Address.Size];
         other.Fill(1);
-        SignerBook book = new(default(Address), null, default);
+        SignerRotation book = new(default(Address), null, default);
         book.Set(new Address(other), s_start);
         return now => book.At(now).Previous is null;
     }
 
     private static Func<DateTimeOffset, bool> FallSilent()
     {
-        SyncTracker tracker = new(TimeSpan.FromSeconds(30));
-        tracker.Came(s_start, 1, s_start);
+        CatchUpDetector tracker = new(TimeSpan.FromSeconds(30));
+        tracker.OnBlock(s_start, 1, s_start);
         return tracker.IsCaughtUp;
     }
 }

@@ -15,7 +15,7 @@ public sealed class FollowTests
         Assert.Empty(world.Asked);
         Assert.Equal(
             (100UL, world.Block(130).Id, FollowState.Live), (
-                world.Record.From, world.Record.Solid, world.Verdict.State));
+                world.Record.From, world.Record.ContiguousHead, world.Verdict.State));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class FollowTests
     [Fact]
     public void Depth_says_how_far_back_the_chain_goes()
     {
-        FollowWorld all = new(ChainFollowing.All), some = new(depth: 30);
+        FollowWorld all = new(FollowOptions.All), some = new(depth: 30);
         foreach (FollowWorld world in (FollowWorld[])[all, some]) At(world, 100, () => world.Hear(world.Block(100)));
         Assert.Equal((1UL, 70UL), (all.Record.From, some.Record.From));
         all.FillAll();
@@ -71,7 +71,7 @@ public sealed class FollowTests
 
         // More is wanted after a restart: what is there is not asked for again.
         some.FillAll();
-        some.Restart(ChainFollowing.All);
+        some.Restart(FollowOptions.All);
         At(some, 101, () => some.Hear(some.Block(101)));
         Assert.Equal(1UL, some.Record.From);
         some.FillAll();
@@ -85,10 +85,10 @@ public sealed class FollowTests
         FollowWorld world = new();
         for (ulong n = 100; n <= 110; n++) At(world, n, () => world.Hear(world.Block(n)));
         world.Hear(world.Block(110, fork: 1, splitAt: 110));
-        Assert.Equal(world.Block(110).Id, world.Record.Solid);
+        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
         At(world, 111, () => world.Hear(world.Block(111, fork: 1, splitAt: 110)));
         world.AssertWhole(100, world.Block(111, 1, 110).Id);
-        Reorganisation change = Assert.Single(world.Record.Reorganisations);
+        Reorg change = Assert.Single(world.Record.Reorgs);
         Assert.Equal(
             (1L, 110UL, world.Block(110).Id, world.Block(111, 1, 110).Id), (
                 change.Sequence, change.First, change.Left, change.Taken));
@@ -106,7 +106,7 @@ public sealed class FollowTests
         At(world, 2_001, () => world.Hear(world.Block(2_001, fork: 1, splitAt: split)));
         world.FillAll();
         world.AssertWhole(1_000, world.Block(2_001, 1, split).Id);
-        Assert.Equal(split, world.Record.Reorganisations.Min(static r => r.First));
+        Assert.Equal(split, world.Record.Reorgs.Min(static r => r.First));
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class FollowTests
         FollowWorld world = Forked(out L2BlockRef safe);
         world.FillAll();
         world.AssertWhole(100, safe.Id);
-        Assert.Equal((safe.Id, safe.Id), (world.Record.Solid, world.Record.Unsafe?.Id));
+        Assert.Equal((safe.Id, safe.Id), (world.Record.ContiguousHead, world.Record.Unsafe?.Id));
     }
 
     [Fact]
@@ -169,8 +169,8 @@ public sealed class FollowTests
         At(world, 110, () => world.Hear(second));
         world.Hear(first, isStored: false);
         At(world, 111, () => world.Hear(world.Block(111)));
-        world.AssertWhole(100, world.Record.Solid!.Value);
-        Assert.Equal(world.Block(111).Id, world.Record.Solid);
+        world.AssertWhole(100, world.Record.ContiguousHead!.Value);
+        Assert.Equal(world.Block(111).Id, world.Record.ContiguousHead);
     }
 
     [Fact]
@@ -185,10 +185,10 @@ public sealed class FollowTests
         Assert.Contains("are genesis and block time right?", Advice(world.Spec), StringComparison.Ordinal);
         Assert.Contains("times of op-mainnet are old, give --rollup", Advice(Networks.OpMainnet), StringComparison.Ordinal);
         At(world, 101, () => world.Hear(world.Block(101)));
-        Assert.Equal((world.Block(101).Id, null), (world.Record.Solid, world.Heads.Impossible));
+        Assert.Equal((world.Block(101).Id, null), (world.Record.ContiguousHead, world.Heads.Impossible));
 
         string Advice(ChainSpec chain) =>
-            FollowVerdict.Of(chain, world.Facts, world.Tracker, false, false, world.Now.AddMinutes(5)).Text;
+            FollowStatus.Evaluate(chain, world.Facts, world.Tracker, false, false, world.Now.AddMinutes(5)).Text;
     }
 
     /// <summary>An earlier process fetched the blocks of a branch that L1 has taken back since.</summary>
@@ -215,7 +215,7 @@ public sealed class FollowTests
         for (ulong n = 40; n > 0; n--) world.Append(world.Block(n), TrustRank.Signed);
         for (ulong n = 41; n <= 60; n++) At(world, n, () => world.Hear(world.Block(n, fork: 1, splitAt: 21)));
         for (ulong n = 61; n <= 70; n++) At(world, n, () => world.Tick());
-        Assert.Equal(world.Block(60, 1, 21).Id, world.Record.Solid);
+        Assert.Equal(world.Block(60, 1, 21).Id, world.Record.ContiguousHead);
         Assert.Equal(world.Block(40, 1, 21).Id, world.Facts.Broken);
         Assert.Equal((TrustRank.Signed, TrustRank.Signed), (world.RankAt(39), world.RankAt(41)));
     }
@@ -225,7 +225,7 @@ public sealed class FollowTests
     public void Whatever_is_lost_repeated_or_reordered_the_signed_chain_is_whole_in_the_end(int seed)
     {
         Random random = new(seed);
-        FollowWorld world = new(depth: seed % 3 == 0 ? ChainFollowing.All : 0);
+        FollowWorld world = new(depth: seed % 3 == 0 ? FollowOptions.All : 0);
         ulong fork = 0, splitAt = 0, head = 50;
         List<L2BlockRef> late = [];
         L2BlockRef tip = world.Block(head);
@@ -246,14 +246,14 @@ public sealed class FollowTests
             }
 
             if (random.Next(20) == 0) world.FillAll();
-            if (random.Next(50) == 0) world.Restart(seed % 3 == 0 ? ChainFollowing.All : 0);
-            Assert.True((world.Record.Solid?.Number ?? 0) <= (world.Record.Unsafe?.Id.Number ?? 0));
+            if (random.Next(50) == 0) world.Restart(seed % 3 == 0 ? FollowOptions.All : 0);
+            Assert.True((world.Record.ContiguousHead?.Number ?? 0) <= (world.Record.Unsafe?.Id.Number ?? 0));
         }
 
         world.Hear(tip = Member(world, head + 13, fork, splitAt));
         world.FillAll();
         world.AssertWhole(world.Record.From!.Value, tip.Id);
-        Assert.Equal(tip.Id, world.Record.Solid);
+        Assert.Equal(tip.Id, world.Record.ContiguousHead);
     }
 
     /// <summary>The source's safe head is on another fork than what is stored and safe so far, and above it.</summary>

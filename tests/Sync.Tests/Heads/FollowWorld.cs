@@ -2,7 +2,7 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.SimulationKit.Following;
 using OpSync.Sync.Heads;
-using OpSync.Sync.Heads.Choosing;
+using OpSync.Sync.Heads.ForkChoice;
 using OpSync.Sync.Tests.Ranges;
 
 namespace OpSync.Sync.Tests.Heads;
@@ -17,8 +17,8 @@ internal sealed class FollowWorld
     private readonly SimHeadRanges _ranges;
     private readonly Dictionary<(ulong Number, ulong Fork), L2BlockRef> _blocks = [];
     private readonly bool _isSigned;
-    private HeadRecord _written = new();
-    private HeadLook _look;
+    private PersistedHeadState _written = new();
+    private HeadReconciler _look;
 
     /// <param name="isSigned">True if somebody is known to sign the chain's blocks.</param>
     public FollowWorld(ulong depth = 0, bool isSigned = true)
@@ -38,26 +38,26 @@ internal sealed class FollowWorld
     public DateTimeOffset Now { get; set; } = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
 
     /// <summary>How it stands, as people are told.</summary>
-    public FollowRecord Record => HeadView.Of(_look);
+    public LegacyFollowState Record => LegacyHeadProjection.ToLegacyState(_look);
 
     public ChainHeads Heads => _look.Heads;
 
     /// <summary>Ranges that are open.</summary>
-    public IReadOnlyCollection<Gap> Open => [.. _look.Record.Filling.Values];
+    public IReadOnlyCollection<Gap> Open => [.. _look.Record.Backfills.Values];
 
     /// <summary>Gaps that were ever asked for.</summary>
     public List<Gap> Asked { get; } = [];
 
-    public SyncTracker Tracker { get; } = new(TimeSpan.FromSeconds(30));
+    public CatchUpDetector Tracker { get; } = new(TimeSpan.FromSeconds(30));
 
-    public FollowFacts Facts => HeadView.FactsOf(_look, Record);
+    public FollowSnapshot Facts => LegacyHeadProjection.ToSnapshot(_look, Record);
 
-    public FollowVerdict Verdict => FollowVerdict.Of(Spec, Facts, Tracker, IsOnline, isToldOf: false, Now);
+    public FollowStatus Verdict => FollowStatus.Evaluate(Spec, Facts, Tracker, IsOnline, isSourceResponding: false, Now);
 
     public bool IsOnline { get; set; } = true;
 
     /// <summary>Height at which the sources are asked for their block.</summary>
-    public ulong? Ask => Heads.Choice?.Ask;
+    public ulong? Ask => Heads.ForkChoice?.QueryHeight;
 
     /// <summary>A block of a chain that splits from fork 0 at some height.</summary>
     public L2BlockRef Block(ulong number, ulong fork = 0, ulong splitAt = 0)
@@ -90,14 +90,14 @@ internal sealed class FollowWorld
     public void Hear(L2BlockRef block, bool isStored = true)
     {
         if (isStored) Append(block, TrustRank.Signed);
-        Wait(_look.HearAsync(block, (Instant)Now));
+        Wait(_look.OnSignedBlockAsync(block, (Instant)Now));
         Tick();
     }
 
     /// <summary>The trusted sources tell their heads.</summary>
     public void Tell(L2BlockRef? head, L2BlockRef? safe, L2BlockRef? finalized, L2BlockRef? at = null)
     {
-        _look.Tell(new SourceAgreement(head, safe, finalized, at));
+        _look.OnQuorum(new QuorumHeads(head, safe, finalized, at));
         Tick();
     }
 
@@ -106,7 +106,7 @@ internal sealed class FollowWorld
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
     {
-        _look.Take(new ClientWord(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
+        _look.OnClientStatus(new ClientHeadStatus(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
         Tick();
     }
 
@@ -114,7 +114,7 @@ internal sealed class FollowWorld
     {
         for (int i = 0; i < 2; i++) Wait(_look.TickAsync((Instant)Now));   // what is final is written first
         Asked.AddRange(Open.Except(Asked));
-        if (Heads.Whole is { } whole) Tracker.Came(Spec.TimeOf(whole.Number), 1, Now);
+        if (Heads.ContiguousHead is { } whole) Tracker.OnBlock(Spec.TimeOf(whole.Number), 1, Now);
     }
 
     /// <summary>Fills every open gap, and goes on until nothing is open.</summary>
@@ -143,8 +143,8 @@ internal sealed class FollowWorld
     /// <summary>The process ends, and another one goes on with what was persisted.</summary>
     public void Restart(ulong depth = 0) => _look = Begin(depth);
 
-    private HeadLook Begin(ulong depth) => new(
-        Spec, new ChainFollowing { Depth = depth, Signer = _isSigned ? default(Address) : null }, _store, _ranges, record =>
+    private HeadReconciler Begin(ulong depth) => new(
+        Spec, new FollowOptions { Depth = depth, Signer = _isSigned ? default(Address) : null }, _store, _ranges, record =>
         {
             _written = record;
             return default;

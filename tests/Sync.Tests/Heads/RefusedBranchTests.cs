@@ -46,7 +46,7 @@ public sealed class RefusedBranchTests
 
         // Nobody gets what is known to be wrong, from the first word of the source on.
         Assert.Equal((TrustRank.None, TrustRank.None), (world.RankAt(1_120), world.RankAt(2_600)));
-        Assert.Equal(world.Block(1_040).Id, world.Record.Solid);
+        Assert.Equal(world.Block(1_040).Id, world.Record.ContiguousHead);
         world.FillAll();
         world.AssertWhole(1_000, safe.Id);
         Assert.Equal(safe.Id, world.Record.Unsafe?.Id);
@@ -54,7 +54,7 @@ public sealed class RefusedBranchTests
         for (ulong n = 2_601; n < 2_604; n++) world.At(n, () => world.Hear(world.Block(n)));
         world.At(2_605, () => world.Hear(world.Block(2_605)));   // after one that was not heard
         world.FillAll();
-        Assert.Equal((safe.Id, safe.Id), (world.Record.Solid, world.Record.Unsafe?.Id));
+        Assert.Equal((safe.Id, safe.Id), (world.Record.ContiguousHead, world.Record.Unsafe?.Id));
         for (ulong n = 2_600; n <= 2_605; n++) Assert.True(world.RankAt(n) < TrustRank.Signed, $"Block {n} can be read.");
 
         // The new branch: over a gap from the source, then block by block by gossip.
@@ -64,7 +64,7 @@ public sealed class RefusedBranchTests
         world.AssertWhole(1_000, tip.Id);
         for (ulong n = 2_641; n < 2_650; n++) world.At(n, () => world.Hear(world.Block(n, 1, 1_101)));
         world.AssertWhole(1_000, world.Block(2_649, 1, 1_101).Id);
-        Assert.Equal(world.Block(2_649, 1, 1_101).Id, world.Record.Solid);
+        Assert.Equal(world.Block(2_649, 1, 1_101).Id, world.Record.ContiguousHead);
 
         world.Tell(null, tip, world.Block(2_640, 1, 1_101));
         Assert.Empty(world.Record.Refused);
@@ -96,7 +96,7 @@ public sealed class RefusedBranchTests
         world.At(201, () => world.Hear(world.Block(201)));
         world.FillAll();
         world.AssertWhole(100, world.Block(201).Id);
-        Assert.Equal(world.Block(201).Id, world.Record.Solid);
+        Assert.Equal(world.Block(201).Id, world.Record.ContiguousHead);
     }
 
     [Fact]
@@ -106,15 +106,15 @@ public sealed class RefusedBranchTests
         BlockId bad = world.Block(108).Id;
         world.Say("reth", "reth", bad);
         world.Say("reth", "reth", bad);
-        Assert.Equal(world.Block(110).Id, world.Record.Solid);
+        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
         world.Say("Geth", "Geth", bad);
         world.At(113, () => world.Tick());   // time for others to execute it
-        Assert.Equal(world.Block(107).Id, world.Record.Solid);
+        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         Assert.Equal((TrustRank.Signed, TrustRank.None), (world.RankAt(107), world.RankAt(108)));
         world.At(114, () => world.Hear(world.Block(111)));   // still on the wrong one
-        Assert.Equal(world.Block(107).Id, world.Record.Solid);
+        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         for (ulong n = 108; n <= 112; n++) world.At(115, () => world.Hear(world.Block(n, fork: 1, splitAt: 108)));
-        Assert.Equal(world.Block(112, 1, 108).Id, world.Record.Solid);
+        Assert.Equal(world.Block(112, 1, 108).Id, world.Record.ContiguousHead);
         world.AssertWhole(100, world.Block(112, 1, 108).Id);
         Assert.Empty(world.Asked);
     }
@@ -131,10 +131,10 @@ public sealed class RefusedBranchTests
         BlockId bad = world.Block(108).Id;
         foreach (string machine in (string[])["10.0.0.7", second])
             world.At(110, () => world.Say(machine, "reth", bad, machine: machine));
-        Assert.Equal(world.Block(110).Id, world.Record.Solid);
+        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
         world.Tell(world.Block(sourceHead), null, null);
         for (ulong later = 111; later < 116; later++) world.At(later, () => world.Tick());
-        Assert.Equal(world.Block(expected).Id, world.Record.Solid);
+        Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
     }
 
     /// <summary>Two forgotten clients must not stop all others at an upgrade.</summary>
@@ -149,12 +149,12 @@ public sealed class RefusedBranchTests
         world.Say("b", "Geth", first);
         if (!isLate) world.Say("c", "Geth", null, executed: world.Block(109).Id);
         world.At(113, () => world.Tick());
-        Assert.Equal(world.Block(isLate ? 107UL : 110).Id, world.Record.Solid);
+        Assert.Equal(world.Block(isLate ? 107UL : 110).Id, world.Record.ContiguousHead);
 
         world.Say("c", "Geth", null, executed: world.Block(109).Id);
         for (ulong n = 114; n < 120; n++) world.At(n, () => world.Hear(world.Block(n)));
         world.FillAll();
-        Assert.Equal((false, world.Block(119).Id), (world.Record.Refused.Count > 0, world.Record.Solid));
+        Assert.Equal((false, world.Block(119).Id), (world.Record.Refused.Count > 0, world.Record.ContiguousHead));
         world.AssertWhole(100, world.Block(119).Id);
     }
 
@@ -172,7 +172,7 @@ public sealed class RefusedBranchTests
         foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, world.Block(108).Id);
         world.Now += TimeSpan.FromSeconds(10);
         world.Tick();
-        Assert.Equal(world.Block(expected).Id, world.Record.Solid);
+        Assert.Equal(world.Block(expected).Id, world.Record.ContiguousHead);
     }
 
     [Theory]
@@ -187,7 +187,7 @@ public sealed class RefusedBranchTests
         world.Say(isPaused ? "other" : "faulty", "reth", bad, executed: world.Block(107).Id, run: "mended");
         if (isPaused) world.Say("faulty", "reth", null, executed: world.Block(107).Id, isWitness: true);
         world.At(120, () => world.Tick());
-        Assert.Equal(world.Block(107).Id, world.Record.Solid);
+        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
     }
 
     /// <summary>Only a client that stands there can show that the block is right.</summary>
@@ -200,7 +200,7 @@ public sealed class RefusedBranchTests
         world.At(120, () => world.Hear(parent));
         world.Hear(bad);
         world.FillAll();
-        Assert.Equal(parent.Id, world.Record.Solid);
+        Assert.Equal(parent.Id, world.Record.ContiguousHead);
     }
 
     [Fact]
@@ -211,7 +211,7 @@ public sealed class RefusedBranchTests
         world.Say("c", "Geth", null, executed: world.Block(109).Id);
         foreach (string client in (string[])["reth", "Geth"]) world.Say(client, client, world.Block(108).Id);
         world.At(120, () => world.Tick());
-        Assert.Equal(world.Block(110).Id, world.Record.Solid);
+        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
     }
 
     /// <summary>The clients are upgraded, removed, or resumed.</summary>
@@ -229,15 +229,15 @@ public sealed class RefusedBranchTests
             world.Say("b", "Geth", first);
         }
 
-        Assert.Equal(world.Block(107).Id, world.Record.Solid);
+        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         world.Say("a", "reth", null);   // the chain has left the block: that is no other opinion of it
         world.At(201, () => world.Tick());
-        Assert.Equal(world.Block(107).Id, world.Record.Solid);
+        Assert.Equal(world.Block(107).Id, world.Record.ContiguousHead);
         if (isRestarted) world.Restart();
         world.Say("a", "reth", null, run: "resumed");
         for (ulong n = 201; n <= 270; n++) world.At(n, () => world.Tick());
         world.FillAll();
-        Assert.Equal((false, world.Block(200).Id), (world.Record.Refused.Count > 0, world.Record.Solid));
+        Assert.Equal((false, world.Block(200).Id), (world.Record.Refused.Count > 0, world.Record.ContiguousHead));
         world.AssertWhole(100, world.Block(200).Id);
     }
 
@@ -249,7 +249,7 @@ public sealed class RefusedBranchTests
         foreach (string client in (string[])["reth", "Geth", "Nethermind"])
             world.Say(client, client, world.Block(108).Id);
         world.At(115, () => world.Tick());
-        Assert.Equal(world.Block(110).Id, world.Record.Solid);
+        Assert.Equal(world.Block(110).Id, world.Record.ContiguousHead);
         Assert.Equal(TrustRank.Safe, world.RankAt(108));
     }
 
@@ -261,14 +261,14 @@ public sealed class RefusedBranchTests
         L2BlockRef other = world.Block(112, fork: 1, splitAt: 103);
         world.Tell(null, other, null);
         world.FillAll();
-        Assert.Equal((world.Block(105).Id, other.Id), (world.Record.Safe?.Id, world.Facts.Doubted));
+        Assert.Equal((world.Block(105).Id, other.Id), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
         world.At(121, () => world.Hear(world.Block(121)));
         world.FillAll();
         world.AssertWhole(100, world.Block(121).Id);
         string text = world.Verdict.Text;
         Assert.Contains("contradicts what it called final", text, StringComparison.Ordinal);
         world.Tell(null, world.Block(111), null);
-        Assert.Equal((world.Block(111).Id, null), (world.Record.Safe?.Id, world.Facts.Doubted));
+        Assert.Equal((world.Block(111).Id, null), (world.Record.Safe?.Id, world.Facts.ConflictingSafe));
     }
 
     private static FollowWorld Signed(ulong first, ulong last)

@@ -10,7 +10,7 @@ public sealed class SourceDisputeTests
 
     private readonly FollowWorld _world = new();
 
-    private FollowRecord Record => _world.Record;
+    private LegacyFollowState Record => _world.Record;
 
     [Theory]
     [InlineData(false)]
@@ -27,7 +27,7 @@ public sealed class SourceDisputeTests
 
         // Eight blocks later the sequencer has still signed nothing else.
         Settle();
-        Assert.Equal((Good(209).Id, Good(209).Id), (Record.Unsafe?.Id, Record.Solid));
+        Assert.Equal((Good(209).Id, Good(209).Id), (Record.Unsafe?.Id, Record.ContiguousHead));
         _world.AssertWhole(100, Good(209).Id);
         Assert.InRange(Record.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
         Assert.True(Record.Finalized?.Id.Number < 130);
@@ -38,7 +38,7 @@ public sealed class SourceDisputeTests
         {
             Hear(n);
             Tell(n, isLost: true);
-            Assert.Equal(Good(n).Id, Record.Solid);
+            Assert.Equal(Good(n).Id, Record.ContiguousHead);
         }
 
         Assert.Equal((SplitAt, Good(SplitAt - 1).Id), (Record.Dispute!.First, Record.Safe?.Id));
@@ -80,7 +80,7 @@ public sealed class SourceDisputeTests
         Tell(211, isLost: true);
         Hear(211);
         Settle();
-        Assert.Equal(Good(211).Id, Record.Solid);
+        Assert.Equal(Good(211).Id, Record.ContiguousHead);
         Assert.NotNull(Record.Dispute);
         Assert.InRange(Record.Safe!.Value.Id.Number, 130UL, SplitAt - 1);
     }
@@ -98,7 +98,7 @@ public sealed class SourceDisputeTests
 
         Assert.NotNull(Record.Dispute);
         Assert.True(Record.Finalized?.Id.Number < SplitAt);
-        Assert.Equal(Good(230).Id, Record.Solid);
+        Assert.Equal(Good(230).Id, Record.ContiguousHead);
     }
 
     /// <summary>op-node begins below its safe block after a restart, and derives the same fork again.</summary>
@@ -110,7 +110,7 @@ public sealed class SourceDisputeTests
         _world.Tell(null, Good(125), Good(110));
         Tell(232, isLost: true);
         Assert.NotNull(Record.Dispute);
-        Assert.Equal(Good(231).Id, Record.Solid);
+        Assert.Equal(Good(231).Id, Record.ContiguousHead);
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class SourceDisputeTests
         Dispute();
         _world.At(6_000, () => _world.Tell(Lost(6_000), Good(135), Good(110)));   // three hours later
         Settle();
-        Assert.Equal(Good(230).Id, Record.Solid);
+        Assert.Equal(Good(230).Id, Record.ContiguousHead);
         _world.Restart();
         for (ulong n = 6_020; n < 6_023; n++)
         {
@@ -190,7 +190,7 @@ public sealed class SourceDisputeTests
             Settle();
         }
 
-        Assert.Equal((null, Lost(202).Id), (Record.Dispute, Record.Solid));
+        Assert.Equal((null, Lost(202).Id), (Record.Dispute, Record.ContiguousHead));
     }
 
     [Fact]
@@ -208,7 +208,7 @@ public sealed class SourceDisputeTests
         Settle();
         Tell(221, isLost: true);
         Settle();
-        Assert.Equal((null, Lost(171).Id, Lost(220).Id), (Record.Dispute, Record.Safe?.Id, Record.Solid));
+        Assert.Equal((null, Lost(171).Id, Lost(220).Id), (Record.Dispute, Record.Safe?.Id, Record.ContiguousHead));
     }
 
     [Fact]
@@ -233,7 +233,7 @@ public sealed class SourceDisputeTests
     [Fact]
     public void Only_source_on_a_branch_that_parts_far_below_what_is_final_makes_nothing_final()
     {
-        FollowWorld world = new(depth: ChainFollowing.All, isSigned: false);
+        FollowWorld world = new(depth: FollowOptions.All, isSigned: false);
         L2BlockRef LostAt(ulong number) => world.Block(number, fork: 1, splitAt: 500);
         world.At(1_210, () => world.Tell(world.Block(1_210), world.Block(900), world.Block(600)));
         world.FillAll();
@@ -247,7 +247,7 @@ public sealed class SourceDisputeTests
 
         world.At(1_301, () => world.Tell(world.Block(1_301), world.Block(1_000), world.Block(700)));
         world.FillAll();
-        Assert.Equal((world.Block(1_301).Id, world.Block(700).Id), (world.Record.Solid, world.Record.Finalized?.Id));
+        Assert.Equal((world.Block(1_301).Id, world.Block(700).Id), (world.Record.ContiguousHead, world.Record.Finalized?.Id));
     }
 
     private L2BlockRef Good(ulong number) => _world.Block(number);

@@ -16,7 +16,7 @@ public sealed class BadDayTests
     [InlineData(NodeSyncMode.ExecutionLayer)]
     public void Client_that_calls_itself_syncing_until_it_has_a_new_head_gets_one(NodeSyncMode mode)
     {
-        EngineWorld world = new(new EngineQueueOptions { Mode = mode }, ClientKind.Reth) { Top = 300 };
+        EngineWorld world = new(new EngineDriverOptions { Mode = mode }, ClientKind.Reth) { Top = 300 };
         world.RunUntilTip();
         world.Engine.Restart(lost: 20, isWaking: true);
         world.Engine.IsAtWork = true;
@@ -30,7 +30,7 @@ public sealed class BadDayTests
     [Fact]
     public void New_client_in_execution_layer_mode_without_peers_is_handed_the_blocks()
     {
-        EngineWorld world = new(new EngineQueueOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth);
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth);
         world.Engine.Restart(lost: 0, isWaking: true);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(30));
     }
@@ -39,7 +39,7 @@ public sealed class BadDayTests
     [Fact]
     public void Blocks_that_are_missing_here_are_fetched_for_a_client_that_only_says_that_it_is_syncing()
     {
-        EngineWorld world = new(new EngineQueueOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Lowest = 200 };
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Lowest = 200 };
         world.Engine.Restart(lost: 0, isWaking: true);
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(45));
     }
@@ -48,7 +48,7 @@ public sealed class BadDayTests
     [Fact]
     public void Client_without_peers_whose_head_is_not_stored_here_gets_what_is_missing()
     {
-        EngineWorld world = new(new EngineQueueOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Top = 100 };
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth) { Top = 100 };
         world.RunUntilTip();
         (world.Top, world.Lowest) = (400, 200);
         world.Engine.Restart(lost: 0, isWaking: true);
@@ -60,12 +60,12 @@ public sealed class BadDayTests
     public void Client_that_comes_back_takes_back_what_it_called_invalid()
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
-        EngineQueue queue = new(new EngineQueueOptions { Refused = chain[300] }, s_start);
-        queue.On(new NodeReply.Looked(new NodeHeads(chain[299]), StoredPlace.Canonical), s_start);
-        Assert.Equal((chain[300], 1), (queue.Refused, queue.Returns));   // it may have come back before this feed began
-        queue.On(new NodeReply.Failed(new NodeAnswer(NodeStatusCode.Unreachable)), s_start);
-        queue.On(new NodeReply.Looked(new NodeHeads(chain[299]), StoredPlace.Canonical), s_start);
-        Assert.Equal((null, 2), (queue.Refused, queue.Returns));
+        EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, s_start);
+        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
+        Assert.Equal((chain[300], 1), (queue.Refused, queue.Reconnects));   // it may have come back before this feed began
+        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), s_start);
+        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
+        Assert.Equal((null, 2), (queue.Refused, queue.Reconnects));
     }
 
     /// <summary>A refused block is offered to nobody. An old word that is said again would keep it so for ever.</summary>
@@ -74,19 +74,19 @@ public sealed class BadDayTests
     {
         OpSync.Codec.Primitives.BlockId[] chain = [.. DevnetBlocks.Ids];
         Instant now = s_start;
-        EngineQueue queue = new(new EngineQueueOptions { Refused = chain[300] }, now);
+        EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, now);
         Look("1");
-        Assert.Equal((chain[299], null), queue.Word);
-        queue.On(new NodeReply.Pushed(null, 0, PushEnd.Refused, new NodeAnswer(NodeStatusCode.Invalid), chain[300]), now);
+        Assert.Equal((chain[299], null), queue.Report);
+        queue.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(NodeStatusCode.Invalid), chain[300]), now);
         Look("1");
-        Assert.Equal((chain[299], chain[300]), queue.Word);
+        Assert.Equal((chain[299], chain[300]), queue.Report);
         Look("2");
-        Assert.Equal((chain[299], null), queue.Word);
-        queue.On(new NodeReply.Failed(new NodeAnswer(NodeStatusCode.Unreachable)), now);
-        Assert.Equal((null, null), queue.Word);
+        Assert.Equal((chain[299], null), queue.Report);
+        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
+        Assert.Equal((null, null), queue.Report);
 
         void Look(string version) => queue.On(
-            new NodeReply.Looked(new NodeHeads(chain[299], Program: new NodeProgram("reth", version)), StoredPlace.Canonical),
+            new NodeStepResult.Looked(new NodeHeads(chain[299], Software: new NodeSoftwareInfo("reth", version)), HeadRelation.Canonical),
             now);
     }
 
@@ -169,7 +169,7 @@ public sealed class BadDayTests
         world.RunFor(TimeSpan.FromSeconds(5));
         Assert.Equal(
             (NodeState.Waiting, world.At(460), world.At(430)),
-            (world.Queue.Status.State, world.Queue.Facts.Named?.Block, world.Queue.Facts.Executed?.Block));
+            (world.Queue.Status.State, world.Queue.Facts.Reported?.Block, world.Queue.Facts.Executed?.Block));
         Assert.InRange(world.RunUntilTip(), TimeSpan.Zero, TimeSpan.FromSeconds(25));
         Assert.Equal(world.At(460), world.Node.Executed);
     }
@@ -182,14 +182,14 @@ public sealed class BadDayTests
     public void Node_is_looked_at_while_there_is_no_block_for_it(NodeKind kind)
     {
         Instant now = (Instant)DateTimeOffset.UnixEpoch, end = now + TimeSpan.FromMinutes(1);
-        NodeFeed feed = kind == NodeKind.Engine ? new EngineQueue(new EngineQueueOptions(), now) : new OpNodeQueue(now);
+        NodeDriver feed = kind == NodeKind.Engine ? new EngineDriver(new EngineDriverOptions(), now) : new OpNodeDriver(now);
         ListStore chain = new();
         ulong looks = 0;
         while (now < end && looks < 100)
         {
             NodeStep step = feed.Next(null, now);
-            if (step is NodeStep.Wait wait) now += wait.Most;
-            else feed.On(new NodeReply.Looked(new NodeHeads(chain.At(++looks)), StoredPlace.Unknown), now);
+            if (step is NodeStep.Wait wait) now += wait.Timeout;
+            else feed.On(new NodeStepResult.Looked(new NodeHeads(chain.At(++looks)), HeadRelation.Unknown), now);
         }
 
         Assert.Equal((30UL, chain.At(30)), (looks, feed.Head));

@@ -116,7 +116,7 @@ public sealed class ClientTroubleTests
     [Fact]
     public void Client_that_reports_stages_is_at_work_and_not_stuck()
     {
-        EngineWorld world = new(new EngineQueueOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth)
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }, ClientKind.Reth)
         {
             HasPeers = true,
             Top = 400,
@@ -150,7 +150,7 @@ public sealed class ClientTroubleTests
     public void Client_in_execution_layer_mode_may_fetch_by_itself_again_when_it_is_far_behind()
     {
         EngineWorld world = new(
-            new EngineQueueOptions { Mode = NodeSyncMode.ExecutionLayer, SelfSyncMin = 100 }, ClientKind.Reth)
+            new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer, SelfSyncMin = 100 }, ClientKind.Reth)
         { Top = 200 };
         world.RunUntilTip();   // without peers it was stuck, and got them
         int payloads = world.Engine.Payloads;

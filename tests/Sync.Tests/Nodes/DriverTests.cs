@@ -107,16 +107,16 @@ public sealed class DriverTests
     public void Client_of_a_supernode_is_never_told_anything()
     {
         Instant now = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
-        Onlooker looker = new(NodeKind.Engine, null, now);
+        PassiveNodeDriver looker = new(NodeKind.Engine, null, now);
         List<BlockId> chain = DevnetBlocks.Ids;
         HashSet<Type> steps = [];
         List<NodeState> states = [];
         for (int second = 0; second < 120; second++, now += TimeSpan.FromSeconds(1))
         {
-            NodeStep step = looker.Next(new NodeTip(chain[50]), now);
+            NodeStep step = looker.Next(new NodeSyncTarget(chain[50]), now);
             steps.Add(step.GetType());
             BlockId head = chain[second < 80 ? 20 : 30];
-            if (step is NodeStep.Look) looker.On(new NodeReply.Looked(new NodeHeads(head), StoredPlace.Canonical), now);
+            if (step is NodeStep.Look) looker.On(new NodeStepResult.Looked(new NodeHeads(head), HeadRelation.Canonical), now);
             if (states.LastOrDefault() != looker.Status.State) states.Add(looker.Status.State);
         }
 

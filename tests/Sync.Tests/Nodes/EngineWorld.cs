@@ -4,23 +4,23 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>An <see cref="EngineQueue"/>, a client and the stored chain, step by step.</summary>
+/// <summary>An <see cref="EngineDriver"/>, a client and the stored chain, step by step.</summary>
 internal sealed class EngineWorld : ListStore
 {
     private static readonly Instant Start = (Instant)new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
 
-    public EngineWorld(EngineQueueOptions? options = null, ClientKind kind = ClientKind.Geth, bool isAlone = true)
+    public EngineWorld(EngineDriverOptions? options = null, ClientKind kind = ClientKind.Geth, bool isAlone = true)
     {
         Engine = new ClientModel(Chain[0], kind) { Clock = () => Now.TimeOfDay(TimeSpan.Zero) };
-        options ??= new EngineQueueOptions();
-        Queue = new EngineQueue(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
+        options ??= new EngineDriverOptions();
+        Queue = new EngineDriver(options with { IsAlone = isAlone, BlockTime = TimeSpan.FromSeconds(2) }, Now);
     }
 
     public Instant Now { get; private set; } = Start;
 
     public ClientModel Engine { get; }
 
-    public EngineQueue Queue { get; }
+    public EngineDriver Queue { get; }
 
     /// <summary>True while nothing is stored.</summary>
     public bool IsEmpty { get; set; }
@@ -44,7 +44,7 @@ internal sealed class EngineWorld : ListStore
 
     public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Engine.Head == Chain[(int)Top];
 
-    public NodeTip Tip => new(
+    public NodeSyncTarget Tip => new(
         Chain[(int)Top], SafeLag is { } lag ? At(Top - Math.Min(Top, lag)) : null,
         SafeLag is { } twice ? At(Top - Math.Min(Top, 2 * twice)) : null);
 
@@ -89,12 +89,12 @@ internal sealed class EngineWorld : ListStore
         int steps = 0;
         while (Now < end && !holds())
         {
-            NodeTip? tip = IsEmpty ? null : Tip;
+            NodeSyncTarget? tip = IsEmpty ? null : Tip;
             NodeStep step = Queue.Next(tip, Now);
             Now += TimeSpan.FromMilliseconds(1);
             if (step is NodeStep.Wait wait)
             {
-                if (!holds()) Now += wait.Most < end - Now ? wait.Most : end - Now;   // whoever changes something then wakes it
+                if (!holds()) Now += wait.Timeout < end - Now ? wait.Timeout : end - Now;   // whoever changes something then wakes it
                 continue;
             }
 
@@ -112,28 +112,28 @@ internal sealed class EngineWorld : ListStore
         return at < 1 ? null : (Chain[at], Chain[at - 1].Hash);
     }
 
-    private NodeReply Carry(NodeStep step)
+    private NodeStepResult Carry(NodeStep step)
     {
         if (Fault() is { } fault)
         {
-            NodeAnswer wrong = new(fault, "its own words");
+            NodeRpcResponse wrong = new(fault, "its own words");
             if (fault is > NodeStatusCode.Valid and <= NodeStatusCode.BadHeads)
             {
                 // These are answers to blocks and heads, not to questions.
                 if (step is NodeStep.Push push && fault is not (NodeStatusCode.BadHeads or NodeStatusCode.Invalid))
-                    return new NodeReply.Pushed(null, 0, PushEnd.Refused, wrong, Chain[(int)push.First]);
-                if (step is NodeStep.Choose && fault != NodeStatusCode.Invalid) return new NodeReply.Chosen(wrong);
+                    return new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, wrong, Chain[(int)push.First]);
+                if (step is NodeStep.Choose && fault != NodeStatusCode.Invalid) return new NodeStepResult.Chosen(wrong);
             }
             else
             {
-                return new NodeReply.Failed(wrong);
+                return new NodeStepResult.Failed(wrong);
             }
         }
 
-        if (step is NodeStep.FindHeads find) return new NodeReply.Found(Supported ?? find.Heads);
+        if (step is NodeStep.FindHeads find) return new NodeStepResult.Found(Supported ?? find.Heads);
         if (step is not NodeStep.Fetch fetch) return Do(step, new SimEngineCalls(Engine));
         Lowest = Math.Min(Lowest, fetch.First);
         if (fetch.First <= BrokenAt) BrokenAt = null;
-        return new NodeReply.Ordered("They are being fetched.");
+        return new NodeStepResult.Ordered("They are being fetched.");
     }
 }

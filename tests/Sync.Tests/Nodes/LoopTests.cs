@@ -16,7 +16,7 @@ public sealed class LoopTests
         using CancellationTokenSource stop = new();
         List<Exception> told = [];
         int count = 0;
-        Task loop = Loop.EveryAsync(
+        Task loop = Loop.RunPeriodicAsync(
             s_pause, time,
             _ => ++count is 1 or 3 ? throw (Exception)Activator.CreateInstance(type)! : Task.CompletedTask, told.Add, stop.Token);
         for (int i = 1; i < 4; i++)
@@ -37,7 +37,7 @@ public sealed class LoopTests
     public async Task Loop_that_is_stopped_tells_nothing()
     {
         using CancellationTokenSource stop = new();
-        Task loop = Loop.EveryAsync(
+        Task loop = Loop.RunPeriodicAsync(
             s_pause, new FakeTime(), stopped => Task.Delay(Timeout.Infinite, stopped),
             static e => Assert.Fail($"{e}"), stop.Token);
         await stop.CancelAsync();

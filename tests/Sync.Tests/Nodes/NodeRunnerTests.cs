@@ -5,13 +5,13 @@ using OpSync.Sync.Nodes;
 namespace OpSync.Sync.Tests.Nodes;
 
 /// <summary>What is written down of a client and said to its chain, and how often.</summary>
-public sealed class NodeRunnerTests : INodeWorld
+public sealed class NodeRunnerTests : INodeRunnerHost
 {
     private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
 
     private readonly ListStore _store = new();
-    private readonly List<(double At, NodeMemory Memory)> _kept = [];
-    private readonly List<(double At, ClientWord Word)> _said = [];
+    private readonly List<(double At, PersistedNodeState Memory)> _kept = [];
+    private readonly List<(double At, ClientHeadStatus Word)> _said = [];
     private readonly ClientModel _client;
 
     public NodeRunnerTests() => _client = new ClientModel(_store.Genesis, ClientKind.Reth);
@@ -42,26 +42,26 @@ public sealed class NodeRunnerTests : INodeWorld
     }
 
     /// <summary>Five blocks a second for 92 s, and then none.</summary>
-    Task<NodeTip?> INodeWorld.FindTipAsync(CancellationToken cancellationToken) => Seconds > 300
+    Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken cancellationToken) => Seconds > 300
         ? throw new TimeoutException()
-        : Task.FromResult<NodeTip?>(new NodeTip(_store.At(Math.Min(_store.Top, (ulong)(5 * Seconds)))));
+        : Task.FromResult<NodeSyncTarget?>(new NodeSyncTarget(_store.At(Math.Min(_store.Top, (ulong)(5 * Seconds)))));
 
-    Task INodeWorld.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken)
+    Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken)
     {
         Now += TimeSpan.FromMilliseconds(100);
         return Task.CompletedTask;
     }
 
-    Task<NodeReply> INodeWorld.DoAsync(NodeStep step, CancellationToken cancellationToken) =>
+    Task<NodeStepResult> INodeRunnerHost.DoAsync(NodeStep step, CancellationToken cancellationToken) =>
         Task.FromResult(_store.Do(step, new SimEngineCalls(_client)));
 
-    Task INodeWorld.KeepAsync(NodeMemory memory)
+    Task INodeRunnerHost.PersistAsync(PersistedNodeState memory)
     {
         _kept.Add((Seconds, memory));
         return Task.CompletedTask;
     }
 
-    Task INodeWorld.SayAsync(ClientWord word)
+    Task INodeRunnerHost.ReportAsync(ClientHeadStatus word)
     {
         _said.Add((Seconds, word));
         return Task.CompletedTask;
@@ -69,8 +69,8 @@ public sealed class NodeRunnerTests : INodeWorld
 
     private Task<TimeoutException> RunAsync()
     {
-        EngineQueue feed = new(new EngineQueueOptions { IsAlone = true, BlockTime = TimeSpan.FromSeconds(0.2) }, Now);
-        NodeRunner runner = new("replica", feed, new NodeMemory(null, null, IsAlone: true, 0), this);
+        EngineDriver feed = new(new EngineDriverOptions { IsAlone = true, BlockTime = TimeSpan.FromSeconds(0.2) }, Now);
+        NodeRunner runner = new("replica", feed, new PersistedNodeState(null, null, IsSoleDriver: true, 0), this);
         return Assert.ThrowsAsync<TimeoutException>(() => runner.RunAsync(CancellationToken.None));
     }
 }

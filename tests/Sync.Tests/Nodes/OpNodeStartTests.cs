@@ -77,15 +77,15 @@ public sealed class OpNodeStartTests
     {
         ListStore store = new();
         Instant now = (Instant)DateTimeOffset.UnixEpoch;
-        OpNodeQueue queue = new(now);
+        OpNodeDriver queue = new(now);
         NodeHeads heads = new(store.At(440), Safe: store.At(430));
         NodeStep step = new NodeStep.Look();
         for (int i = 0; i < 100 && step is not NodeStep.Push; i++)
         {
-            step = queue.Next(new NodeTip(store.At(420)), now);
-            if (step is NodeStep.Wait wait) now += wait.Most;
-            else if (step is NodeStep.Look) queue.On(new NodeReply.Looked(heads, StoredPlace.Left), now);
-            else if (step is NodeStep.Compare { Number: var at }) queue.On(new NodeReply.Untold(at, store.At(at)), now);
+            step = queue.Next(new NodeSyncTarget(store.At(420)), now);
+            if (step is NodeStep.Wait wait) now += wait.Timeout;
+            else if (step is NodeStep.Look) queue.On(new NodeStepResult.Looked(heads, HeadRelation.Left), now);
+            else if (step is NodeStep.Compare { Number: var at }) queue.On(new NodeStepResult.Untold(at, store.At(at)), now);
             else if (step is NodeStep.Reset) heads = heads with { Safe = store.At(400) };
         }
 

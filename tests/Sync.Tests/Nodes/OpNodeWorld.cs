@@ -3,7 +3,7 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Sync.Tests.Nodes;
 
-/// <summary>An <see cref="OpNodeQueue"/>, an op-node and the stored chain, step by step.</summary>
+/// <summary>An <see cref="OpNodeDriver"/>, an op-node and the stored chain, step by step.</summary>
 internal sealed class OpNodeWorld : ListStore
 {
     /// <summary>Time that it takes to read L1 after a reset.</summary>
@@ -26,14 +26,14 @@ internal sealed class OpNodeWorld : ListStore
         }
 
         Node.Restart();
-        Queue = new OpNodeQueue(Now, seen);
+        Queue = new OpNodeDriver(Now, seen);
     }
 
     public Instant Now { get; private set; } = (Instant)DateTimeOffset.UnixEpoch;
 
     public OpNodeModel Node { get; }
 
-    public OpNodeQueue Queue { get; }
+    public OpNodeDriver Queue { get; }
 
     public bool IsAtTip => Queue.Status.State == NodeState.AtTip && Node.Executed == At(Top);
 
@@ -62,9 +62,9 @@ internal sealed class OpNodeWorld : ListStore
 
     private void Step()
     {
-        NodeStep step = Queue.Next(new NodeTip(At(Top)), Now);
+        NodeStep step = Queue.Next(new NodeSyncTarget(At(Top)), Now);
         Now += TimeSpan.FromMilliseconds(1);
-        if (step is NodeStep.Wait wait) Now += wait.Most;
+        if (step is NodeStep.Wait wait) Now += wait.Timeout;
         else Queue.On(Do(step, _calls), Now);
     }
 

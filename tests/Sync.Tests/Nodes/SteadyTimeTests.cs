@@ -16,13 +16,13 @@ public sealed class SteadyTimeTests
         SetClock clock = new();
         SteadyTime steady = new(clock);
         clock.Wall += TimeSpan.FromHours(hours);
-        Assert.Equal(s_pause, steady.End(clock.Wall, clock.Wall + s_pause) - steady.Now);
+        Assert.Equal(s_pause, steady.RestoreEnd(clock.Wall, clock.Wall + s_pause) - steady.Now);
 
-        Instant end = steady.End(clock.Wall, clock.Wall + s_pause);
+        Instant end = steady.RestoreEnd(clock.Wall, clock.Wall + s_pause);
         clock.Wall += TimeSpan.FromHours(hours);
         Assert.Equal(s_pause, end - steady.Now);
         Assert.Equal(clock.Wall + s_pause, steady.TimeOfDay(end));
-        Assert.Equal(steady.Now, steady.Begun(clock.Wall));
+        Assert.Equal(steady.Now, steady.RestoreStart(clock.Wall));
     }
 
     [Fact]
@@ -32,14 +32,14 @@ public sealed class SteadyTimeTests
         (DateTimeOffset begun, DateTimeOffset until) = (clock.Wall, clock.Wall + s_pause);
         clock.Pass(TimeSpan.FromMinutes(4));
         SteadyTime steady = new(clock);
-        Assert.Equal(TimeSpan.FromMinutes(6), steady.End(begun, until) - steady.Now);
-        Assert.Equal(TimeSpan.FromMinutes(4), steady.Now - steady.Begun(begun));
+        Assert.Equal(TimeSpan.FromMinutes(6), steady.RestoreEnd(begun, until) - steady.Now);
+        Assert.Equal(TimeSpan.FromMinutes(4), steady.Now - steady.RestoreStart(begun));
 
         clock.Wall -= TimeSpan.FromHours(1);   // it was ahead when the span was written down
         steady = new SteadyTime(clock);
-        Assert.Equal(s_pause, steady.End(begun, until) - steady.Now);
-        Assert.Equal(steady.Now, steady.Begun(begun));
-        Assert.True(steady.End(begun, DateTimeOffset.MaxValue) > steady.Now);
+        Assert.Equal(s_pause, steady.RestoreEnd(begun, until) - steady.Now);
+        Assert.Equal(steady.Now, steady.RestoreStart(begun));
+        Assert.True(steady.RestoreEnd(begun, DateTimeOffset.MaxValue) > steady.Now);
     }
 
     /// <summary>Without a conversion that nobody asks for, and without an operator for both, the compiler refuses.</summary>

@@ -13,8 +13,8 @@ public sealed class FairShareTests
     [Fact]
     public void Sole_claimant_gets_all()
     {
-        Assert.Equal(5, Ask(new PeerClaim("a"), 5, 9));
-        Assert.Equal(9, Ask(new PeerClaim("a"), 50, 9));
+        Assert.Equal(5, Ask(new PeerRequester("a"), 5, 9));
+        Assert.Equal(9, Ask(new PeerRequester("a"), 50, 9));
     }
 
     [Theory]
@@ -24,7 +24,7 @@ public sealed class FairShareTests
     [InlineData(-100, 100, 1.0 / 257)]
     public void Two_that_always_want_more_get_shares_by_weight(int low, int high, double expected)
     {
-        for (int i = 0; i < 5_140; i++) Round(1, new PeerClaim("low", low), new PeerClaim("high", high));
+        for (int i = 0; i < 5_140; i++) Round(1, new PeerRequester("low", low), new PeerRequester("high", high));
         Assert.Equal(expected, _got["low"] / 5_140.0, 2);
         Assert.Equal(5_140, _got["low"] + _got["high"]);
         Assert.True(_got["low"] > 0);
@@ -33,7 +33,7 @@ public sealed class FairShareTests
     [Fact]
     public void Small_urgent_claim_overtakes_a_long_one_at_once()
     {
-        PeerClaim backfill = new("backfill"), urgent = new("urgent", 2);
+        PeerRequester backfill = new("backfill"), urgent = new("urgent", 2);
         for (int i = 0; i < 1_000; i++) Round(1, backfill);
 
         // Not even there when it came: told to come back, it finds kept what it came for.
@@ -47,7 +47,7 @@ public sealed class FairShareTests
     [Fact]
     public void Long_claim_does_not_pay_for_the_time_it_was_alone()
     {
-        PeerClaim old = new("old"), young = new("young");
+        PeerRequester old = new("old"), young = new("young");
         for (int i = 0; i < 1_000; i++) Round(1, old);
         _got.Clear();
         for (int i = 0; i < 100; i++) Round(1, old, young);
@@ -57,24 +57,24 @@ public sealed class FairShareTests
     [Fact]
     public void Claim_that_stays_away_holds_nobody_up_for_long()
     {
-        Assert.Equal(0, Ask(new PeerClaim("gone", 2), 100, 0));
-        Assert.Equal(0, Ask(new PeerClaim("here"), 4, 4));
+        Assert.Equal(0, Ask(new PeerRequester("gone", 2), 100, 0));
+        Assert.Equal(0, Ask(new PeerRequester("here"), 4, 4));
         _now += Step * 4;
-        Assert.Equal(4, Ask(new PeerClaim("here"), 4, 4));
+        Assert.Equal(4, Ask(new PeerRequester("here"), 4, 4));
     }
 
     [Fact]
     public void Claimants_are_bounded()
     {
-        for (int i = 0; i < 10 * FairShare.ClaimantsMax; i++) Ask(new PeerClaim($"{i}"), 10, 1);
+        for (int i = 0; i < 10 * FairShare.ClaimantsMax; i++) Ask(new PeerRequester($"{i}"), 10, 1);
         _now += Step * 4;
-        Assert.Equal(4, Ask(new PeerClaim("last"), 4, 4));
+        Assert.Equal(4, Ask(new PeerRequester("last"), 4, 4));
     }
 
     [Fact]
     public void Those_who_ask_in_vain_get_one_in_sixteen_together_and_all_of_it_alone()
     {
-        PeerClaim busy = new("busy"), here = new("here", PeerClaim.InVain(0)), there = new("there", PeerClaim.InVain(0));
+        PeerRequester busy = new("busy"), here = new("here", PeerRequester.UnproductivePriority(0)), there = new("there", PeerRequester.UnproductivePriority(0));
         for (int i = 0; i < 1_700; i++) Round(1, here, there, busy);
         Assert.Equal(1_600, _got["busy"], tolerance: 20.0);
         Assert.Equal(1_700, _got.Values.Sum());
@@ -83,42 +83,42 @@ public sealed class FairShareTests
 
         // What it got in vain is not held against it.
         _got.Clear();
-        for (int i = 0; i < 100; i++) Round(1, busy, new PeerClaim("here"));
+        for (int i = 0; i < 100; i++) Round(1, busy, new PeerRequester("here"));
         Assert.Equal(50, _got["here"], tolerance: 3.0);
     }
 
     [Fact]
     public void Newcomers_of_a_crowd_get_one_in_four_together_until_each_was_there_once()
     {
-        PeerClaim[] crowd = [.. Enumerable.Range(0, 100).Select(i => new PeerClaim($"{i}", PeerClaim.InVain(0)))];
-        for (int i = 0; i < 100; i++) Round(1, [new PeerClaim("busy"), .. crowd]);
+        PeerRequester[] crowd = [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}", PeerRequester.UnproductivePriority(0)))];
+        for (int i = 0; i < 100; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
         Assert.Equal(100, _got["busy"]);
-        Assert.Equal(8 + 33, crowd.Sum(c => _got[c.Who]), tolerance: 3.0);   // eight of them at once
-        for (int i = 0; i < 300; i++) Round(1, [new PeerClaim("busy"), .. crowd]);
-        Assert.All(crowd, c => Assert.InRange(_got[c.Who], 1, 2));
+        Assert.Equal(8 + 33, crowd.Sum(c => _got[c.Id]), tolerance: 3.0);   // eight of them at once
+        for (int i = 0; i < 300; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
+        Assert.All(crowd, c => Assert.InRange(_got[c.Id], 1, 2));
     }
 
     [Fact]
     public void Single_newcomer_gets_its_first_request_at_once()
     {
-        for (int i = 0; i < 100; i++) Round(1, new PeerClaim("busy"));
-        Round(1, new PeerClaim("busy"), new PeerClaim("new", PeerClaim.InVain(0)));
+        for (int i = 0; i < 100; i++) Round(1, new PeerRequester("busy"));
+        Round(1, new PeerRequester("busy"), new PeerRequester("new", PeerRequester.UnproductivePriority(0)));
         Assert.Equal(1, _got["new"]);
     }
 
-    private void Round(int available, params PeerClaim[] claims)
+    private void Round(int available, params PeerRequester[] claims)
     {
         int left = available;
-        foreach (PeerClaim claim in claims) left -= Ask(claim, 8, left);
+        foreach (PeerRequester claim in claims) left -= Ask(claim, 8, left);
         _now += Step;
     }
 
-    private int Ask(PeerClaim claim, int wanted, int available)
+    private int Ask(PeerRequester claim, int wanted, int available)
     {
-        int granted = _shares.Grant(claim, wanted, available, room: 9, _now);
-        Assert.InRange(granted, 0, Math.Min(wanted, claim.IsInVain ? Math.Max(1, available) : available));
-        _shares.Remember(claim, wanted - granted, Step, _now);
-        _got[claim.Who] = _got.GetValueOrDefault(claim.Who) + granted;
+        int granted = _shares.Grant(claim, wanted, available, freeSlots: 9, _now);
+        Assert.InRange(granted, 0, Math.Min(wanted, claim.IsUnproductive ? Math.Max(1, available) : available));
+        _shares.RecordShortfall(claim, wanted - granted, Step, _now);
+        _got[claim.Id] = _got.GetValueOrDefault(claim.Id) + granted;
         return granted;
     }
 }

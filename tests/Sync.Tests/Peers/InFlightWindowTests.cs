@@ -12,12 +12,12 @@ public sealed class InFlightWindowTests
     {
         InFlightWindow window = new(4, 16);
         window.OnAdmitted(3);
-        window.OnAnswer(16, _now);
+        window.OnResponse(16, _now);
         Assert.Equal(4, window.Limit);
         for (int i = 0; i < 100; i++)
         {
             window.OnAdmitted(window.Limit);
-            window.OnAnswer(i < 50 ? 7 : 100, _now);
+            window.OnResponse(i < 50 ? 7 : 100, _now);
             Assert.Equal(i < 50 ? Math.Min(7, 5 + i) : Math.Min(16, i - 42), window.Limit);
         }
     }
@@ -27,15 +27,15 @@ public sealed class InFlightWindowTests
     {
         InFlightWindow window = new(8, 16);
         window.OnAdmitted(8);
-        for (int i = 0; i < 8; i++) window.OnTimeout(_now, least: 1);
+        for (int i = 0; i < 8; i++) window.OnTimeout(_now, floor: 1);
         Assert.Equal(6, window.Limit);
 
         window.OnAdmitted(6);
         _now += InFlightWindow.Freeze - TimeSpan.FromTicks(1);
-        window.OnAnswer(16, _now);
+        window.OnResponse(16, _now);
         Assert.Equal(6, window.Limit);
         _now += TimeSpan.FromTicks(1);
-        window.OnAnswer(16, _now);
+        window.OnResponse(16, _now);
         Assert.Equal(7, window.Limit);
     }
 
@@ -49,7 +49,7 @@ public sealed class InFlightWindowTests
             window.OnRefused(_now);
             window.OnRefused(_now);
             window.OnAdmitted(window.Limit);
-            window.OnAnswer(32, _now);
+            window.OnResponse(32, _now);
             limits.Add(window.Limit);
             _now += InFlightWindow.RefusedMerge;
         }
@@ -63,7 +63,7 @@ public sealed class InFlightWindowTests
         InFlightWindow window = new(4, 16);
         for (int i = 0; i < 4; i++)
         {
-            window.OnTimeout(_now, least: 3);
+            window.OnTimeout(_now, floor: 3);
             _now += InFlightWindow.Freeze;
         }
 
@@ -76,12 +76,12 @@ public sealed class InFlightWindowTests
         InFlightWindow window = new(4, 16);
         for (int i = 0; i < 3; i++)
         {
-            window.OnTimeout(_now, least: 0);
+            window.OnTimeout(_now, floor: 0);
             _now += InFlightWindow.Freeze;
         }
 
         Assert.Equal(1, window.Limit);
-        window.OnAnswer(16, _now);
+        window.OnResponse(16, _now);
         Assert.Equal(4, window.Limit);
     }
 

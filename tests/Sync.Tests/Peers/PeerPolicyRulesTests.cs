@@ -16,11 +16,11 @@ public sealed class PeerPolicyRulesTests
     public void Block_that_the_rules_do_not_admit_costs_nothing_until_it_is_decided()
     {
         PeerPolicy policy = New();
-        for (ulong number = 1; number <= 40; number++) Assert.Equal(Standing.Same, Break(policy, number, fork: 1));
+        for (ulong number = 1; number <= 40; number++) Assert.Equal(PeerSanction.None, Break(policy, number, fork: 1));
         PeerSnapshot snapshot = policy.Snapshot(default, s_wall);
-        Assert.Equal((0, null, null), (snapshot.Score, snapshot.RestingUntil, snapshot.BannedUntil));
-        Assert.Equal(PeerPolicy.HeldMax, policy.Held.Count);
-        Assert.Equal(40ul, policy.Held[^1].Number);
+        Assert.Equal((0, null, null), (snapshot.Score, snapshot.CooldownUntil, snapshot.BannedUntil));
+        Assert.Equal(PeerPolicy.PendingPenaltiesMax, policy.PendingPenalties.Count);
+        Assert.Equal(40ul, policy.PendingPenalties[^1].Number);
     }
 
     [Fact]
@@ -29,14 +29,14 @@ public sealed class PeerPolicyRulesTests
         PeerPolicy policy = New();
         for (ulong number = 1; number <= 3; number++) Break(policy, number, fork: 1);
         policy = New(policy.Persist());   // held charges outlive the process
-        Assert.Equal(Standing.Same, Accept(policy, 4));
-        Assert.Equal(Standing.Rested, Accept(policy, 1));
-        Assert.Equal(Standing.Same, Accept(policy, 2));
-        Assert.Equal(Standing.Banned, Accept(policy, 3));
-        Assert.Empty(policy.Held);
+        Assert.Equal(PeerSanction.None, Accept(policy, 4));
+        Assert.Equal(PeerSanction.CooledDown, Accept(policy, 1));
+        Assert.Equal(PeerSanction.None, Accept(policy, 2));
+        Assert.Equal(PeerSanction.Banned, Accept(policy, 3));
+        Assert.Empty(policy.PendingPenalties);
         Assert.Equal(
             "sent a payload of a newer fork than the chain has at block 3 by the rules here",
-            policy.Snapshot(default, s_wall).Offence);
+            policy.Snapshot(default, s_wall).Offense);
     }
 
     [Fact]
@@ -44,8 +44,8 @@ public sealed class PeerPolicyRulesTests
     {
         PeerPolicy policy = New();
         Break(policy, 1, fork: 0);
-        Assert.Equal(Standing.Same, Accept(policy, 1));
-        Assert.Empty(policy.Held);
+        Assert.Equal(PeerSanction.None, Accept(policy, 1));
+        Assert.Empty(policy.PendingPenalties);
         Assert.Equal(0, policy.Snapshot(default, s_wall).Score);
     }
 
@@ -54,7 +54,7 @@ public sealed class PeerPolicyRulesTests
     {
         PeerPolicy policy = New();
         Assert.False(policy.SetRules(Chain, "old", s_wall));
-        for (ulong number = 1; number <= 3; number++) policy.Charge(FetchOutcome.Malformed, default, s_wall, Chain, number);
+        for (ulong number = 1; number <= 3; number++) policy.Penalize(FetchOutcome.Malformed, default, s_wall, Chain, number);
         Break(policy, 9, fork: 1);
         policy.Block(s_wall.AddDays(1), s_wall);
         policy = New(policy.Persist());
@@ -63,9 +63,9 @@ public sealed class PeerPolicyRulesTests
 
         Assert.True(policy.SetRules(Chain, "new", s_wall));
         PeerSnapshot snapshot = policy.Snapshot(default, s_wall);
-        Assert.Equal((0, null, true, s_wall.AddDays(1), 0), (snapshot.Score, snapshot.RestingUntil, snapshot.Blocked, snapshot.BannedUntil, snapshot.Bans));
+        Assert.Equal((0, null, true, s_wall.AddDays(1), 0), (snapshot.Score, snapshot.CooldownUntil, snapshot.Blocked, snapshot.BannedUntil, snapshot.Bans));
         Assert.Equal("RulesChanged", snapshot.Ledger[0].Reason);
-        Assert.Empty(policy.Held);
+        Assert.Empty(policy.PendingPenalties);
     }
 
     [Fact]
@@ -74,8 +74,8 @@ public sealed class PeerPolicyRulesTests
         PeerPolicy policy = New();
         policy.SetRules(Chain, "old", s_wall);
         policy.SetRules(OtherChain, "old", s_wall);
-        policy.Charge(FetchOutcome.Malformed, default, s_wall, Chain, 1);
-        for (ulong number = 1; number <= 2; number++) policy.Charge(FetchOutcome.HashMismatch, default, s_wall, OtherChain, number);
+        policy.Penalize(FetchOutcome.Malformed, default, s_wall, Chain, 1);
+        for (ulong number = 1; number <= 2; number++) policy.Penalize(FetchOutcome.HashMismatch, default, s_wall, OtherChain, number);
         Assert.NotNull(policy.Snapshot(default, s_wall).BannedUntil);
 
         policy.SetRules(Chain, "new", s_wall);
@@ -88,7 +88,7 @@ public sealed class PeerPolicyRulesTests
     public void What_was_charged_before_rules_were_noted_counts_for_the_first_ones_noted()
     {
         PeerPolicy policy = New();
-        for (ulong number = 1; number <= 3; number++) policy.Charge(FetchOutcome.Malformed, default, s_wall);
+        for (ulong number = 1; number <= 3; number++) policy.Penalize(FetchOutcome.Malformed, default, s_wall);
         PeerState old = policy.Persist() with { Held = null, Rules = null };
 
         policy = New(old);
@@ -101,9 +101,9 @@ public sealed class PeerPolicyRulesTests
 
     private static PeerPolicy New(PeerState? state = null) => new(new PeerPolicyOptions(), state, s_wall, default);
 
-    private static Standing Break(PeerPolicy policy, ulong number, ulong fork) => policy.Report(
+    private static PeerSanction Break(PeerPolicy policy, ulong number, ulong fork) => policy.Report(
         FetchOutcome.Malformed, 100, default, default, s_wall, chainId: Chain, number: number,
-        gap: new RulesGap(RulesGapKind.NewerFork, number, TestChain.Hash(number, fork), Fork.Isthmus, false, 1_000, 1_000, 0));
+        gap: new ChainRulesMismatch(ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number, fork), Fork.Isthmus, false, 1_000, 1_000, 0));
 
-    private static Standing Accept(PeerPolicy policy, ulong number) => policy.Decide(Chain, new BlockId(number, TestChain.Hash(number)), default, s_wall);
+    private static PeerSanction Accept(PeerPolicy policy, ulong number) => policy.ResolvePending(Chain, new BlockId(number, TestChain.Hash(number)), default, s_wall);
 }

@@ -14,10 +14,10 @@ public sealed class PeerPolicyTests
     public void New_peer_takes_a_burst_then_the_rate()
     {
         PeerPolicy policy = Policy();
-        Assert.Equal(new Admission(15, TimeSpan.FromMilliseconds(250), RefusalReason.RateLimited), Admit(policy, 16));
+        Assert.Equal(new RequestGrant(15, TimeSpan.FromMilliseconds(250), RefusalReason.RateLimited), Admit(policy, 16));
         for (int i = 0; i < 15; i++) Report(policy, FetchOutcome.Good);
         Pass(TimeSpan.FromMilliseconds(250));
-        Assert.Equal(new Admission(1, TimeSpan.Zero, null), Admit(policy, 1));
+        Assert.Equal(new RequestGrant(1, TimeSpan.Zero, null), Admit(policy, 1));
         Assert.Equal(16, Snapshot(policy).Requests);
     }
 
@@ -37,7 +37,7 @@ public sealed class PeerPolicyTests
     {
         PeerPolicy policy = Policy(s_options with { InFlightMax = 3 });
         Admit(policy, 3);
-        Pass(PeerPolicyOptions.InFlightLost);
+        Pass(PeerPolicyOptions.InFlightTimeout);
         Assert.Equal(3, Admit(policy, 3).Granted);
     }
 
@@ -49,7 +49,7 @@ public sealed class PeerPolicyTests
     public void Outcome_that_proves_nothing_costs_no_score_and_never_bans(FetchOutcome outcome)
     {
         PeerPolicy policy = Policy();
-        for (int i = 0; i < 10_000; i++) Assert.NotEqual(Standing.Banned, Report(policy, outcome));
+        for (int i = 0; i < 10_000; i++) Assert.NotEqual(PeerSanction.Banned, Report(policy, outcome));
         PeerSnapshot snapshot = Snapshot(policy);
         Assert.Equal(0, snapshot.Score);
         Assert.Equal(10_000, snapshot.Count(outcome));
@@ -67,7 +67,7 @@ public sealed class PeerPolicyTests
         Pass(TimeSpan.FromMinutes(2));
         Assert.Equal(-0.5, Snapshot(policy).Score, 6);
 
-        for (int i = 0; i < 10_000; i++) Assert.NotEqual(Standing.Banned, Report(policy, outcome));
+        for (int i = 0; i < 10_000; i++) Assert.NotEqual(PeerSanction.Banned, Report(policy, outcome));
         Assert.Equal((-9.0, 10_001), (Snapshot(policy).Score, Snapshot(policy).Count(outcome)));
         Pass(TimeSpan.FromHours(1));
         Assert.Equal(0, Snapshot(policy).Score);
@@ -124,7 +124,7 @@ public sealed class PeerPolicyTests
         PeerPolicy policy = Policy();
         policy.Report(FetchOutcome.Good, 100, TimeSpan.FromMilliseconds(5), _now, _wall, awaitsProof: true);
         Assert.Equal((0.0, 0L), (Snapshot(policy).Score, Snapshot(policy).Count(FetchOutcome.Good)));
-        policy.Prove(3, _wall);
+        policy.CreditVerified(3, _wall);
         Assert.Equal((1.5, 3L), (Snapshot(policy).Score, Snapshot(policy).Count(FetchOutcome.Good)));
     }
 
@@ -143,10 +143,10 @@ public sealed class PeerPolicyTests
     public void First_lie_rests_the_peer_for_ten_minutes()
     {
         PeerPolicy policy = Policy();
-        Assert.Equal(Standing.Rested, Report(policy, FetchOutcome.Malformed));
+        Assert.Equal(PeerSanction.CooledDown, Report(policy, FetchOutcome.Malformed));
         Assert.Equal(-20, Snapshot(policy).Score);
-        Assert.Equal(_wall + TimeSpan.FromMinutes(10), Snapshot(policy).RestingUntil);
-        Assert.Equal(new Admission(0, TimeSpan.FromMinutes(10), RefusalReason.Resting), Admit(policy, 1));
+        Assert.Equal(_wall + TimeSpan.FromMinutes(10), Snapshot(policy).CooldownUntil);
+        Assert.Equal(new RequestGrant(0, TimeSpan.FromMinutes(10), RefusalReason.Resting), Admit(policy, 1));
         Pass(TimeSpan.FromMinutes(10));
         Assert.Equal(1, Admit(policy, 1).Granted);
     }
@@ -155,16 +155,16 @@ public sealed class PeerPolicyTests
     public void Third_lie_bans_for_an_hour_and_each_ban_after_it_is_twice_as_long_up_to_a_day()
     {
         PeerPolicy policy = Policy();
-        Assert.Equal(Standing.Rested, policy.Charge(FetchOutcome.HashMismatch, _now, _wall));
-        Assert.Equal(Standing.Same, policy.Charge(FetchOutcome.HashMismatch, _now, _wall));
+        Assert.Equal(PeerSanction.CooledDown, policy.Penalize(FetchOutcome.HashMismatch, _now, _wall));
+        Assert.Equal(PeerSanction.None, policy.Penalize(FetchOutcome.HashMismatch, _now, _wall));
         List<double> hours = [];
         for (int i = 0; i < 7; i++)
         {
-            Standing standing = Standing.Same;
-            while (standing != Standing.Banned) standing = policy.Charge(FetchOutcome.HashMismatch, _now, _wall);
+            PeerSanction standing = PeerSanction.None;
+            while (standing != PeerSanction.Banned) standing = policy.Penalize(FetchOutcome.HashMismatch, _now, _wall);
             TimeSpan ban = Snapshot(policy).BannedUntil!.Value - _wall;
             hours.Add(ban.TotalHours);
-            Assert.Equal(new Admission(0, ban, RefusalReason.Banned), Admit(policy, 1));
+            Assert.Equal(new RequestGrant(0, ban, RefusalReason.Banned), Admit(policy, 1));
             Pass(ban - TimeSpan.FromTicks(1));
             Assert.NotNull(Snapshot(policy).BannedUntil);
             Pass(TimeSpan.FromTicks(1));
@@ -179,7 +179,7 @@ public sealed class PeerPolicyTests
     {
         PeerPolicy policy = Policy();
         Lie(policy, 3);
-        Pass(TimeSpan.FromHours(1) + PeerPolicyOptions.BanMemory + TimeSpan.FromTicks(1));
+        Pass(TimeSpan.FromHours(1) + PeerPolicyOptions.BanHistoryRetention + TimeSpan.FromTicks(1));
         Lie(policy, 3);
         Assert.Equal(_wall + TimeSpan.FromHours(1), Snapshot(policy).BannedUntil);
         Assert.Equal(1, Snapshot(policy).Bans);
@@ -191,7 +191,7 @@ public sealed class PeerPolicyTests
         PeerPolicy policy = Policy();
         for (int i = 0; i < 20; i++)
         {
-            Assert.NotEqual(Standing.Banned, Report(policy, FetchOutcome.Malformed));
+            Assert.NotEqual(PeerSanction.Banned, Report(policy, FetchOutcome.Malformed));
             Pass(TimeSpan.FromHours(7));
         }
     }
@@ -308,8 +308,8 @@ public sealed class PeerPolicyTests
         List<double> seconds = [];
         for (int i = 0; i < 7; i++)
         {
-            Assert.Equal(Standing.Rested, Report(policy, FetchOutcome.Timeout));
-            Assert.Equal(Standing.Same, Report(policy, FetchOutcome.Timeout));
+            Assert.Equal(PeerSanction.CooledDown, Report(policy, FetchOutcome.Timeout));
+            Assert.Equal(PeerSanction.None, Report(policy, FetchOutcome.Timeout));
             seconds.Add(Admit(policy, 1).RetryAfter.TotalSeconds);
             Pass(Admit(policy, 1).RetryAfter);
         }
@@ -318,7 +318,7 @@ public sealed class PeerPolicyTests
         Report(policy, FetchOutcome.Good);
 
         // That request was open when the good answer came: the peer is there.
-        Assert.Equal(Standing.Same, Report(policy, FetchOutcome.Timeout));
+        Assert.Equal(PeerSanction.None, Report(policy, FetchOutcome.Timeout));
         Assert.Equal(1, Admit(policy, 1).Granted);
         Pass(TimeSpan.FromSeconds(1));
         Report(policy, FetchOutcome.Timeout);
@@ -362,14 +362,14 @@ public sealed class PeerPolicyTests
             Pass(TimeSpan.FromSeconds(61 + (7 * i)));
         }
 
-        Assert.All(Snapshot(policy).Ledger.Where(line => line.Act == LedgerAct.None), line => Assert.Equal(-20, line.Amount));
+        Assert.All(Snapshot(policy).Ledger.Where(line => line.Act == LedgerAction.None), line => Assert.Equal(-20, line.Amount));
     }
 
     [Fact]
     public void Requests_in_flight_grow_when_all_are_used_and_shrink_after_timeouts()
     {
         PeerPolicy policy = Policy(new PeerPolicyOptions { Rate = 1_000, Burst = 1_000, LearnsRate = false, InFlightMax = 6 });
-        Assert.Equal(new Admission(3, TimeSpan.FromMilliseconds(50), RefusalReason.InFlightFull), Admit(policy, 9));
+        Assert.Equal(new RequestGrant(3, TimeSpan.FromMilliseconds(50), RefusalReason.InFlightFull), Admit(policy, 9));
         for (int i = 0; i < 3; i++) Report(policy, FetchOutcome.Good);
         Assert.Equal(6, Snapshot(policy).InFlightLimit);
 
@@ -400,7 +400,7 @@ public sealed class PeerPolicyTests
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Timeout);
-        Assert.Equal(Standing.Rested, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.FromSeconds(3), _now, _wall, late: true));
+        Assert.Equal(PeerSanction.CooledDown, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.FromSeconds(3), _now, _wall, late: true));
         Assert.Equal(-21, Snapshot(policy).Score);   // and a timeout
     }
 
@@ -409,7 +409,7 @@ public sealed class PeerPolicyTests
     {
         PeerPolicy policy = Policy();
         policy.Block(_wall + TimeSpan.FromHours(2), _wall);
-        Assert.Equal(new Admission(0, TimeSpan.FromHours(2), RefusalReason.Banned), Admit(policy, 1));
+        Assert.Equal(new RequestGrant(0, TimeSpan.FromHours(2), RefusalReason.Banned), Admit(policy, 1));
 
         policy = Policy(state: JsonSerializer.Deserialize<PeerState>(JsonSerializer.Serialize(policy.Persist())));
         Pass(TimeSpan.FromHours(2) - TimeSpan.FromTicks(1));
@@ -461,7 +461,7 @@ public sealed class PeerPolicyTests
 
     [Fact]
     public void Charge_of_what_is_no_lie_is_a_bug_of_the_caller() =>
-        Assert.Throws<ArgumentException>(() => Policy().Charge(FetchOutcome.Timeout, _now, _wall));
+        Assert.Throws<ArgumentException>(() => Policy().Penalize(FetchOutcome.Timeout, _now, _wall));
 
     [Fact]
     public void Rate_that_was_cut_outlives_a_restart_and_is_forgotten_by_halves()
@@ -546,17 +546,17 @@ public sealed class PeerPolicyTests
         {
             for (int range = 0; range < 200; range++)
             {
-                if (policy.AdmitBesides($"{range}", open: 0, _now, _wall) == TimeSpan.Zero) questions++;
+                if (policy.AdmitAuxiliary($"{range}", open: 0, _now, _wall) == TimeSpan.Zero) questions++;
             }
 
-            blocks += policy.Admit(4, _now, _wall, open: 0, new PeerClaim("good")).Granted;
+            blocks += policy.Admit(4, _now, _wall, open: 0, new PeerRequester("good")).Granted;
             Pass(TimeSpan.FromSeconds(0.25));
         }
 
         Assert.InRange(questions, 1, 60);
         Assert.InRange(blocks, 340, 415);
-        Assert.Equal(TimeSpan.Zero, policy.AdmitBesides("good", open: 0, _now, _wall));
-        Assert.NotEqual(TimeSpan.Zero, policy.AdmitBesides("good", open: 16, _now, _wall));
+        Assert.Equal(TimeSpan.Zero, policy.AdmitAuxiliary("good", open: 0, _now, _wall));
+        Assert.NotEqual(TimeSpan.Zero, policy.AdmitAuxiliary("good", open: 16, _now, _wall));
     }
 
     private PeerPolicy Policy(PeerPolicyOptions? options = null, PeerState? state = null) =>
@@ -568,7 +568,7 @@ public sealed class PeerPolicyTests
         _wall += time;
     }
 
-    private Admission Admit(PeerPolicy policy, int wanted) => policy.Admit(wanted, _now, _wall);
+    private RequestGrant Admit(PeerPolicy policy, int wanted) => policy.Admit(wanted, _now, _wall);
 
     [Fact]
     public void Fault_without_a_time_teaches_nothing_of_the_speed()
@@ -577,17 +577,17 @@ public sealed class PeerPolicyTests
         Report(policy, FetchOutcome.Good);
         ReplyTimeout before = policy.Timeout;
 
-        Assert.Equal(Standing.Rested, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.Zero, _now, _wall));
+        Assert.Equal(PeerSanction.CooledDown, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.Zero, _now, _wall));
 
         Assert.Equal(before, Snapshot(policy).Timeout);
     }
 
-    private Standing Report(PeerPolicy policy, FetchOutcome outcome, int bytes = 0) =>
+    private PeerSanction Report(PeerPolicy policy, FetchOutcome outcome, int bytes = 0) =>
         policy.Report(outcome, bytes, TimeSpan.FromMilliseconds(50), _now, _wall);
 
     private void Lie(PeerPolicy policy, int times)
     {
-        for (int i = 0; i < times; i++) policy.Charge(FetchOutcome.HashMismatch, _now, _wall);
+        for (int i = 0; i < times; i++) policy.Penalize(FetchOutcome.HashMismatch, _now, _wall);
     }
 
     private PeerSnapshot Snapshot(PeerPolicy policy) => policy.Snapshot(_now, _wall);

@@ -42,7 +42,7 @@ public sealed class RateLearnerTests
         for (int i = 0; i < 8; i++)
         {
             _now += between ?? TimeSpan.FromMilliseconds(250);
-            learner.OnAnswer(s_way + late, _now);
+            learner.OnResponse(s_way + late, _now);
         }
     }
 }

@@ -4,7 +4,7 @@ namespace OpSync.Sync.Tests.Peers;
 
 public sealed class SyncPeerScorerTests
 {
-    private readonly ScoreBook _book = new();
+    private readonly DecayingScoreCounters _book = new();
     private readonly SyncPeerScorer _scorer;
 
     public SyncPeerScorerTests() => _scorer = new SyncPeerScorer(_book);
@@ -34,7 +34,7 @@ public sealed class SyncPeerScorerTests
     [InlineData(FetchOutcome.NotAsked)]
     public void Outcome_that_says_nothing_of_the_peer_counts_nowhere(FetchOutcome outcome)
     {
-        Assert.Null(SyncPeerScorer.VerdictOn(outcome));
+        Assert.Null(SyncPeerScorer.CounterFor(outcome));
         Assert.Equal(0, _scorer.On(outcome, chainId: 10));
     }
 
@@ -42,7 +42,7 @@ public sealed class SyncPeerScorerTests
     public void Rejected_payloads_halve_with_time()
     {
         _scorer.OnRejectedPayload(chainId: 10);
-        _book.Decay(PeerPolicyOptions.LieHalfLife);
+        _book.Decay(PeerPolicyOptions.MisbehaviorHalfLife);
         Assert.Equal(-10, _scorer.Score, 9);
     }
 

@@ -41,7 +41,7 @@ public sealed class TokenBucketTests
                         tokens = Math.Max(tokens - count, Math.Min(tokens, -burst));
                         break;
                     default:
-                        bucket.GiveBack(count, now);
+                        bucket.Refund(count, now);
                         tokens = Math.Min(burst, tokens + count);
                         break;
                 }

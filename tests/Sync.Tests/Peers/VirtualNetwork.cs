@@ -72,7 +72,7 @@ internal sealed class VirtualAsker
 
     private void Wish()
     {
-        Admission admission = Policy.Admit(BatchMax, _net.Now, Wall);
+        RequestGrant admission = Policy.Admit(BatchMax, _net.Now, Wall);
         for (int i = 0; i < admission.Granted; i++) Send();
         TimeSpan pause = admission.RetryAfter > TimeSpan.FromMilliseconds(1) ? admission.RetryAfter : TimeSpan.FromMilliseconds(1);
         if (pause < TimeSpan.FromHours(12)) _net.At(_net.Now + pause, Wish);

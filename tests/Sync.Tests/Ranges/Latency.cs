@@ -1,4 +1,4 @@
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
@@ -47,7 +47,7 @@ internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, 
     public void Run(int blocks, Action<RangeSync, TimeSpan>? look = null)
     {
         RangeSync core = new(Script.Target(1, (ulong)blocks), Options, [], seed);
-        Post(TimeSpan.Zero, new RangeEvent.PeersChanged([.. Enumerable.Range(0, peers).Select(i => new PeerOffer(new PeerKey($"p{i}"), inFlight, Headers: GiveRuns))]));
+        Post(TimeSpan.Zero, new RangeEvent.PeersChanged([.. Enumerable.Range(0, peers).Select(i => new AvailablePeer(new PeerKey($"p{i}"), inFlight, Headers: GiveRuns))]));
         ulong? cursor = (ulong)blocks;
         TimeSpan cursorSince = TimeSpan.Zero, wake = TimeSpan.MaxValue;
         while (core.Result == RangeResult.None)
@@ -75,12 +75,12 @@ internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, 
     {
         if (todo.Promote.Count > 0)
             Post(TimeSpan.FromMilliseconds(2), new RangeEvent.Acknowledged([.. todo.Promote.Select(b => new StoreAck(b, null))]));
-        foreach (Cancellation needless in todo.Cancel) _cancelled.UnionWith(needless.RequestIds);
-        foreach (Ask ask in todo.Ask)
+        foreach (RequestCancellation needless in todo.Cancel) _cancelled.UnionWith(needless.RequestIds);
+        foreach (RequestBatch ask in todo.Requests)
         {
             ulong[] heights = [.. ask.Items.Select(static i => i.Number).Order()];
             Runs += 1 + heights.Skip(1).Zip(heights, static (next, last) => next - last).Count(static gap => gap > 1);
-            foreach (AskItem item in ask.Items)
+            foreach (BlockRequest item in ask.Items)
             {
                 Requests.Add(!_open.Add(item.Number));
                 Asked.Add((ask.Peer, Now));

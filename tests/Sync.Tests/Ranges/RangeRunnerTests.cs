@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
 
@@ -13,7 +13,7 @@ public sealed class RangeRunnerTests
     public void Answer_to_a_former_activation_ends_no_request_of_this_one()
     {
         World world = new(count: 1);
-        (PeerKey peer, AskItem asked) = Assert.Single(world.Asked);
+        (PeerKey peer, BlockRequest asked) = Assert.Single(world.Asked);
         world.Runner.OnReplies([new FetchReply(asked.RequestId, peer, 1, FetchOutcome.NotFound, null)], isCurrent: false);
         Assert.Single(world.Asked);
 
@@ -31,7 +31,7 @@ public sealed class RangeRunnerTests
         Assert.Equal(Enumerable.Range(1, 200), world.Promoted.Select(static b => (int)b.Number).Order());
     }
 
-    private sealed class World : IRangeWorld
+    private sealed class World : IRangeRunnerHost
     {
         public World(int count)
         {
@@ -39,12 +39,12 @@ public sealed class RangeRunnerTests
             Runner = new RangeRunner(core, this);
             Runner.Step(new RangeEvent.Tick());
             Runner.Step(new RangeEvent.PeersChanged(
-                [.. new[] { "a", "b" }.Select(static n => new PeerOffer(new PeerKey(n), 1_000))]));
+                [.. new[] { "a", "b" }.Select(static n => new AvailablePeer(new PeerKey(n), 1_000))]));
         }
 
         public RangeRunner Runner { get; }
 
-        public List<(PeerKey Peer, AskItem Item)> Asked { get; } = [];
+        public List<(PeerKey Peer, BlockRequest Item)> Asked { get; } = [];
 
         public List<BlockId> Promoted { get; } = [];
 
@@ -52,7 +52,7 @@ public sealed class RangeRunnerTests
 
         public void Promote(BlockId[] blocks) => Promoted.AddRange(blocks);
 
-        public void Ask(PeerKey peer, AskItem[] items, int priority) => Asked.AddRange(items.Select(i => (peer, i)));
+        public void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) => Asked.AddRange(items.Select(i => (peer, i)));
 
         public WindowShare Claim(int priority, WindowShare wanted, long held) => wanted;
 
@@ -60,11 +60,11 @@ public sealed class RangeRunnerTests
         {
         }
 
-        public void Charge(Charge charge)
+        public void ReportMisbehavior(MisbehaviorReport charge)
         {
         }
 
-        public void Prove(PeerKey peer, int blocks)
+        public void CreditVerified(PeerKey peer, int blocks)
         {
         }
 

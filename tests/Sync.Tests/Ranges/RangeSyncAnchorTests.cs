@@ -5,7 +5,7 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncAnchorTests
 {
     private static readonly TimeSpan s_patience = new RangeSyncOptions().AnchorMismatchPatience;
-    private static readonly TimeSpan s_silence = RangeSyncOptions.AnchorSilencePatience;
+    private static readonly TimeSpan s_silence = RangeSyncOptions.AnchorSilenceGracePeriod;
 
     [Fact]
     public void Only_peer_that_disagrees_with_the_anchor_ends_the_range_after_the_patience()
@@ -16,7 +16,7 @@ public sealed class RangeSyncAnchorTests
 
         RunUntil(script, s_patience, script => script.Good(12, fork: 1));
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
-        Assert.Equal(new Contradiction(12, TestChain.Hash(12), TestChain.Hash(12, 1), "a"), Assert.Single(script.Contradictions));
+        Assert.Equal(new HashConflict(12, TestChain.Hash(12), TestChain.Hash(12, 1), "a"), Assert.Single(script.Contradictions));
         Assert.Empty(script.Charges);
         Assert.Contains(TestChain.Hash(12, 1).ToString(), script.Status.StallText);
     }
@@ -202,11 +202,11 @@ public sealed class RangeSyncAnchorTests
     [Fact]
     public void Peer_that_names_another_hash_each_time_has_one_voice()
     {
-        AnchorEvidence evidence = new();
+        AnchorMismatchVotes evidence = new();
         for (ulong fork = 1; fork <= 1_000; fork++) evidence.Add(TestChain.Hash(12, fork), new PeerKey("liar"), TimeSpan.Zero);
         evidence.Add(TestChain.Hash(12, 1), new PeerKey("a"), TimeSpan.Zero);
-        Assert.Equal([TestChain.Hash(12, 1_000), TestChain.Hash(12, 1)], evidence.Answers.Select(a => a.Hash));
-        Assert.All(evidence.Answers, a => Assert.Single(a.Senders));
+        Assert.Equal([TestChain.Hash(12, 1_000), TestChain.Hash(12, 1)], evidence.Votes.Select(a => a.Hash));
+        Assert.All(evidence.Votes, a => Assert.Single(a.Senders));
     }
 
     private static void AnswerAs(Script script, ulong honestFork)

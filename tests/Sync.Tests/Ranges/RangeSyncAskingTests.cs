@@ -31,7 +31,7 @@ public sealed class RangeSyncAskingTests
     public void Ask_holds_no_more_items_than_allowed()
     {
         Script script = new Script(1, 200).Peers(150, "a");
-        Assert.Equal([64, 64, 22], script.Last.Ask.Select(a => a.Items.Count));
+        Assert.Equal([64, 64, 22], script.Last.Requests.Select(a => a.Items.Count));
     }
 
     [Fact]

@@ -55,7 +55,7 @@ public class RangeSyncDecidedTests
             Assert.Null(script.FindOpen(2));
             script.Wait(repeat);
             Assert.Equal(i, script.Promoted.Count);
-            script.Answer(2, PromoteAnswer.Missing);
+            script.Answer(2, PromoteOutcome.Missing);
         }
 
         Assert.Equal(TestChain.Hash(2), script.FindOpen(2)!.Value.Item.Trusted);
@@ -86,7 +86,7 @@ public class RangeSyncDecidedTests
         Assert.Equal([3, 2, 1], script.Promoted.Select(p => p.Number));
     }
 
-    private static AskItem Ask(Script script, ulong number) => script.FindOpen(number)!.Value.Item;
+    private static BlockRequest Ask(Script script, ulong number) => script.FindOpen(number)!.Value.Item;
 
     private static void Queued(Script script, params ulong[] numbers)
     {

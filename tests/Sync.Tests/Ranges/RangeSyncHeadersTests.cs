@@ -41,7 +41,7 @@ public class RangeSyncHeadersTests
 
         script.Good(3, fork: 9);
 
-        Charge charge = Assert.Single(script.Charges);
+        MisbehaviorReport charge = Assert.Single(script.Charges);
         Assert.Equal((liar, TestChain.Hash(3, 9), TestChain.Hash(3)), (charge.Peer.Value, charge.Sent.Hash, charge.Trusted));
         Assert.Equal([new BlockId(3, TestChain.Hash(3, 9))], script.Rejected);
         Assert.Equal(2, script.WhoWasAsked(3).Distinct().Count());
@@ -100,7 +100,7 @@ public class RangeSyncHeadersTests
         script.Wait(Options.PromoteRepeat);
         Assert.Equal([5, 5], script.Promoted.Select(p => p.Number));
 
-        script.Answer(5, PromoteAnswer.Missing).Good(5);
+        script.Answer(5, PromoteOutcome.Missing).Good(5);
 
         Assert.Equal([5, 5, 5], script.Promoted.Select(p => p.Number));
     }

@@ -1,4 +1,4 @@
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
@@ -35,7 +35,7 @@ public sealed class RangeSyncHedgingTests
         script.Wait(s_options.HedgeAfterMax);
         FetchReply late = script.Take(10, FetchOutcome.OurFault, null, slow);
         script.Good(10, peer: fast);
-        script.Answer(10, PromoteAnswer.Missing);
+        script.Answer(10, PromoteOutcome.Missing);
         script.Reply(late);
         Assert.Empty(script.Charges);
 
@@ -85,7 +85,7 @@ public sealed class RangeSyncHedgingTests
                 for (int made = 0; made < world.Requests.Count; made++)
                 {
                     if (world.Requests[made]) copies++;
-                    Assert.True(copies <= 1 + (share * (made + 1)) + LateRule.IdleMax, $"{copies} of {made + 1}");
+                    Assert.True(copies <= 1 + (share * (made + 1)) + HedgingPolicy.IdleMax, $"{copies} of {made + 1}");
                 }
             }
         }
@@ -120,7 +120,7 @@ public sealed class RangeSyncHedgingTests
         Answer();
         Assert.Equal(RangeResult.None, script.Core.Result);
         Assert.Equal(100, script.Promoted.Distinct().Count());
-        Assert.InRange(script.Status.Copies, 0, (int)(0.05 * 100) + 1 + LateRule.IdleMax);
+        Assert.InRange(script.Status.Hedges, 0, (int)(0.05 * 100) + 1 + HedgingPolicy.IdleMax);
 
         void Answer()
         {

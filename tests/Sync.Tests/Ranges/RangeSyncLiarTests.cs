@@ -95,7 +95,7 @@ public sealed class RangeSyncLiarTests
         ProveLie(script);
         int asked = script.Asked.Count(a => a.Peer.Value == "liar");
         script.Peers("liar");
-        script.Wait(RangeSyncOptions.LiarRest - TimeSpan.FromTicks(1));
+        script.Wait(RangeSyncOptions.MisbehaviorCooldown - TimeSpan.FromTicks(1));
         Assert.Equal(asked, script.Asked.Count(a => a.Peer.Value == "liar"));
         script.Wait(TimeSpan.FromTicks(1));
         Assert.True(script.Asked.Count(a => a.Peer.Value == "liar") > asked);
@@ -127,7 +127,7 @@ public sealed class RangeSyncLiarTests
         int asked = script.Asked.Count(a => a.Peer.Value == "liar");
         Assert.Equal(8, script.Rejected.Count);
         script.Peers("liar");
-        script.Wait(RangeSyncOptions.DoubterRest - TimeSpan.FromTicks(1));
+        script.Wait(RangeSyncOptions.MismatchCooldown - TimeSpan.FromTicks(1));
         Assert.Equal(asked, script.Asked.Count(a => a.Peer.Value == "liar"));
         script.Wait(TimeSpan.FromTicks(1));
         Assert.True(script.Asked.Count(a => a.Peer.Value == "liar") > asked);

@@ -78,7 +78,7 @@ public sealed class RangeSyncLinkingTests
             script.Good(number, peer: "honest");
         }
 
-        Charge charge = Assert.Single(script.Charges);
+        MisbehaviorReport charge = Assert.Single(script.Charges);
         Assert.Equal("liar", charge.Peer.Value);
         Assert.Equal(TestChain.Hash(charge.Sent.Number, 1), charge.Sent.Hash);
         Assert.All(script.Rejected, block => Assert.Equal(TestChain.Hash(block.Number, 1), block.Hash));
@@ -168,7 +168,7 @@ public sealed class RangeSyncLinkingTests
         RangeTarget target = Script.Target(10, 12) with { LowerLink = new BlockId(9, TestChain.Hash(9, 5)) };
         Script script = new Script(target).Peers("a");
         script.Good(12).Good(11).Good(10);
-        Assert.Equal(new Contradiction(9, TestChain.Hash(9), TestChain.Hash(9, 5), "lower link"), Assert.Single(script.Contradictions));
+        Assert.Equal(new HashConflict(9, TestChain.Hash(9), TestChain.Hash(9, 5), "lower link"), Assert.Single(script.Contradictions));
 
         script.Ack(12, 11, 10);
         Assert.Equal(RangeResult.DoesNotAttach, script.Core.Result);

@@ -1,4 +1,4 @@
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
@@ -72,8 +72,8 @@ public sealed class RangeSyncRoomTests
     [Fact]
     public void Range_wants_no_more_room_than_what_is_left_of_it()
     {
-        Assert.Equal(new WindowShare(20 * MiB, 10), new Script(Script.Target(1, 10), s_options).Core.RoomWanted);
-        Assert.Equal(new WindowShare(64 * MiB, 4_096), new Script(Script.Target(1, 10_000), s_options).Core.RoomWanted);
+        Assert.Equal(new WindowShare(20 * MiB, 10), new Script(Script.Target(1, 10), s_options).Core.DesiredShare);
+        Assert.Equal(new WindowShare(64 * MiB, 4_096), new Script(Script.Target(1, 10_000), s_options).Core.DesiredShare);
     }
 
     [Fact]

@@ -19,26 +19,26 @@ public sealed class RangeSyncRulesTests
     }
 
     [Theory]
-    [InlineData(RulesGapKind.NewerFork, true, 0, "payloads of a newer fork than rollup.json knows. Is `isthmus_time` too late?")]
-    [InlineData(RulesGapKind.OlderFork, true, 0, "payloads of an older fork than rollup.json has there. Is `isthmus_time` too early?")]
-    [InlineData(RulesGapKind.OtherTime, false, 1_000, "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). Is `block_time` wrong? 1 s would fit.")]
-    [InlineData(RulesGapKind.OtherTime, false, 0, "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). Is `block_time` or `genesis.l2_time` wrong, or is it the file of another chain?")]
-    public void Text_names_the_setting_that_explains_the_answers(RulesGapKind kind, bool isSet, ulong blockTime, string expected)
+    [InlineData(ChainRulesMismatchKind.NewerFork, true, 0, "payloads of a newer fork than rollup.json knows. Is `isthmus_time` too late?")]
+    [InlineData(ChainRulesMismatchKind.OlderFork, true, 0, "payloads of an older fork than rollup.json has there. Is `isthmus_time` too early?")]
+    [InlineData(ChainRulesMismatchKind.OtherTime, false, 1_000, "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). Is `block_time` wrong? 1 s would fit.")]
+    [InlineData(ChainRulesMismatchKind.OtherTime, false, 0, "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). Is `block_time` or `genesis.l2_time` wrong, or is it the file of another chain?")]
+    public void Text_names_the_setting_that_explains_the_answers(ChainRulesMismatchKind kind, bool isSet, ulong blockTime, string expected)
     {
         Script script = new Script(10, 12).Peers("a", "b");
-        for (int i = 0; i < 2; i++) Break(script, 12, new RulesGap(kind, 12, TestChain.Hash(12), Fork.Isthmus, isSet, 1_012, 1_024, blockTime));
+        for (int i = 0; i < 2; i++) Break(script, 12, new ChainRulesMismatch(kind, 12, TestChain.Hash(12), Fork.Isthmus, isSet, 1_012, 1_024, blockTime));
         Assert.Equal($"From block 12 on, all 2 peers send {expected}", script.Status.StallText);
     }
 
     [Theory]
-    [InlineData(RulesGapKind.NewerFork, "payloads of a newer fork than ", " know. It is about Isthmus: give")]
-    [InlineData(RulesGapKind.OlderFork, "payloads of an older fork than ", " have there. It is about Isthmus: give")]
+    [InlineData(ChainRulesMismatchKind.NewerFork, "payloads of a newer fork than ", " know. It is about Isthmus: give")]
+    [InlineData(ChainRulesMismatchKind.OlderFork, "payloads of an older fork than ", " have there. It is about Isthmus: give")]
     [InlineData(
-        RulesGapKind.OtherTime, "blocks with other timestamps than ", " give them (1012 and not 1024 for block 12). Give")]
-    public void Who_gave_no_file_hears_of_none(RulesGapKind kind, string sent, string advice)
+        ChainRulesMismatchKind.OtherTime, "blocks with other timestamps than ", " give them (1012 and not 1024 for block 12). Give")]
+    public void Who_gave_no_file_hears_of_none(ChainRulesMismatchKind kind, string sent, string advice)
     {
         Script script = new Script(Script.Target(10, 12), null, "x-mainnet", []).Peers("a", "b");
-        RulesGap gap = new(kind, 12, TestChain.Hash(12), Fork.Isthmus, false, 1_012, 1_024, 0);
+        ChainRulesMismatch gap = new(kind, 12, TestChain.Hash(12), Fork.Isthmus, false, 1_012, 1_024, 0);
         for (int i = 0; i < 2; i++) Break(script, 12, gap);
         Assert.Equal(
             $"From block 12 on, all 2 peers send {sent}the built-in times of x-mainnet{advice} --rollup FILE of a node in step.",
@@ -162,17 +162,17 @@ public sealed class RangeSyncRulesTests
         script.Peers("a");
         Assert.Empty(script.Open);
 
-        script.Step(new RangeEvent.PeersChanged([new PeerOffer(new PeerKey("a"), 16, Pardons: 1)]));
+        script.Step(new RangeEvent.PeersChanged([new AvailablePeer(new PeerKey("a"), 16, Pardons: 1)]));
         Assert.NotNull(script.FindOpen(12, "a"));
     }
 
     private static RangeEvent.PeersChanged Offers(params (string Name, string Site, bool IsOperators)[] peers) =>
-        new([.. peers.Select(p => new PeerOffer(new PeerKey(p.Name), 16, Origin: new PeerOrigin(p.Site, p.IsOperators)))]);
+        new([.. peers.Select(p => new AvailablePeer(new PeerKey(p.Name), 16, Origin: new PeerOrigin(p.Site, p.IsOperators)))]);
 
-    private static RulesGap Newer(ulong number) => new(RulesGapKind.NewerFork, number, TestChain.Hash(number), Fork.Isthmus, false, 1_000, 1_000, 0);
+    private static ChainRulesMismatch Newer(ulong number) => new(ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number), Fork.Isthmus, false, 1_000, 1_000, 0);
 
-    private static RulesGap Unknown(ulong number) => new(RulesGapKind.UnknownFork, number, default, default, false, 0, 1_000, 0);
+    private static ChainRulesMismatch Unknown(ulong number) => new(ChainRulesMismatchKind.UnknownFork, number, default, default, false, 0, 1_000, 0);
 
-    private static void Break(Script script, ulong number, RulesGap? gap = null) =>
-        script.Reply(script.Take(number, FetchOutcome.Malformed, null) with { Gap = gap ?? Newer(number) });
+    private static void Break(Script script, ulong number, ChainRulesMismatch? gap = null) =>
+        script.Reply(script.Take(number, FetchOutcome.Malformed, null) with { RulesMismatch = gap ?? Newer(number) });
 }

@@ -29,7 +29,7 @@ public sealed class RangeSyncScenarioTests
     {
         Script script = new Script(Script.Target(10, 10), new RangeSyncOptions()).Peers("a", "b", "c");
         script.Wait(new RangeSyncOptions().HedgeAfterMax);
-        (PeerKey Peer, AskItem Item)[] open = [.. script.Open.Values];
+        (PeerKey Peer, BlockRequest Item)[] open = [.. script.Open.Values];
         Assert.Equal(2, open.Length);
         script.Reply([.. open.Select(o => script.Take(10, FetchOutcome.Failed, null, o.Peer.Value))]);
         Assert.DoesNotContain(script.FindOpen(10)!.Value.Peer, open.Select(o => o.Peer));

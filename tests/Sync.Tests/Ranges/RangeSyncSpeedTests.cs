@@ -1,4 +1,4 @@
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
@@ -78,21 +78,21 @@ public sealed class RangeSyncSpeedTests
     public void Favourite_is_not_left_for_one_that_is_hardly_better()
     {
         PeerTable peers = new(8, seed: 1);
-        PeerOffer[] offers = [new(new PeerKey("a"), 100), new(new PeerKey("b"), 100)];
-        peers.Dismiss(offers, []);
-        peers.Enrol(offers, []);
+        AvailablePeer[] offers = [new(new PeerKey("a"), 100), new(new PeerKey("b"), 100)];
+        peers.RemoveDeparted(offers, []);
+        peers.AddOrUpdate(offers, []);
         peers.Refresh(TimeSpan.Zero);
         RequestWindow window = new(blocksMax: 1, total: 1, peers.Words);
         PeerPicker picker = new(new HeightOrder(1, 1), window, peers, new WindowBudget(1 << 20, sizeFirst: 1), seed: 1);
-        peers.LearnReply(0, 0, 0, TimeSpan.FromMilliseconds(100));
-        peers.LearnReply(1, 0, 0, TimeSpan.FromMilliseconds(101));
-        Assert.Equal(0, picker.Pick(0, new ulong[peers.Words], PickFor.Cursor, TimeSpan.MaxValue));
-        for (int i = 0; i < 50; i++) peers.LearnReply(1, 0, 0, TimeSpan.FromMilliseconds(85));
-        Assert.Equal(0, picker.Pick(0, new ulong[peers.Words], PickFor.Cursor, TimeSpan.MaxValue));
-        for (int i = 0; i < 50; i++) peers.LearnReply(1, 0, 0, TimeSpan.FromMilliseconds(70));
-        Assert.Equal(1, picker.Pick(0, new ulong[peers.Words], PickFor.Cursor, TimeSpan.MaxValue));
-        for (int i = 0; i < 50; i++) peers.LearnReply(1, 0, 0, TimeSpan.FromMilliseconds(110));
-        Assert.Equal(1, picker.Pick(0, new ulong[peers.Words], PickFor.Cursor, TimeSpan.MaxValue));
+        peers.RecordResponse(0, 0, 0, TimeSpan.FromMilliseconds(100));
+        peers.RecordResponse(1, 0, 0, TimeSpan.FromMilliseconds(101));
+        Assert.Equal(0, picker.Pick(0, new ulong[peers.Words], RequestUrgency.Cursor, TimeSpan.MaxValue));
+        for (int i = 0; i < 50; i++) peers.RecordResponse(1, 0, 0, TimeSpan.FromMilliseconds(85));
+        Assert.Equal(0, picker.Pick(0, new ulong[peers.Words], RequestUrgency.Cursor, TimeSpan.MaxValue));
+        for (int i = 0; i < 50; i++) peers.RecordResponse(1, 0, 0, TimeSpan.FromMilliseconds(70));
+        Assert.Equal(1, picker.Pick(0, new ulong[peers.Words], RequestUrgency.Cursor, TimeSpan.MaxValue));
+        for (int i = 0; i < 50; i++) peers.RecordResponse(1, 0, 0, TimeSpan.FromMilliseconds(110));
+        Assert.Equal(1, picker.Pick(0, new ulong[peers.Words], RequestUrgency.Cursor, TimeSpan.MaxValue));
     }
 
     [Fact]

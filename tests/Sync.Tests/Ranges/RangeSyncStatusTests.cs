@@ -1,4 +1,4 @@
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
@@ -108,7 +108,7 @@ public sealed class RangeSyncStatusTests
         ulong cursor = 400;
         while (script.Status.Cursor is { } next && script.FindOpen(next) is { } open && cursor-- > 1)
             script.Good(next, size: open.Peer.Value == "p7" ? 5_000 : 1_000);
-        IReadOnlyList<PeerShare> shares = script.Status.Shares;
+        IReadOnlyList<PeerContribution> shares = script.Status.Shares;
         Assert.Equal(16, shares.Count);
         Assert.Equal("p7", shares[0].Peer.Value);
         Assert.Equal(shares[0].Blocks * 5_000, shares[0].Bytes);

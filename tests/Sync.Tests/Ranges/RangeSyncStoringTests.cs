@@ -9,10 +9,10 @@ public sealed class RangeSyncStoringTests
 
     [Theory]
     [InlineData(null)]
-    [InlineData(PromoteAnswer.Queued)]
-    [InlineData(PromoteAnswer.Busy)]
-    [InlineData(PromoteAnswer.Unknown)]
-    public void Promotion_without_acknowledgement_is_repeated(PromoteAnswer? answer)
+    [InlineData(PromoteOutcome.Queued)]
+    [InlineData(PromoteOutcome.Busy)]
+    [InlineData(PromoteOutcome.Unknown)]
+    public void Promotion_without_acknowledgement_is_repeated(PromoteOutcome? answer)
     {
         Script script = new Script(10, 11).Peers("a").Good(11);
         if (answer is { } word) script.Answer(11, word);
@@ -26,7 +26,7 @@ public sealed class RangeSyncStoringTests
     public void Block_the_quarantine_lost_is_fetched_again_and_only_the_right_one_is_taken()
     {
         Script script = new Script(10, 12).Peers("a", "b").Good(12).Good(11).Good(10);
-        script.Answer(11, PromoteAnswer.Missing);
+        script.Answer(11, PromoteOutcome.Missing);
         string first = script.FindOpen(11)!.Value.Peer.Value;
         script.Good(11, fork: 4);
         Assert.Equal(first, Assert.Single(script.Charges).Peer.Value);
@@ -40,10 +40,10 @@ public sealed class RangeSyncStoringTests
     [Fact]
     public void Acknowledgement_overtakes_the_news_that_the_block_is_missing()
     {
-        Script script = new Script(10, 11).Peers("a").Good(11).Good(10).Ack(10, 11).Answer(11, PromoteAnswer.Missing);
+        Script script = new Script(10, 11).Peers("a").Good(11).Good(10).Ack(10, 11).Answer(11, PromoteOutcome.Missing);
         Assert.Equal(RangeResult.Complete, script.Core.Result);
 
-        script = new Script(10, 11).Peers("a").Good(11).Good(10).Answer(11, PromoteAnswer.Missing).Ack(10, 11);
+        script = new Script(10, 11).Peers("a").Good(11).Good(10).Answer(11, PromoteOutcome.Missing).Ack(10, 11);
         Assert.Equal(RangeResult.Complete, script.Core.Result);
         Assert.Equal(2UL, script.Status.Stored);
     }
@@ -65,7 +65,7 @@ public sealed class RangeSyncStoringTests
         Script script = new Script(10, 12, TrustRank.Caller).Peers("a").Good(12).Good(11).Good(10);
         script.Step(new RangeEvent.Acknowledged(
             [.. new ulong[] { 12, 11, 10 }.Select(n => new StoreAck(new BlockId(n, TestChain.Hash(n)), TestChain.Hash(n, 2)))]));
-        Assert.Equal(new Contradiction(12, TestChain.Hash(12), TestChain.Hash(12, 2), "store"), Assert.Single(script.Contradictions));
+        Assert.Equal(new HashConflict(12, TestChain.Hash(12), TestChain.Hash(12, 2), "store"), Assert.Single(script.Contradictions));
         Assert.Equal(RangeResult.Complete, script.Core.Result);
         Assert.Equal(3UL, script.Status.NotCanonical);
         Assert.Empty(script.Stored);
@@ -190,7 +190,7 @@ public sealed class RangeSyncStoringTests
         Script script = new Script(Script.Target(10, 20), null, TestChain.Island(10, 19, fork: 2)).Peers("a");
         Assert.Equal([20UL], script.Asked.Select(a => a.Item.Number));
         script.Good(20);
-        Assert.Equal(new Contradiction(19, TestChain.Hash(19), TestChain.Hash(19, 2), "store"), Assert.Single(script.Contradictions));
+        Assert.Equal(new HashConflict(19, TestChain.Hash(19), TestChain.Hash(19, 2), "store"), Assert.Single(script.Contradictions));
         Assert.NotNull(script.FindOpen(10));
         Assert.Equal(0UL, script.Status.Stored);
     }
@@ -239,7 +239,7 @@ public sealed class RangeSyncStoringTests
         {
             Random random = new(seed);
             HashSet<ulong> held = [];
-            List<Island> islands = [];
+            List<BlockRun> islands = [];
             for (ulong number = 100; number < 600; number += (ulong)random.Next(1, 60))
             {
                 ulong last = Math.Min(599, number + (ulong)random.Next(40));
@@ -269,7 +269,7 @@ public sealed class RangeSyncStoringTests
     public void Clock_that_goes_back_counts_as_standing_still()
     {
         RangeSync core = new(Script.Target(10, 11), new RangeSyncOptions { HedgeShareMax = 0 }, [], 1);
-        core.Step(new RangeEvent.PeersChanged([new PeerOffer(new PeerKey("a"), 5)]), TimeSpan.FromSeconds(50));
+        core.Step(new RangeEvent.PeersChanged([new AvailablePeer(new PeerKey("a"), 5)]), TimeSpan.FromSeconds(50));
         RangeCommands todo = core.Step(new RangeEvent.Tick(), TimeSpan.FromSeconds(1));
         Assert.Equal(TimeSpan.FromSeconds(80), todo.WakeAt);
     }

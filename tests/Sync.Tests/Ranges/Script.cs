@@ -1,5 +1,5 @@
 using OpSync.Codec.Primitives;
-using OpSync.Sync.Asking;
+using OpSync.Sync.Fetching;
 using OpSync.Sync.Peers;
 using OpSync.Sync.Ranges;
 
@@ -9,12 +9,12 @@ namespace OpSync.Sync.Tests.Ranges;
 /// tests of their own.</summary>
 internal sealed class Script
 {
-    public Script(RangeTarget target, RangeSyncOptions? options = null, params Island[] stored)
+    public Script(RangeTarget target, RangeSyncOptions? options = null, params BlockRun[] stored)
         : this(target, options, null, stored)
     {
     }
 
-    public Script(RangeTarget target, RangeSyncOptions? options, string? network, Island[] stored)
+    public Script(RangeTarget target, RangeSyncOptions? options, string? network, BlockRun[] stored)
     {
         Core = new RangeSync(target, options ?? new RangeSyncOptions { HedgeShareMax = 0 }, stored, seed: 1, network);
         Step(new RangeEvent.Tick());
@@ -34,9 +34,9 @@ internal sealed class Script
 
     public RangeStatus Status => Core.GetStatus(Now);
 
-    public Dictionary<ulong, (PeerKey Peer, AskItem Item)> Open { get; } = [];
+    public Dictionary<ulong, (PeerKey Peer, BlockRequest Item)> Open { get; } = [];
 
-    public List<(PeerKey Peer, AskItem Item)> Asked { get; } = [];
+    public List<(PeerKey Peer, BlockRequest Item)> Asked { get; } = [];
 
     public List<(PeerKey Peer, ulong RequestId)> Cancelled { get; } = [];
 
@@ -44,13 +44,13 @@ internal sealed class Script
 
     public List<BlockId> Rejected { get; } = [];
 
-    public List<Charge> Charges { get; } = [];
+    public List<MisbehaviorReport> Charges { get; } = [];
 
     public List<PeerKey> Proven { get; } = [];
 
-    public List<Contradiction> Contradictions { get; } = [];
+    public List<HashConflict> Contradictions { get; } = [];
 
-    public List<Island> Stored { get; } = [];
+    public List<BlockRun> Stored { get; } = [];
 
     public RangeCommands Last { get; private set; } = null!;
 
@@ -62,14 +62,14 @@ internal sealed class Script
         WakeAt = Last.WakeAt;
         Promoted.AddRange(Last.Promote);
         Rejected.AddRange(Last.Reject);
-        Charges.AddRange(Last.Charge);
+        Charges.AddRange(Last.Penalize);
         Proven.AddRange(Last.Proven);
-        Contradictions.AddRange(Last.Contradictions);
+        Contradictions.AddRange(Last.Conflicts);
         Stored.AddRange(Last.Stored);
         Cancelled.AddRange(Last.Cancel.SelectMany(c => c.RequestIds.Select(id => (c.Peer, id))));
-        foreach (Ask ask in Last.Ask)
+        foreach (RequestBatch ask in Last.Requests)
         {
-            foreach (AskItem item in ask.Items)
+            foreach (BlockRequest item in ask.Items)
             {
                 Open.Add(item.RequestId, (ask.Peer, item));
                 Asked.Add((ask.Peer, item));
@@ -80,7 +80,7 @@ internal sealed class Script
     }
 
     public Script Peers(int inFlightMax, params string[] names) =>
-        Step(new RangeEvent.PeersChanged([.. names.Select(n => new PeerOffer(new PeerKey(n), inFlightMax))]));
+        Step(new RangeEvent.PeersChanged([.. names.Select(n => new AvailablePeer(new PeerKey(n), inFlightMax))]));
 
     public Script Peers(params string[] names) => Peers(1_000, names);
 
@@ -90,9 +90,9 @@ internal sealed class Script
         return Step(new RangeEvent.Tick());
     }
 
-    public (ulong Id, PeerKey Peer, AskItem Item)? FindOpen(ulong number, string? peer = null)
+    public (ulong Id, PeerKey Peer, BlockRequest Item)? FindOpen(ulong number, string? peer = null)
     {
-        foreach ((ulong id, (PeerKey who, AskItem item)) in Open)
+        foreach ((ulong id, (PeerKey who, BlockRequest item)) in Open)
         {
             if (item.Number == number && (peer is null || who.Value == peer)) return (id, who, item);
         }
@@ -102,7 +102,7 @@ internal sealed class Script
 
     public FetchReply Take(ulong number, FetchOutcome outcome, BlockRecord? block, string? peer = null)
     {
-        (ulong Id, PeerKey Peer, AskItem Item)? open = FindOpen(number, peer);
+        (ulong Id, PeerKey Peer, BlockRequest Item)? open = FindOpen(number, peer);
         Assert.True(open is not null, $"Nobody{(peer is null ? "" : $" ({peer})")} was asked for {number}.");
         Open.Remove(open.Value.Id);
         return new FetchReply(open.Value.Id, open.Value.Peer, number, outcome, block);
@@ -118,7 +118,7 @@ internal sealed class Script
     public Script Ack(params ulong[] numbers) =>
         Step(new RangeEvent.Acknowledged([.. numbers.Select(n => new StoreAck(new BlockId(n, TestChain.Hash(n)), null))]));
 
-    public Script Answer(ulong number, PromoteAnswer answer) =>
+    public Script Answer(ulong number, PromoteOutcome answer) =>
         Step(new RangeEvent.PromoteAnswered([new PromoteReply(new BlockId(number, TestChain.Hash(number)), answer)]));
 
     public string[] WhoWasAsked(ulong number) => [.. Asked.Where(a => a.Item.Number == number).Select(a => a.Peer.Value)];

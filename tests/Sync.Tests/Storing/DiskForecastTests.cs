@@ -9,19 +9,19 @@ public sealed class DiskForecastTests
     [Fact]
     public void Chains_on_one_disk_fill_it_together()
     {
-        Assert.Equal(100, _forecast.Note(1, "/", 1_000, 10, null));
-        Assert.Equal(20, _forecast.Note(2, "/", 1_000, 40, null));
-        Assert.Equal(20, _forecast.Note(1, "/", 1_000, 10, null));
-        Assert.Equal(25, _forecast.Note(3, "/mnt/b", 1_000, 40, null));
+        Assert.Equal(100, _forecast.Update(1, "/", 1_000, 10, null));
+        Assert.Equal(20, _forecast.Update(2, "/", 1_000, 40, null));
+        Assert.Equal(20, _forecast.Update(1, "/", 1_000, 10, null));
+        Assert.Equal(25, _forecast.Update(3, "/mnt/b", 1_000, 40, null));
     }
 
     [Fact]
     public void Chain_that_its_rule_brings_to_rest_leaves_the_rest_to_others()
     {
-        Assert.Null(_forecast.Note(1, "/", 1_000, 40, 200));
-        Assert.Equal(80, _forecast.Note(2, "/", 1_000, 10, null));   // 5 days together, then 750 bytes alone
-        Assert.Equal(20, _forecast.Note(1, "/", 1_000, 40, 5_000));
-        Assert.Equal(100, _forecast.Note(1, "/", 1_000, 40, -5));   // it has more already than it keeps
-        Assert.Null(_forecast.Note(2, "/", 1_000, 10, 1_000));
+        Assert.Null(_forecast.Update(1, "/", 1_000, 40, 200));
+        Assert.Equal(80, _forecast.Update(2, "/", 1_000, 10, null));   // 5 days together, then 750 bytes alone
+        Assert.Equal(20, _forecast.Update(1, "/", 1_000, 40, 5_000));
+        Assert.Equal(100, _forecast.Update(1, "/", 1_000, 40, -5));   // it has more already than it keeps
+        Assert.Null(_forecast.Update(2, "/", 1_000, 10, 1_000));
     }
 }

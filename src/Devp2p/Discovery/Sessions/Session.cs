@@ -12,7 +12,7 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
 {
     private readonly AesGcm _sending = new(sendingKey, Packet.TagSize), _receiving = new(receivingKey, Packet.TagSize);
     private readonly AesCtr _mask = Packet.CreateMask(key.Node);
-    private AesGcm? _former;
+    private AesGcm? _previousReceiving;
     private uint _sent;
 
     public SessionKey Key => key;
@@ -20,8 +20,8 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
     /// <summary>Takes over the place of an older session with the same node, which must not be used any more.</summary>
     public void Replace(Session older)
     {
-        _former = older._receiving;
-        older._former?.Dispose();
+        _previousReceiving = older._receiving;
+        older._previousReceiving?.Dispose();
         older._sending.Dispose();
         older._mask.Dispose();
     }
@@ -46,14 +46,14 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
 
     /// <summary>Decrypts the message of a packet; null where it was written under other keys, or changed on its way.</summary>
     public byte[]? Open(Packet packet) =>
-        Decrypt(_receiving, packet) ?? (_former is null ? null : Decrypt(_former, packet));
+        Decrypt(_receiving, packet) ?? (_previousReceiving is null ? null : Decrypt(_previousReceiving, packet));
 
     public void Dispose()
     {
         _sending.Dispose();
         _receiving.Dispose();
         _mask.Dispose();
-        _former?.Dispose();
+        _previousReceiving?.Dispose();
     }
 
     private static byte[]? Decrypt(AesGcm key, Packet packet)

@@ -12,7 +12,7 @@ namespace OpSync.Devp2p.Discovery.Sessions;
 
 /// <summary>A message of a node that has proved who it is.</summary>
 /// <param name="Record">The node's record, if the message ended a handshake.</param>
-internal sealed record Arrival(Session Session, byte[] Message, NodeRecord? Record = null);
+internal sealed record ReceivedMessage(Session Session, byte[] Message, NodeRecord? Record = null);
 
 /// <summary>Turns datagrams into messages of proven nodes, and back (discv5-theory, "Sessions"). Not thread-safe.</summary>
 /// <remarks>
@@ -38,36 +38,36 @@ internal sealed class SessionLayer(
     private readonly Hash32 _self = key.PublicKey.Id;
     private readonly AesCtr _mask = Packet.CreateMask(key.PublicKey.Id);
     private readonly byte[] _protocolId = Encoding.ASCII.GetBytes(options.ProtocolId);
-    private readonly RecentMap<SessionKey, Session> _sessions = new(options.SessionsMax);
-    private readonly RecentMap<SessionKey, Challenge> _challenges = new(options.ChallengesMax);
-    private readonly PacketRates _handshakesOfHosts =
+    private readonly LruMap<SessionKey, Session> _sessions = new(options.SessionsMax);
+    private readonly LruMap<SessionKey, Challenge> _challenges = new(options.ChallengesMax);
+    private readonly PacketRateLimiter _handshakesOfHosts =
         new(options.HandshakeRatePerHost, HandshakeBurst * options.HandshakeRatePerHost);
 
-    private Rate _handshakes;
+    private GcraLimiter _handshakes;
 
     public int Count => _sessions.Count;
 
     /// <summary>Our requests without an answer.</summary>
-    public Calls Calls { get; } = new();
+    public PendingCalls Calls { get; } = new();
 
     /// <summary>Packets to send, in this order. Whoever sends them clears it.</summary>
     public List<(UdpAddress To, byte[] Packet)> Outbox { get; } = [];
 
     /// <summary>Takes a datagram, whose bytes change, and answers what belongs to handshakes.</summary>
     /// <returns>The message in it, if there is one.</returns>
-    public Arrival? Receive(Span<byte> datagram, UdpAddress from, TimeSpan now)
+    public ReceivedMessage? Receive(Span<byte> datagram, UdpAddress from, TimeSpan now)
     {
         if (!Packet.TryRead(datagram, _mask, _protocolId, out Packet packet)) return null;
         if (packet.Flag == PacketFlag.WhoAreYou)
         {
-            if (Calls.Find(packet.Nonce, from) is { HasHandshake: false } call) Introduce(call, packet, now);
+            if (Calls.Find(packet.Nonce, from) is { HasHandshake: false } call) SendHandshake(call, packet, now);
             return null;
         }
 
         SessionKey sender = new(new Hash32(packet.AuthData[..Hash32.Size]), from);
         if (packet.Flag == PacketFlag.Handshake) return Accept(packet, sender, now);
         if (_sessions.TryGet(sender, out Session? session) && session.Open(packet) is { } message)
-            return new Arrival(session, message);
+            return new ReceivedMessage(session, message);
         Challenge(sender, packet.Nonce, now);
         return null;
     }
@@ -90,7 +90,7 @@ internal sealed class SessionLayer(
         Outbox.Add((call.Node.Address, [.. head, .. RandomBytes(FillerSize)]));
     }
 
-    public void Answer(Session session, ReadOnlySpan<byte> message) =>
+    public void SendResponse(Session session, ReadOnlySpan<byte> message) =>
         Send(session, PacketFlag.Message, session.NextNonce(random), _self.Bytes, message);
 
     public void Dispose()
@@ -117,7 +117,7 @@ internal sealed class SessionLayer(
     }
 
     /// <summary>Answers WHOAREYOU: proves who we are, and sends the request again.</summary>
-    private void Introduce(Call call, Packet challenge, TimeSpan now)
+    private void SendHandshake(Call call, Packet challenge, TimeSpan now)
     {
         NodeContact other = call.Node;
         using NodeKey ephemeral = NodeKey.Create(random);
@@ -125,33 +125,33 @@ internal sealed class SessionLayer(
         SessionKeys.Derive(ephemeral, other.Key, _self, other.Key.Id, challenge.Head, keys);
         Session session = new(other.SessionKey, keys[..SessionKeys.KeySize], keys[SessionKeys.KeySize..]);
         CryptographicOperations.ZeroMemory(keys);
-        Keep(session);
+        StoreSession(session);
 
         bool isKnown = BinaryPrimitives.ReadUInt64BigEndian(challenge.AuthData[Packet.IdNonceSize..]) >= local.Record.Seq;
-        byte[] authData = [.. new byte[Proof.AuthSize], .. isKnown ? [] : local.Record.Bytes];
-        Proof.Write(authData, key, ephemeral.PublicKey, challenge.Head, other.Key.Id);
+        byte[] authData = [.. new byte[IdentityProof.AuthSize], .. isKnown ? [] : local.Record.Bytes];
+        IdentityProof.Write(authData, key, ephemeral.PublicKey, challenge.Head, other.Key.Id);
 
         (call.HasHandshake, call.Deadline, call.Nonce) = (true, now + options.HandshakeTimeout, session.NextNonce(random));
         Send(session, PacketFlag.Handshake, call.Nonce, authData, call.Message);
     }
 
     /// <summary>Checks the answer to our WHOAREYOU.</summary>
-    private Arrival? Accept(Packet packet, SessionKey sender, TimeSpan now)
+    private ReceivedMessage? Accept(Packet packet, SessionKey sender, TimeSpan now)
     {
         // Taken out whatever comes of it: each challenge buys one look at a signature.
         if (_challenges.Remove(sender) is not { } challenge || challenge.Deadline <= now) return null;
-        bool isTooMuch = !_handshakesOfHosts.TryTake(sender.Address, now);
-        if (isTooMuch || !_handshakes.TryTake(now, options.HandshakeRate, options.HandshakeRate))
+        bool isHostLimited = !_handshakesOfHosts.TryTake(sender.Address, now);
+        if (isHostLimited || !_handshakes.TryTake(now, options.HandshakeRate, options.HandshakeRate))
         {
-            Metrics.Refused(isTooMuch ? nameof(options.HandshakeRatePerHost) : nameof(options.HandshakeRate));
+            Metrics.Refused(isHostLimited ? nameof(options.HandshakeRatePerHost) : nameof(options.HandshakeRate));
             return null;
         }
 
         NodeRecord? record = challenge.Record;
-        ReadOnlySpan<byte> newer = packet.AuthData[Proof.AuthSize..];
+        ReadOnlySpan<byte> newer = packet.AuthData[IdentityProof.AuthSize..];
         if (!newer.IsEmpty && (!NodeRecord.TryRead(newer, out record) || record.Id != sender.Node)) return null;
         if (record is null) return null;
-        if (!Proof.TryRead(packet.AuthData, record.PublicKey, challenge.Head, _self, out NodePublicKey? ephemeral)) return null;
+        if (!IdentityProof.TryRead(packet.AuthData, record.PublicKey, challenge.Head, _self, out NodePublicKey? ephemeral)) return null;
 
         Span<byte> keys = stackalloc byte[2 * SessionKeys.KeySize];
         SessionKeys.Derive(key, ephemeral, sender.Node, _self, challenge.Head, keys);
@@ -163,15 +163,15 @@ internal sealed class SessionLayer(
             return null;
         }
 
-        Keep(session);
-        return new Arrival(session, message, record);
+        StoreSession(session);
+        return new ReceivedMessage(session, message, record);
     }
 
-    private void Keep(Session session)
+    private void StoreSession(Session session)
     {
-        Session? former = _sessions.Set(session.Key, session);
-        if (former?.Key == session.Key) session.Replace(former);
-        else former?.Dispose();
+        Session? previous = _sessions.Set(session.Key, session);
+        if (previous?.Key == session.Key) session.Replace(previous);
+        else previous?.Dispose();
     }
 
     private void Send(

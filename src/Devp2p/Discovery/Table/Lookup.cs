@@ -18,14 +18,14 @@ internal sealed class Lookup
     private const int InFlightMax = 3;
 
     /// <summary>Nodes that one lookup asks at most: somebody might name ever closer ones.</summary>
-    private const int AskedMax = 64;
+    private const int QueriedMax = 64;
 
     /// <summary>Neighbouring distances that each node is asked for: one alone often has no nodes.</summary>
     private const int DistanceCount = 3;
 
     private readonly Hash32 _target;
     private readonly SortedList<NodeDistance, Candidate> _candidates = [];   // no more than the start and all answers
-    private int _asked, _inFlight;
+    private int _queried, _inFlight;
 
     public Lookup(Hash32 target, IEnumerable<NodeContact> start)
     {
@@ -33,7 +33,7 @@ internal sealed class Lookup
         foreach (NodeContact node in start) Add(node);
     }
 
-    public bool IsDone => _inFlight == 0 && (_asked == AskedMax || !Waiting.Any());
+    public bool IsDone => _inFlight == 0 && (_queried == QueriedMax || !Waiting.Any());
 
     private IEnumerable<Candidate> Waiting => _candidates.Values
         .Where(static c => c.State != CandidateState.Failed).Take(Width).Where(static c => c.State == CandidateState.Waiting);
@@ -42,22 +42,22 @@ internal sealed class Lookup
         _candidates.TryAdd(NodeDistance.Between(node.Key.Id, _target), new Candidate(node));
 
     /// <summary>Takes the next node to ask, if there is one.</summary>
-    public NodeContact? TakeNext(Func<Hash32, bool> mayAsk)
+    public NodeContact? TakeNext(Func<Hash32, bool> canRequest)
     {
-        if (_inFlight == InFlightMax || _asked == AskedMax) return null;
-        if (Waiting.FirstOrDefault(c => mayAsk(c.Node.Key.Id)) is not { } next) return null;
+        if (_inFlight == InFlightMax || _queried == QueriedMax) return null;
+        if (Waiting.FirstOrDefault(c => canRequest(c.Node.Key.Id)) is not { } next) return null;
         next.State = CandidateState.Asked;
-        _asked++;
+        _queried++;
         _inFlight++;
         return next.Node;
     }
 
     /// <summary>A node that was asked has answered, or its time is over.</summary>
-    public void End(Hash32 node, bool isAnswered)
+    public void End(Hash32 node, bool hasResponse)
     {
         if (!_candidates.TryGetValue(NodeDistance.Between(node, _target), out Candidate? candidate)) return;
         if (candidate.State != CandidateState.Asked) return;
-        candidate.State = isAnswered ? CandidateState.Answered : CandidateState.Failed;
+        candidate.State = hasResponse ? CandidateState.Answered : CandidateState.Failed;
         _inFlight--;
     }
 

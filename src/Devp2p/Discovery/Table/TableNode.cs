@@ -14,7 +14,7 @@ internal sealed class TableNode(NodeRecord record, UdpAddress address, TimeSpan 
     public NodeContact Contact => new(Record.PublicKey, Address);
 
     /// <summary>It has answered at this address. Others are told of no node that has not.</summary>
-    public bool IsProven { get; set; }
+    public bool IsVerified { get; set; }
 
     /// <summary>Requests in a row that it did not answer.</summary>
     public int Failures { get; set; }
@@ -27,6 +27,6 @@ internal sealed class TableNode(NodeRecord record, UdpAddress address, TimeSpan 
         if (newer.Seq <= Record.Seq) return;
         Record = newer;
         if (newAddress == Address) return;
-        (Address, IsProven, Failures, CheckAt) = (newAddress, false, 0, now);
+        (Address, IsVerified, Failures, CheckAt) = (newAddress, false, 0, now);
     }
 }

@@ -13,7 +13,7 @@ namespace OpSync.Devp2p.Discovery.Wire;
 ///      └── masked with the first half of the receiver's id ──────────────┘
 /// </code>
 /// Authdata is the sender's id (32). In WHOAREYOU it is an id-nonce (16) and the known seq of the record (8). In a handshake the
-/// sender's id is followed by a <see cref="Proof"/> and, if the receiver has none as new, the record.
+/// sender's id is followed by a <see cref="IdentityProof"/> and, if the receiver has none as new, the record.
 /// </remarks>
 internal readonly ref struct Packet(ReadOnlySpan<byte> bytes, int headSize)
 {
@@ -73,7 +73,7 @@ internal readonly ref struct Packet(ReadOnlySpan<byte> bytes, int headSize)
         {
             PacketFlag.Message => authSize == Hash32.Size && rest > TagSize,
             PacketFlag.WhoAreYou => authSize == ChallengeSize && rest == 0,
-            PacketFlag.Handshake => authSize >= Proof.AuthSize && rest > TagSize,
+            PacketFlag.Handshake => authSize >= IdentityProof.AuthSize && rest > TagSize,
             _ => false,
         };
         if (!isWellFormed) return false;

@@ -19,7 +19,7 @@ internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
     public UInt128 Host => IsIp4 ? Ip : Ip >> 64 << 64;
 
     /// <summary>The site: a /24 of IPv4 or a /48 of IPv6.</summary>
-    public UInt128 Site => IsIp4 ? Ip >> 8 << 8 : Ip >> 80 << 80;
+    public UInt128 Subnet => IsIp4 ? Ip >> 8 << 8 : Ip >> 80 << 80;
 
     public AddressReach Reach => IsIp4 ? ReachOf((uint)Ip) : ReachOf(Ip);
 

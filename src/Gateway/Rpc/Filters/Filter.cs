@@ -13,19 +13,19 @@ internal sealed class Filter(
     ulong chainId, Caller caller, HeadFeed feed, LogTail? logs, JsonElement query, TimeProvider time) : IDisposable
 {
     /// <summary>Bytes after which an answer ends; the rest comes with the next call.</summary>
-    private const int AnswerBytes = 8 << 20;
+    private const int ResponseBytesMax = 8 << 20;
 
     /// <summary>Time after which it looks for nothing more. Where clients are behind a fast chain, there is always a block whose
     /// logs come in a moment.</summary>
-    private static readonly TimeSpan LookMax = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly Lock _gate = new();
     private readonly Queue<byte[]> _waiting = [];   // what no answer has had room for yet; under the lock
-    private long _bytes, _given;   // of what waits, and how many things were taken; under the lock
+    private long _bytes, _delivered;   // of what waits, and how many things were taken; under the lock
     private readonly HeadReader _heads = new(
-        feed, logs, static head => Encoding.ASCII.GetBytes($"\"{ToldHead.Read(head).Block.Hash}\""));
-    private long? _lackingSince;
+        feed, logs, static head => Encoding.ASCII.GetBytes($"\"{HeadEvent.Read(head).Block.Hash}\""));
+    private long? _unavailableSince;
 
     public ulong ChainId => chainId;
 
@@ -43,46 +43,46 @@ internal sealed class Filter(
     /// <summary>Writes what came since the last call, as one array.</summary>
     public async Task WriteChangesAsync(RpcCall call)
     {
-        await _turn.WaitAsync(call.Caller.Aborted);
+        await _mutex.WaitAsync(call.Caller.Aborted);
         try
         {
-            long most = Math.Min(AnswerBytes, call.BytesMax / 2), bytes = Add([]);
-            bool isLacking = false;
+            long bytesMax = Math.Min(ResponseBytesMax, call.BytesMax / 2), bytes = Add([]);
+            bool isUnavailable = false;
             long started = time.GetTimestamp();
-            while (bytes < most && !isLacking && time.GetElapsedTime(started) < LookMax && await _heads.NextAsync() is { } part)
+            while (bytes < bytesMax && !isUnavailable && time.GetElapsedTime(started) < PollTimeout && await _heads.NextAsync() is { } chunk)
             {
-                if (part.IsLost && bytes == 0) throw FilterBook.NotFound();
-                if (part.IsLost) break;
-                isLacking = part.Things is null;
-                bytes = Add(part.Things ?? []);
+                if (chunk.IsLost && bytes == 0) throw FilterRegistry.NotFound();
+                if (chunk.IsLost) break;
+                isUnavailable = chunk.Items is null;
+                bytes = Add(chunk.Items ?? []);
             }
 
             // What nobody can tell yet comes with the next call. Who waits for long has to know why.
-            _lackingSince = isLacking ? _lackingSince ?? time.GetTimestamp() : null;
-            if (bytes == 0 && _lackingSince is { } since && time.GetElapsedTime(since) > LogTail.Patience)
-                throw new RpcException(RpcError.NotNow(LogTail.Lacking));
+            _unavailableSince = isUnavailable ? _unavailableSince ?? time.GetTimestamp() : null;
+            if (bytes == 0 && _unavailableSince is { } since && time.GetElapsedTime(since) > LogTail.ReceiptGracePeriod)
+                throw new RpcException(RpcError.TryAgain(LogTail.UnavailableMessage));
 
             // What a caller that has gone was waiting for comes with its next call.
             call.Caller.Aborted.ThrowIfCancellationRequested();
-            lock (_gate) Write(call, most);
+            lock (_gate) Write(call, bytesMax);
         }
         finally
         {
-            _turn.Release();
+            _mutex.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _mutex.Dispose();
 
     /// <returns>Bytes that wait.</returns>
-    private long Add(IReadOnlyList<byte[]> things)
+    private long Add(IReadOnlyList<byte[]> items)
     {
         lock (_gate)
         {
-            foreach (byte[] thing in things)
+            foreach (byte[] item in items)
             {
-                _waiting.Enqueue(thing);
-                _bytes += thing.Length;
+                _waiting.Enqueue(item);
+                _bytes += item.Length;
             }
 
             return _bytes;
@@ -90,23 +90,23 @@ internal sealed class Filter(
     }
 
     /// <summary>Writes what waits, and forgets it once the answer has had room for it.</summary>
-    private void Write(RpcCall call, long most)
+    private void Write(RpcCall call, long bytesMax)
     {
-        long end = _given;
+        long end = _delivered;
         call.Result.WriteStartArray();
-        foreach (byte[] thing in _waiting)
+        foreach (byte[] item in _waiting)
         {
-            if (end > _given && (most -= thing.Length) < 0) break;
-            call.Result.WriteRawValue(thing, skipInputValidation: true);
+            if (end > _delivered && (bytesMax -= item.Length) < 0) break;
+            call.Result.WriteRawValue(item, skipInputValidation: true);
             end++;
         }
 
         call.Result.WriteEndArray();
-        call.Taken = () =>
+        call.OnBuffered = () =>
         {
             lock (_gate)
             {
-                for (; _given < end; _given++) _bytes -= _waiting.Dequeue().Length;
+                for (; _delivered < end; _delivered++) _bytes -= _waiting.Dequeue().Length;
             }
         };
     }

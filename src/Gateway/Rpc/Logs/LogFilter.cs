@@ -36,16 +36,16 @@ internal sealed class LogFilter
         if (ReadValues(address, Address.Size) is not { } addresses)
             throw RpcException.InvalidParameters(
                 $"address is neither one of 20 bytes in hex nor a list of up to {AlternativesMax}");
-        json.TryGetProperty("topics"u8, out JsonElement places);
-        if (places.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Array))
+        json.TryGetProperty("topics"u8, out JsonElement positions);
+        if (positions.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null or JsonValueKind.Array))
             throw RpcException.InvalidParameters("topics is no list");
         List<byte[][]> topics = [];
-        if (places.ValueKind == JsonValueKind.Array)
+        if (positions.ValueKind == JsonValueKind.Array)
         {
-            if (places.GetArrayLength() > TopicsMax) throw RpcException.InvalidParameters("exceed max topics");   // geth's words
-            foreach (JsonElement place in places.EnumerateArray())
+            if (positions.GetArrayLength() > TopicsMax) throw RpcException.InvalidParameters("exceed max topics");   // geth's words
+            foreach (JsonElement position in positions.EnumerateArray())
             {
-                if (ReadValues(place, Hash32.Size) is not { } alternatives)
+                if (ReadValues(position, Hash32.Size) is not { } alternatives)
                     throw RpcException.InvalidParameters(
                         $"a topic is null, 32 bytes in hex, or a list of up to {AlternativesMax} of these");
                 topics.Add(alternatives);

@@ -1,7 +1,8 @@
 using System.Text.Json;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Receipts;
 using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Rpc.Logs;
@@ -15,10 +16,10 @@ namespace OpSync.Gateway.Rpc.Logs;
 /// queries.
 /// </remarks>
 internal sealed class LogSearch(
-    IGrainFactory grains, NamedBlocks blocks, LatestBlocks latest, BlockLogs logs, GatewaySettings settings, TimeProvider time)
+    IGrainFactory grains, BlockResolver blocks, LatestBlocks latest, BlockLogs logs, GatewaySettings settings, TimeProvider time)
 {
     /// <summary>Blocks whose receipts are asked for at once.</summary>
-    private const int AtOnce = 64;
+    private const int BatchSize = 64;
 
     /// <summary>Part of the time of a request that a search may take: what is found has to be sent, too.</summary>
     private const double TimeShare = 0.6;
@@ -42,12 +43,12 @@ internal sealed class LogSearch(
     {
         if (!RpcCall.TryReadHash(named, out Hash32 hash))
             throw RpcException.InvalidParameters("blockHash is no 32-byte hash in hex (0x...)");
-        (bool isFound, ReceiptsPlace place) = await blocks.LookAsync(call, BlockName.Of(hash), BlockLogs.PlaceOf);
+        (bool isFound, ReceiptsBlockRef place) = await blocks.InspectAsync(call, BlockSelector.Of(hash), BlockLogs.RefOf);
         if (!isFound) throw RpcException.Server("unknown block");
         using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
         (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [place]);
         if (receipts[0] is not { } found) throw NoReceipts(place.Block.Number, problem);
-        using IDisposable turn = await blocks.EnterAsync(call);
+        using IDisposable slot = await blocks.EnterAsync(call);
         call.Result.WriteStartArray();
         foreach (byte[] log in await logs.FindAsync(call.Chain, place.Block, found, filter) ?? [])
             call.Result.WriteRawValue(log, skipInputValidation: true);
@@ -56,7 +57,7 @@ internal sealed class LogSearch(
 
     /// <summary>Why receipts are not there. They may be in a moment: clients repeat such a call.</summary>
     public static RpcException NoReceipts(ulong number, string problem) =>
-        new(RpcError.NotNow($"the receipts of block {number} are not available: {problem}"));
+        new(RpcError.TryAgain($"the receipts of block {number} are not available: {problem}"));
 
     public static RpcException Busy() => new(RpcError.Busy("receipts are read"));
 
@@ -64,30 +65,30 @@ internal sealed class LogSearch(
     {
         if (await grains.GetReader(call.Chain.ChainId).GetHead() is not { } head)
             throw RpcException.Server("no block of this chain is stored yet");
-        ulong usual = (await latest.FindAsync(call.Chain.ChainId) ?? head).Number;
-        ulong[] ends = [usual, usual];
+        ulong latestNumber = (await latest.FindAsync(call.Chain.ChainId) ?? head).Number;
+        ulong[] ends = [latestNumber, latestNumber];
         foreach ((int place, string name) in ((int, string)[])[(0, "fromBlock"), (1, "toBlock")])
         {
             if (query.ValueKind != JsonValueKind.Object || !query.TryGetProperty(name, out JsonElement end)
                 || end.ValueKind == JsonValueKind.Null) continue;
             (ulong? number, _) = await blocks.ResolveAsync(call, end, name);
-            ends[place] = number ?? usual;
+            ends[place] = number ?? latestNumber;
         }
 
         if (ends[0] > ends[1])
             throw RpcException.InvalidParameters("invalid block range params: fromBlock is above toBlock");
         if (ends[1] > head.Number)
             throw RpcException.InvalidParameters($"block range extends beyond current head block {head.Number}");
-        int most = settings.RpcLimits.LogBlocksMax;
-        return ends[1] - ends[0] < (ulong)most
+        int rangeMax = settings.RpcLimits.LogBlocksMax;
+        return ends[1] - ends[0] < (ulong)rangeMax
             ? (ends[0], ends[1])
-            : throw TooMuch($"query exceeds max block range {most}", ends[0], ends[0] + (ulong)most - 1);
+            : throw LimitExceeded($"query exceeds max block range {rangeMax}", ends[0], ends[0] + (ulong)rangeMax - 1);
     }
 
     private async Task WriteAsync(RpcCall call, LogFilter filter, ulong from, ulong to)
     {
         long started = time.GetTimestamp();
-        TimeSpan patience = settings.Limits.RequestTimeout * TimeShare;
+        TimeSpan timeBudget = settings.Limits.RequestTimeout * TimeShare;
         IReceiptReaderGrain reader = grains.GetReceipts(call.Chain.ChainId);
         Hash32? top = await FindHashAsync(call, to);
         call.Result.WriteStartArray();
@@ -95,10 +96,10 @@ internal sealed class LogSearch(
         for (ulong next = Math.Max(from, call.Chain.Spec.Genesis.Number + 1); next <= to;)
         // a genesis block has no transactions
         {
-            LogPlaces places = await reader.Find(new LogQuery(next, to, filter.Wanted));
-            for (int at = 0; at < places.Blocks.Length;)
+            LogCandidateBlocks candidates = await reader.Find(new LogQuery(next, to, filter.Wanted));
+            for (int at = 0; at < candidates.Blocks.Length;)
             {
-                ReceiptsPlace[] some = [.. places.Blocks.Skip(at).Take(AtOnce)];
+                ReceiptsBlockRef[] some = [.. candidates.Blocks.Skip(at).Take(BatchSize)];
                 using IDisposable reading = await logs.EnterAsync(call) ?? throw Busy();
                 (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, some);
                 int begun = at;
@@ -111,40 +112,40 @@ internal sealed class LogSearch(
 
                         // Who asks for the rest later may get it: clients grant so much in a second.
                         RpcException error = NoReceipts(number, problem);
-                        throw number > from ? TooMuch(error.Message, from, number - 1) : error;
+                        throw number > from ? LimitExceeded(error.Message, from, number - 1) : error;
                     }
 
-                    using IDisposable turn = await blocks.EnterAsync(call);
+                    using IDisposable slot = await blocks.EnterAsync(call);
                     if (await logs.FindAsync(call.Chain, some[i].Block, found, filter) is not { } matches)
-                        throw new RpcException(RpcError.Moved);
+                        throw new RpcException(RpcError.Reorged);
                     count += matches.Count;
                     long bytes = call.Result.BytesCommitted + call.Result.BytesPending
                         + matches.Sum(static m => (long)m.Length + 1);
                     if (number > from && (count > settings.RpcLimits.LogsMax || bytes > call.BytesMax))
-                        throw TooMuch($"query returned more than {settings.RpcLimits.LogsMax} results", from, number - 1);
+                        throw LimitExceeded($"query returned more than {settings.RpcLimits.LogsMax} results", from, number - 1);
                     foreach (byte[] log in matches) call.Result.WriteRawValue(log, skipInputValidation: true);
                 }
 
                 call.Caller.Aborted.ThrowIfCancellationRequested();
                 ulong done = some[at - begun - 1].Block.Number;
-                if (time.GetElapsedTime(started) > patience && done < to) throw TooMuch("query timeout exceeded", from, done);
+                if (time.GetElapsedTime(started) > timeBudget && done < to) throw LimitExceeded("query timeout exceeded", from, done);
             }
 
-            if (places.IsMissing)
+            if (candidates.IsMissing)
                 throw RpcException.Server(
-                    $"block {places.Next} is not stored here, so its logs are not known: post a range that has it");
-            next = places.Next;
+                    $"block {candidates.Next} is not stored here, so its logs are not known: post a range that has it");
+            next = candidates.Next;
         }
 
         // If the highest block is still the same, so are those that it links to.
-        if (await FindHashAsync(call, to) != top) throw new RpcException(RpcError.Moved);
+        if (await FindHashAsync(call, to) != top) throw new RpcException(RpcError.Reorged);
         call.Result.WriteEndArray();
     }
 
     private async Task<Hash32?> FindHashAsync(RpcCall call, ulong number) =>
-        (await grains.GetReader(call.Chain.ChainId).GetIslands(new BlockRange(number, number))).Islands is [var only]
+        (await grains.GetReader(call.Chain.ChainId).GetRuns(new BlockRange(number, number))).Runs is [var only]
             ? only.LastHash : null;
 
-    private static RpcException TooMuch(string what, ulong from, ulong to) =>
+    private static RpcException LimitExceeded(string what, ulong from, ulong to) =>
         new(new RpcError(-32005, $"{what}. Try with this block range [0x{from:x}, 0x{to:x}]."));
 }

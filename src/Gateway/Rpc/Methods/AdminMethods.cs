@@ -17,16 +17,16 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
     private static readonly TimeSpan PollFirst = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(200);
 
-    private readonly CallerBudget _places = new(settings.RpcLimits.PostsMax, settings.RpcLimits.PostsMax);
+    private readonly CallerBudget _slots = new(settings.RpcLimits.PostsMax, settings.RpcLimits.PostsMax);
 
     /// <returns>False if the method is none of these.</returns>
-    public async Task<bool> TryAnswerAsync(RpcCall call)
+    public async Task<bool> TryHandleAsync(RpcCall call)
     {
         if (call.Method != "admin_postUnsafePayload") return false;
         if (!await call.Caller.MayChange(call.Method)) throw RpcException.Unauthorized(call.Method);
-        using IDisposable? place = await _places.TakeAsync(
+        using IDisposable? slot = await _slots.TakeAsync(
             call.Caller.Id, 1, settings.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
-        if (place is null)
+        if (slot is null)
         {
             metrics.Refused(nameof(RpcLimits.PostsMax));
             throw new RpcException(RpcError.Busy("payloads are read in"));
@@ -64,34 +64,34 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
     {
         long start = time.GetTimestamp();
         IBlockReaderGrain reader = grains.GetReader(call.Chain.ChainId);
-        PostVerdict last = default;
-        for (TimeSpan pause = PollFirst; ; pause = pause * 2 < PollMax ? pause * 2 : PollMax)
+        BlockPostOutcome last = default;
+        for (TimeSpan delay = PollFirst; ; delay = delay * 2 < PollMax ? delay * 2 : PollMax)
         {
             // Once it is on its way only its rank is asked for, which is cheap; a writer without room is asked again.
-            PostAnswer answer = last != PostVerdict.Queued
+            BlockPostResult result = last != BlockPostOutcome.Queued
                 ? await grains.GetBlock(call.Chain.ChainId, id.Number).Post(block)
-                : new PostAnswer(await reader.GetRank(id) is not null ? PostVerdict.Stored : PostVerdict.Queued, null);
-            last = answer.Verdict;
-            switch (answer.Verdict)
+                : new BlockPostResult(await reader.GetRank(id) is not null ? BlockPostOutcome.Stored : BlockPostOutcome.Queued, null);
+            last = result.Outcome;
+            switch (result.Outcome)
             {
-                case PostVerdict.Stored or PostVerdict.Quarantined:
-                    RpcLog.Posted(log, id.Number, id.Hash.ToString(), call.Chain.ChainId, answer.Verdict.ToString());
+                case BlockPostOutcome.Stored or BlockPostOutcome.Quarantined:
+                    RpcLog.Posted(log, id.Number, id.Hash.ToString(), call.Chain.ChainId, result.Outcome.ToString());
                     return;
-                case PostVerdict.Contradicted:
+                case BlockPostOutcome.Contradicted:
                     throw RpcException.Server(
-                        $"block {id.Number} {id.Hash} is refused: block {answer.Other!.Value.Number} of this chain is {answer.Other.Value.Hash}");
-                case PostVerdict.NotServed:
+                        $"block {id.Number} {id.Hash} is refused: block {result.Other!.Value.Number} of this chain is {result.Other.Value.Hash}");
+                case BlockPostOutcome.NotServed:
                     throw RpcException.Server($"chain {call.Chain.ChainId} has no store here");
             }
 
             if (time.GetElapsedTime(start) >= settings.RpcLimits.PostTimeout)
             {
-                throw RpcException.Server(last == PostVerdict.Queued
+                throw RpcException.Server(last == BlockPostOutcome.Queued
                     ? "the block was taken but is not durable yet: the store is slow; post it again to learn more"
                     : "there is no room for the block: the quarantine of its height, the memory or the store's queue is full");
             }
 
-            await Task.Delay(pause, time, call.Caller.Aborted);
+            await Task.Delay(delay, time, call.Caller.Aborted);
         }
     }
 }

@@ -6,23 +6,23 @@ using OpSync.Codec.Receipts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
-using OpSync.Gateway.Heads;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>The namespaces eth, net and web3, as far as stored blocks answer them (execution-apis).</summary>
 internal sealed class EthMethods(
-    IGrainFactory grains, HeadViews heads, LatestBlocks latest, NamedBlocks blocks, RecentTransactions transactions,
+    IGrainFactory grains, HeadsReportCache heads, LatestBlocks latest, BlockResolver blocks, RecentTransactions transactions,
     DepositReceipts deposits, StateMethods states, ReceiptMethods receipts, FilterMethods filters, FeeMethods fees,
     GatewaySettings settings, TimeProvider time)
 {
-    private readonly Snapshot<RangeReport[]> _open = new(chainId => ReadOpenAsync(grains, chainId, settings.RpcLimits.ReportsMax), time);
+    private readonly PerChainCache<RangeReport[]> _open = new(chainId => ReadOpenAsync(grains, chainId, settings.RpcLimits.ReportsMax), time);
 
     /// <summary>What this software calls itself.</summary>
     public static string Version { get; } = $"opsync/v{typeof(EthMethods).Assembly.GetName().Version?.ToString(3)}";
 
     /// <returns>False if the method is none of these.</returns>
-    public async Task<bool> TryAnswerAsync(RpcCall call)
+    public async Task<bool> TryHandleAsync(RpcCall call)
     {
         switch (call.Method)
         {
@@ -47,29 +47,29 @@ internal sealed class EthMethods(
                 return true;
             case "eth_getTransactionByHash":
                 if (await transactions.FindAsync(call, call.GetHash(0)) is not { } found) call.Result.WriteNullValue();
-                else await WriteOneAsync(call, BlockName.Of(found.Block.Block.Hash), (ulong)found.Index);
+                else await WriteOneAsync(call, BlockSelector.Of(found.Block.Block.Hash), (ulong)found.Index);
                 return true;
             case "eth_syncing":
                 await WriteSyncingAsync(call);
                 return true;
             case "eth_getBlockReceipts" or "eth_getTransactionReceipt" or "eth_getLogs":
-                await receipts.AnswerAsync(call);
+                await receipts.HandleAsync(call);
                 return true;
             case "eth_newBlockFilter" or "eth_newFilter" or "eth_newPendingTransactionFilter" or "eth_getFilterChanges"
                 or "eth_getFilterLogs" or "eth_uninstallFilter":
-                await filters.AnswerAsync(call);
+                await filters.HandleAsync(call);
                 return true;
             case "eth_gasPrice" or "eth_maxPriorityFeePerGas" or "eth_feeHistory" or "eth_blobBaseFee":
-                await fees.AnswerAsync(call);
+                await fees.HandleAsync(call);
                 return true;
             default:
-                return await states.TryAnswerAsync(call);
+                return await states.TryHandleAsync(call);
         }
     }
 
     /// <summary>The block that parameter 0 names: by its hash where the method says so, else by its height or a tag.</summary>
-    private async Task<BlockName?> NameAsync(RpcCall call) =>
-        call.Method.Contains("Hash", StringComparison.Ordinal) ? BlockName.Of(call.GetHash(0)) : await blocks.NameAsync(call, 0);
+    private async Task<BlockSelector?> NameAsync(RpcCall call) =>
+        call.Method.Contains("Hash", StringComparison.Ordinal) ? BlockSelector.Of(call.GetHash(0)) : await blocks.SelectAsync(call, 0);
 
     private static void WriteCount(Utf8JsonWriter result, ExecutionPayloadView payload) =>
         result.WriteQuantityValue((ulong)payload.Transactions.Count);
@@ -78,7 +78,7 @@ internal sealed class EthMethods(
     private static void WriteNone(Utf8JsonWriter result, ExecutionPayloadView payload) => result.WriteQuantityValue(0);
 
     /// <summary>Writes a transaction by its place, or null where the block has fewer.</summary>
-    private Task WriteOneAsync(RpcCall call, BlockName? block, ulong index) =>
+    private Task WriteOneAsync(RpcCall call, BlockSelector? block, ulong index) =>
         deposits.WriteAsync(call, block, (int)Math.Min(index, int.MaxValue), (result, payload, known) =>
         {
             if (index < (ulong)payload.Transactions.Count) BlockJson.WriteTransaction(result, payload, (int)index, known);
@@ -89,7 +89,7 @@ internal sealed class EthMethods(
     {
         if (call[1].ValueKind is not (JsonValueKind.True or JsonValueKind.False or JsonValueKind.Undefined))
             throw RpcException.InvalidParameters("parameter 1 is neither true (full transactions) nor false (hashes)");
-        BlockName? block = await NameAsync(call);
+        BlockSelector? block = await NameAsync(call);
         if (call[1].ValueKind == JsonValueKind.True) await deposits.WriteAsync(call, block, null, WriteFull);
         else await blocks.WriteAsync(call, block, static (result, payload) => BlockJson.WriteWithHashes(result, payload));
 

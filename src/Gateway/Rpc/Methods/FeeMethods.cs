@@ -5,14 +5,14 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
 using OpSync.Codec.Transactions;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>What wallets ask about fees before they send a transaction, from stored blocks and their receipts, as op-geth answers
 /// it.</summary>
-internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockLogs logs)
+internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, BlockLogs logs)
 {
     /// <summary>Blocks of one answer, as many as geth gives.</summary>
     private const ulong BlocksMax = 1_024;
@@ -21,18 +21,18 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     private const int PercentilesMax = 100;
 
     /// <summary>Blocks whose receipts are asked for at once.</summary>
-    private const int AtOnce = 64;
+    private const int BatchSize = 64;
 
     /// <summary>What op-geth suggests at least: 0.001 gwei. The sequencer takes it while blocks are not full.</summary>
     private const ulong TipMin = 1_000_000;
 
-    public Task AnswerAsync(RpcCall call) => call.Method == "eth_feeHistory" ? WriteHistoryAsync(call) : WritePriceAsync(call);
+    public Task HandleAsync(RpcCall call) => call.Method == "eth_feeHistory" ? WriteHistoryAsync(call) : WritePriceAsync(call);
 
     private async Task WritePriceAsync(RpcCall call)
     {
         BlockId head = await latest.FindAsync(call.Chain.ChainId)
             ?? throw RpcException.Server("header not found: no block of this chain is stored yet");
-        BlockFees fees = await ReadAsync(call, head.Number) ?? throw new RpcException(RpcError.Moved);
+        BlockFees fees = await ReadAsync(call, head.Number) ?? throw new RpcException(RpcError.Reorged);
         if (call.Method == "eth_blobBaseFee")
         {
             call.Result.WriteQuantityValue(fees.BlobBaseFee);
@@ -64,7 +64,7 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
         {
             BlockFees fees = await ReadAsync(call, number)
                 ?? throw RpcException.Server($"block {number} is not stored here: post a range that has it");
-            if (found is [.., var below] && fees.ParentHash != below.Place.Block.Hash) throw new RpcException(RpcError.Moved);
+            if (found is [.., var below] && fees.ParentHash != below.BlockRef.Block.Hash) throw new RpcException(RpcError.Reorged);
             found.Add(fees);
         }
 
@@ -72,14 +72,14 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
         while (percentiles.Length > 0 && rewards.Count < found.Count)
         {
             using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
-            BlockFees[] some = [.. found.Skip(rewards.Count).Take(AtOnce)];
-            (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [.. some.Select(static f => f.Place)]);
+            BlockFees[] some = [.. found.Skip(rewards.Count).Take(BatchSize)];
+            (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [.. some.Select(static f => f.BlockRef)]);
             int read = 0;
             for (; read < some.Length && receipts[read] is { } list; read++) rewards.Add(some[read].Rewards(list, percentiles));
 
             // Without a problem, one answer had no room for all.
             if (read < some.Length && (read == 0 || problem.Length > 0))
-                throw LogSearch.NoReceipts(some[read].Place.Block.Number, problem);
+                throw LogSearch.NoReceipts(some[read].BlockRef.Block.Number, problem);
         }
 
         Write(call.Result, found, rewards);
@@ -88,7 +88,7 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     private static void Write(Utf8JsonWriter result, List<BlockFees> found, List<UInt128[]> rewards)
     {
         result.WriteStartObject();
-        result.WriteQuantity("oldestBlock"u8, found[0].Place.Block.Number);
+        result.WriteQuantity("oldestBlock"u8, found[0].BlockRef.Block.Number);
         if (rewards.Count > 0)
         {
             result.WriteStartArray("reward"u8);
@@ -122,7 +122,7 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     /// room.</summary>
     private async Task<UInt128> SuggestAsync(RpcCall call, BlockFees head)
     {
-        (Receipt[]?[] receipts, _) = await logs.ReadAsync(call.Chain, [head.Place]);
+        (Receipt[]?[] receipts, _) = await logs.ReadAsync(call.Chain, [head.BlockRef]);
         ulong largest = receipts[0] is { Length: > 0 } list ? BlockFees.GasOf(list).Max() : 0;
         if (head.Tips.Length == 0 || head.GasUsed + largest <= head.GasLimit) return TipMin;
         UInt128 median = head.Tips.Order().ElementAt(head.Tips.Length / 2);
@@ -133,7 +133,7 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
         result.WriteStringValue(string.Create(CultureInfo.InvariantCulture, $"0x{value:x}"));
 
     private async Task<BlockFees?> ReadAsync(RpcCall call, ulong number) =>
-        (await blocks.LookAsync(call, new BlockName(number), payload => BlockFees.Of(payload, call.Chain.Spec))).Seen;
+        (await blocks.InspectAsync(call, new BlockSelector(number), payload => BlockFees.Of(payload, call.Chain.Spec))).Seen;
 
     private static double[]? ReadPercentiles(JsonElement json)
     {
@@ -152,7 +152,7 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
     /// <summary>What a block says of fees.</summary>
     /// <param name="Tips">What each transaction paid per gas above the base fee; 0 for deposits.</param>
     private sealed record BlockFees(
-        ReceiptsPlace Place, Hash32 ParentHash, UInt128 BaseFee, UInt128 NextBaseFee, ulong GasUsed, ulong GasLimit,
+        ReceiptsBlockRef BlockRef, Hash32 ParentHash, UInt128 BaseFee, UInt128 NextBaseFee, ulong GasUsed, ulong GasLimit,
         ulong BlobBaseFee,
         UInt128[] Tips)
     {
@@ -169,7 +169,7 @@ internal sealed class FeeMethods(NamedBlocks blocks, LatestBlocks latest, BlockL
 
             // Without blobs their fee stays the least there is.
             return new BlockFees(
-                BlockLogs.PlaceOf(payload), payload.ParentHash, Wei(baseFee),
+                BlockLogs.RefOf(payload), payload.ParentHash, Wei(baseFee),
                 Wei(Codec.OpStack.NextBaseFee.After(payload, chain)), payload.GasUsed,
                 payload.GasLimit, payload.Version >= PayloadVersion.V3 ? 1UL : 0, tips);
         }

@@ -5,9 +5,9 @@ using OpSync.Gateway.Rpc.Logs;
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary><c>eth_newFilter</c>, <c>eth_newBlockFilter</c> and their family, with the errors of execution clients.</summary>
-internal sealed class FilterMethods(FilterBook filters, BlockLogs logs, LogSearch search)
+internal sealed class FilterMethods(FilterRegistry filters, BlockLogs logs, LogSearch search)
 {
-    public async Task AnswerAsync(RpcCall call)
+    public async Task HandleAsync(RpcCall call)
     {
         switch (call.Method)
         {
@@ -24,7 +24,7 @@ internal sealed class FilterMethods(FilterBook filters, BlockLogs logs, LogSearc
                 call.Result.WriteBooleanValue(filters.Remove(call.Chain.ChainId, IdOf(call)));
                 break;
             case "eth_getFilterLogs":
-                await search.WriteAsync(call, Find(call) is { IsOfLogs: true } open ? open.Query : throw FilterBook.NotFound());
+                await search.WriteAsync(call, Find(call) is { IsOfLogs: true } open ? open.Query : throw FilterRegistry.NotFound());
                 break;
             default:
                 await Find(call).WriteChangesAsync(call);
@@ -35,5 +35,5 @@ internal sealed class FilterMethods(FilterBook filters, BlockLogs logs, LogSearc
     private static string IdOf(RpcCall call) => call[0].ValueKind == JsonValueKind.String
         ? call[0].GetString()! : throw RpcException.InvalidParameters("parameter 0 is no id of a filter");
 
-    private Filter Find(RpcCall call) => filters.Find(call.Chain.ChainId, IdOf(call)) ?? throw FilterBook.NotFound();
+    private Filter Find(RpcCall call) => filters.Find(call.Chain.ChainId, IdOf(call)) ?? throw FilterRegistry.NotFound();
 }

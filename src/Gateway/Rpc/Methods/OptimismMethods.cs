@@ -1,14 +1,15 @@
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Gateway.Heads;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>The namespace optimism, shaped as an op-node of today answers it (op-node/node/api.go).</summary>
-internal sealed class OptimismMethods(HeadViews heads, NamedBlocks blocks)
+internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver blocks)
 {
     /// <returns>False if the method is none of these.</returns>
-    public async Task<bool> TryAnswerAsync(RpcCall call)
+    public async Task<bool> TryHandleAsync(RpcCall call)
     {
         switch (call.Method)
         {
@@ -30,9 +31,9 @@ internal sealed class OptimismMethods(HeadViews heads, NamedBlocks blocks)
     /// <summary>The status of the trusted source. Only the unsafe head may be a later one from here: all else would be a guess.</summary>
     private async Task WriteStatusAsync(RpcCall call)
     {
-        TrustedHeads told = await heads.FindSourceAsync(call.Chain.ChainId);
-        if (told.Problem is { } problem) throw RpcException.Server($"the sync status is not known: {problem}");
-        if (told.StatusJson is not { } json)
+        TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);
+        if (trusted.Problem is { } problem) throw RpcException.Server($"the sync status is not known: {problem}");
+        if (trusted.StatusJson is not { } json)
             throw RpcException.Server("the trusted source of this chain is an execution client, which knows no L1 references");
         using JsonDocument document = JsonDocument.Parse(json);
         if (SyncStatus.Read(document.RootElement, out SyncStatus? status) is { } fault)

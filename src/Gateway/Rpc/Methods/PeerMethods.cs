@@ -3,20 +3,20 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.Gateway.Endpoints;
+using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>The namespace opp2p, over the peers and the silos of the cluster (op-node/p2p/rpc_server.go). Fields without a meaning here
 /// have their zero values.</summary>
-internal sealed class PeerMethods(IGrainFactory grains, Reports reports, GatewaySettings settings, TimeProvider time, PeerChanges changes)
+internal sealed class PeerMethods(IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time, PeerAdminMethods changes)
 {
-    private readonly Snapshot<PeerReport[]> _peers = new(chainId => ReadAsync(grains, reports, chainId, settings.RpcLimits.ReportsMax), time);
-    private readonly Snapshot<KeptOut[]> _keptOut = new(async _ => (await grains.GetCluster().List()).Entries, time);
-    private readonly Snapshot<SiloPresence[]> _silos = new(async _ => (await grains.GetCluster().GetSilos()).Silos, time);
+    private readonly PerChainCache<PeerReport[]> _peers = new(chainId => ReadAsync(grains, reports, chainId, settings.RpcLimits.ReportsMax), time);
+    private readonly PerChainCache<BlockedEntry[]> _blockedEntries = new(async _ => (await grains.GetCluster().List()).Entries, time);
+    private readonly PerChainCache<SiloPresence[]> _silos = new(async _ => (await grains.GetCluster().GetSilos()).Silos, time);
 
     /// <returns>False if the method is none of these.</returns>
-    public async Task<bool> TryAnswerAsync(RpcCall call)
+    public async Task<bool> TryHandleAsync(RpcCall call)
     {
         switch (call.Method)
         {
@@ -32,7 +32,7 @@ internal sealed class PeerMethods(IGrainFactory grains, Reports reports, Gateway
             case "opp2p_peers":
                 if (call[0].ValueKind is not (JsonValueKind.True or JsonValueKind.False))
                     throw RpcException.InvalidParameters("parameter 0 is neither true (connected only) nor false");
-                WritePeers(call, await _peers.GetAsync(call.Chain.ChainId), await _keptOut.GetAsync(call.Chain.ChainId), call[0].GetBoolean());
+                WritePeers(call, await _peers.GetAsync(call.Chain.ChainId), await _blockedEntries.GetAsync(call.Chain.ChainId), call[0].GetBoolean());
                 return true;
             case "opp2p_peerStats":
                 PeerReport[] peers = await _peers.GetAsync(call.Chain.ChainId);
@@ -50,29 +50,29 @@ internal sealed class PeerMethods(IGrainFactory grains, Reports reports, Gateway
                 return true;
             case "opp2p_listBlockedAddrs":
                 call.Result.WriteStartArray();
-                WriteAddresses(call.Result, await _keptOut.GetAsync(call.Chain.ChainId), ofPeers: false);
+                WriteAddresses(call.Result, await _blockedEntries.GetAsync(call.Chain.ChainId), ofPeers: false);
                 call.Result.WriteEndArray();
                 return true;
             case "opp2p_listBlockedSubnets":
                 call.Result.WriteStartArray();
-                WriteSubnets(call.Result, await _keptOut.GetAsync(call.Chain.ChainId));
+                WriteSubnets(call.Result, await _blockedEntries.GetAsync(call.Chain.ChainId));
                 call.Result.WriteEndArray();
                 return true;
             case "opp2p_discoveryTable":
                 throw RpcException.Server("discovery disabled");   // op-node's words
             default:
-                return await changes.TryAnswerAsync(call);
+                return await changes.TryHandleAsync(call);
         }
     }
 
     /// <summary>The peers of a chain. A silo of the cluster is none, though another one may have been told to ask it.</summary>
-    private static async Task<PeerReport[]> ReadAsync(IGrainFactory grains, Reports reports, ulong chainId, int countMax)
+    private static async Task<PeerReport[]> ReadAsync(IGrainFactory grains, GrainReportReader reports, ulong chainId, int countMax)
     {
         ChainReport chain = await grains.GetChain(chainId).GetReport();
         return await Task.WhenAll(chain.PeerIds.Except(chain.SiloPeerIds ?? []).Take(countMax).Select(reports.OfPeerAsync));
     }
 
-    private static void WritePeers(RpcCall call, PeerReport[] peers, KeptOut[] keptOut, bool connectedOnly)
+    private static void WritePeers(RpcCall call, PeerReport[] peers, BlockedEntry[] blockedEntries, bool connectedOnly)
     {
         Utf8JsonWriter result = call.Result;
         result.WriteStartObject();
@@ -89,29 +89,29 @@ internal sealed class PeerMethods(IGrainFactory grains, Reports reports, Gateway
         foreach (PeerReport peer in peers.Where(p => p.BannedUntil is not null)) result.WriteStringValue(peer.PeerId);
         result.WriteEndArray();
         result.WriteStartArray("bannedIPS"u8);
-        WriteAddresses(result, keptOut, ofPeers: true);
+        WriteAddresses(result, blockedEntries, ofPeers: true);
         result.WriteEndArray();
         result.WriteStartArray("bannedSubnets"u8);
-        WriteSubnets(result, keptOut);
+        WriteSubnets(result, blockedEntries);
         result.WriteEndArray();
         result.WriteEndObject();
     }
 
-    private static void WriteAddresses(Utf8JsonWriter result, KeptOut[] keptOut, bool ofPeers)
+    private static void WriteAddresses(Utf8JsonWriter result, BlockedEntry[] blockedEntries, bool ofPeers)
     {
-        IEnumerable<string> addresses = Networks(keptOut).Where(NetworkText.IsAddress).Select(NetworkText.Write);
-        if (ofPeers) addresses = addresses.Concat(keptOut.SelectMany(k => k.From)).Distinct();
+        IEnumerable<string> addresses = Networks(blockedEntries).Where(NetworkText.IsAddress).Select(NetworkText.Write);
+        if (ofPeers) addresses = addresses.Concat(blockedEntries.SelectMany(k => k.From)).Distinct();
         foreach (string address in addresses) result.WriteStringValue(address);
     }
 
-    private static void WriteSubnets(Utf8JsonWriter result, KeptOut[] keptOut)
+    private static void WriteSubnets(Utf8JsonWriter result, BlockedEntry[] blockedEntries)
     {
-        foreach (IPNetwork network in Networks(keptOut).Where(n => !NetworkText.IsAddress(n))) NetworkJson.WriteSubnet(result, network);
+        foreach (IPNetwork network in Networks(blockedEntries).Where(n => !NetworkText.IsAddress(n))) NetworkJson.WriteSubnet(result, network);
     }
 
-    private static IEnumerable<IPNetwork> Networks(KeptOut[] keptOut)
+    private static IEnumerable<IPNetwork> Networks(BlockedEntry[] blockedEntries)
     {
-        foreach (KeptOut entry in keptOut)
+        foreach (BlockedEntry entry in blockedEntries)
         {
             if (!entry.IsPeer && NetworkText.TryParse(entry.Subject, out IPNetwork network)) yield return network;
         }

@@ -2,15 +2,15 @@ using System.Text.Json;
 using OpSync.Codec.Json;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.Receipts;
-using OpSync.Contracts.Asking;
+using OpSync.Contracts.Fetching;
 using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>The methods of the namespace eth that read receipts and logs, as op-geth answers them.</summary>
-internal sealed class ReceiptMethods(NamedBlocks blocks, RecentTransactions transactions, BlockLogs logs, LogSearch search)
+internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions transactions, BlockLogs logs, LogSearch search)
 {
-    public Task AnswerAsync(RpcCall call) => call.Method switch
+    public Task HandleAsync(RpcCall call) => call.Method switch
     {
         "eth_getBlockReceipts" => WriteOfBlockAsync(call),
         "eth_getTransactionReceipt" => WriteOfTransactionAsync(call),
@@ -18,20 +18,20 @@ internal sealed class ReceiptMethods(NamedBlocks blocks, RecentTransactions tran
     };
 
     /// <summary>The block that is named by height, tag or hash, or by an object with one of them (EIP-1898).</summary>
-    private async Task<BlockName?> NameBlockAsync(RpcCall call)
+    private async Task<BlockSelector?> SelectBlockAsync(RpcCall call)
     {
-        if (call.TryGetHash(0, out Hash32 hash)) return BlockName.Of(hash);
-        if (call[0].ValueKind != JsonValueKind.Object) return await blocks.NameAsync(call, 0);
-        (ulong? number, Hash32? named, _) = StateBlocks.Read(call[0], 0);
-        return new BlockName(number, named);
+        if (call.TryGetHash(0, out Hash32 hash)) return BlockSelector.Of(hash);
+        if (call[0].ValueKind != JsonValueKind.Object) return await blocks.SelectAsync(call, 0);
+        (ulong? number, Hash32? named, _) = StateResolver.Read(call[0], 0);
+        return new BlockSelector(number, named);
     }
 
     /// <summary>Writes all receipts of a block that is named, or null where there is none.</summary>
     private async Task WriteOfBlockAsync(RpcCall call)
     {
-        (bool isFound, ReceiptsPlace place) =
-            await NameBlockAsync(call) is { } block ? await blocks.LookAsync(call, block, BlockLogs.PlaceOf) : default;
-        if (isFound) await WriteAsync(call, place, null);
+        (bool isFound, ReceiptsBlockRef blockRef) =
+            await SelectBlockAsync(call) is { } block ? await blocks.InspectAsync(call, block, BlockLogs.RefOf) : default;
+        if (isFound) await WriteAsync(call, blockRef, null);
         else call.Result.WriteNullValue();
     }
 
@@ -42,13 +42,13 @@ internal sealed class ReceiptMethods(NamedBlocks blocks, RecentTransactions tran
     }
 
     /// <summary>Writes the receipts of a block, or one of them. Nobody holds the block while clients are asked.</summary>
-    private async Task WriteAsync(RpcCall call, ReceiptsPlace place, int? only)
+    private async Task WriteAsync(RpcCall call, ReceiptsBlockRef blockRef, int? only)
     {
         using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();
-        (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [place]);
-        Receipt[] found = receipts[0] ?? throw LogSearch.NoReceipts(place.Block.Number, problem);
+        (Receipt[]?[] receipts, string problem) = await logs.ReadAsync(call.Chain, [blockRef]);
+        Receipt[] found = receipts[0] ?? throw LogSearch.NoReceipts(blockRef.Block.Number, problem);
         await blocks.WriteAsync(
-            call, BlockName.Again(place.Block),
+            call, BlockSelector.Known(blockRef.Block),
             (result, payload) => ReceiptJson.Write(result, payload, call.Chain.Spec, found, only), isQuick: only is not null);
     }
 }

@@ -1,32 +1,32 @@
 using System.Text.Json;
-using OpSync.Codec.Accounts;
 using OpSync.Codec.Json;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.Primitives;
-using OpSync.Contracts.Accounts;
+using OpSync.Codec.StateTrie;
+using OpSync.Contracts.StateSync;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
 /// <summary>The methods of the namespace eth that read an account, at blocks whose state is stored or proven by an
 /// RPC endpoint (execution-apis, EIP-1186).</summary>
-internal sealed class StateMethods(IGrainFactory grains, NamedBlocks blocks, StateBlocks states)
+internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, StateResolver states)
 {
     /// <returns>False if the method is none of these.</returns>
-    public async Task<bool> TryAnswerAsync(RpcCall call)
+    public async Task<bool> TryHandleAsync(RpcCall call)
     {
-        Task? answering = call.Method switch
+        Task? handling = call.Method switch
         {
-            "eth_getBalance" => AnswerAsync(call, [], 1, WriteBalance),
-            "eth_getTransactionCount" => AnswerAsync(call, [], 1, WriteNonce),
+            "eth_getBalance" => HandleAsync(call, [], 1, WriteBalance),
+            "eth_getTransactionCount" => HandleAsync(call, [], 1, WriteNonce),
             "eth_getStorageAt" => TryReadSlot(call[1], out byte[] slot)
-                ? AnswerAsync(call, [slot], 2, WriteValue)
+                ? HandleAsync(call, [slot], 2, WriteValue)
                 : throw RpcException.InvalidParameters("parameter 1 is no storage key of up to 32 bytes in hex (0x...)"),
-            "eth_getProof" => AnswerAsync(call, ReadSlots(call[1]), 2, static (result, proof) => proof.WriteTo(result)),
-            "eth_getCode" => AnswerCodeAsync(call),
+            "eth_getProof" => HandleAsync(call, ReadSlots(call[1]), 2, static (result, proof) => proof.WriteTo(result)),
+            "eth_getCode" => HandleCodeAsync(call),
             _ => null,
         };
-        if (answering is null) return false;
-        await answering;
+        if (handling is null) return false;
+        await handling;
         return true;
     }
 
@@ -36,10 +36,10 @@ internal sealed class StateMethods(IGrainFactory grains, NamedBlocks blocks, Sta
     private static RpcException Unproven(string why) =>
         RpcException.Server($"this account cannot be proven at this block: {why}");
 
-    private async Task AnswerAsync(RpcCall call, byte[][] slots, int block, Action<Utf8JsonWriter, AccountProof> write) =>
+    private async Task HandleAsync(RpcCall call, byte[][] slots, int block, Action<Utf8JsonWriter, AccountProof> write) =>
         write(call.Result, (await ProveAsync(call, slots, block)).Proof);
 
-    private async Task AnswerCodeAsync(RpcCall call)
+    private async Task HandleCodeAsync(RpcCall call)
     {
         (AccountProof proof, Dictionary<Hash32, byte[]> known) = await ProveAsync(call, [], 1, withCode: true);
         byte[] code = [];
@@ -59,7 +59,7 @@ internal sealed class StateMethods(IGrainFactory grains, NamedBlocks blocks, Sta
     {
         if (call[0].ValueKind != JsonValueKind.String || !Address.TryParse(call[0].GetString(), out Address address))
             throw RpcException.InvalidParameters("parameter 0 is no address of 20 bytes in hex (0x...)");
-        using IDisposable place = await blocks.EnterAsync(call, "blocks and states are read");
+        using IDisposable lease = await blocks.EnterAsync(call, "blocks and states are read");
         StoredState state = await states.FindAsync(call, block);
         ProofQuery query = new(state.Root, address.Bytes.ToArray(), slots, state.Block.Hash, withCode);
         if (await grains.GetStateReader(call.Chain.ChainId).Prove(query) is not { } found) throw Missing();
@@ -67,7 +67,7 @@ internal sealed class StateMethods(IGrainFactory grains, NamedBlocks blocks, Sta
         Dictionary<Hash32, byte[]> known = [];
         foreach (byte[] node in found.Nodes) known[Keccak256.Hash(node)] = node;
         AccountProof proof = new(state.Root, address, [.. slots.Select(static s => (ReadOnlyMemory<byte>)s)]);
-        return proof.TryPassAll(known) ? (proof, known) : throw Missing();
+        return proof.TryAdvanceAll(known) ? (proof, known) : throw Missing();
     }
 
     private static byte[][] ReadSlots(JsonElement keys)

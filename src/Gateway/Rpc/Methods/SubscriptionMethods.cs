@@ -12,7 +12,7 @@ internal sealed class SubscriptionMethods(BlockLogs logs)
     private const int KindLengthMax = 64;
 
     /// <returns>False if the method is none of these.</returns>
-    public async Task<bool> TryAnswerAsync(RpcCall call)
+    public async Task<bool> TryHandleAsync(RpcCall call)
     {
         if (call.Method is not (Subscribe or Unsubscribe)) return false;
         if (call.Caller.Subscriptions is not { } subscriptions)

@@ -4,7 +4,7 @@ namespace OpSync.Gateway.Rpc.Sockets;
 /// end.</summary>
 internal sealed class SocketMessage(SocketWriter writer) : Stream
 {
-    private IDisposable? _turn;
+    private IDisposable? _sendLock;
 
     public override bool CanRead => false;
 
@@ -22,14 +22,14 @@ internal sealed class SocketMessage(SocketWriter writer) : Stream
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        _turn ??= await writer.EnterAsync(cancellationToken);
+        _sendLock ??= await writer.EnterAsync(cancellationToken);
         await writer.SendPartAsync(buffer, isLast: false);
     }
 
     /// <summary>Ends the message, if it was begun.</summary>
     public async Task EndAsync()
     {
-        if (_turn is not null) await writer.SendPartAsync(default, isLast: true);
+        if (_sendLock is not null) await writer.SendPartAsync(default, isLast: true);
     }
 
     public override void Flush()
@@ -46,8 +46,8 @@ internal sealed class SocketMessage(SocketWriter writer) : Stream
 
     protected override void Dispose(bool disposing)
     {
-        _turn?.Dispose();
-        _turn = null;
+        _sendLock?.Dispose();
+        _sendLock = null;
         base.Dispose(disposing);
     }
 }

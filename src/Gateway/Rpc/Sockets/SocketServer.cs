@@ -15,13 +15,13 @@ namespace OpSync.Gateway.Rpc.Sockets;
 /// between. A few messages are answered at a time, so that a small call does not wait for a large one: answers may come in
 /// another order, as from geth.</summary>
 internal sealed class SocketServer(
-    RpcServer server, HeadFeeds feeds, GatewaySettings settings, RpcBudgets budgets, CallerRates rates, TimeProvider time,
-    CallerMetrics metrics, IHostApplicationLifetime lifetime, ILogger<ChangeLog> changes)
+    RpcServer server, HeadFeeds feeds, GatewaySettings settings, RpcBudgets budgets, CallerRateLimiter rates, TimeProvider time,
+    CallerMetrics metrics, IHostApplicationLifetime lifetime, ILogger<AuditLog> auditLog)
 {
     private const int ReceiveBytes = 8 << 10;
 
     /// <summary>Messages of one connection that are answered at a time. Further ones are not even read.</summary>
-    private const int AtOnce = 8;
+    private const int ConcurrencyMax = 8;
 
     /// <summary>Opens a connection and serves it until either side ends it.</summary>
     public async Task RunAsync(HttpContext context, GatewayChain chain)
@@ -60,13 +60,13 @@ internal sealed class SocketServer(
 
     private async Task ServeAsync(HttpContext context, GatewayChain chain, Caller id, WebSocket socket, SocketWriter writer)
     {
-        RpcRights rights = new(context);
-        int bytesMax = await rights.IsAdminAsync() ? settings.RpcLimits.PostBodyBytesMax : settings.RpcLimits.BodyBytesMax;
+        RpcPermissions permissions = new(context);
+        int bytesMax = await permissions.IsAdminAsync() ? settings.RpcLimits.PostBodyBytesMax : settings.RpcLimits.BodyBytesMax;
         await using CancellationTokenRegistration aborted = context.RequestAborted.Register(writer.Abort);
         await using CancellationTokenRegistration stopping = lifetime.ApplicationStopping.Register(
             () => _ = writer.CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "the service stops"));
-        await using Subscriptions subscriptions = new(feeds, writer, settings.RpcLimits.SubscriptionsMax, time, changes);
-        List<Task> answering = [];
+        await using Subscriptions subscriptions = new(feeds, writer, settings.RpcLimits.SubscriptionsMax, time, auditLog);
+        List<Task> inFlight = [];
         try
         {
             while (true)
@@ -76,7 +76,7 @@ internal sealed class SocketServer(
                 {
                     if (!await ReadAsync(socket, writer, body, bytesMax)) return;
                     if (socket.State != WebSocketState.Open) continue;   // we have closed our half, and wait for the other
-                    answering.Add(AnswerAsync(context, chain, id, body, rights, subscriptions, writer));
+                    inFlight.Add(HandleAsync(context, chain, id, body, permissions, subscriptions, writer));
                     body = null;   // it belongs to the answer now
                 }
                 finally
@@ -84,10 +84,10 @@ internal sealed class SocketServer(
                     body?.Dispose();
                 }
 
-                if (answering.Count == AtOnce) await Task.WhenAny(answering);
-                foreach (Task done in answering.Where(static a => a.IsCompleted).ToArray())
+                if (inFlight.Count == ConcurrencyMax) await Task.WhenAny(inFlight);
+                foreach (Task done in inFlight.Where(static a => a.IsCompleted).ToArray())
                 {
-                    answering.Remove(done);
+                    inFlight.Remove(done);
                     await done;
                 }
             }
@@ -99,16 +99,16 @@ internal sealed class SocketServer(
         finally
         {
             writer.Abort();   // else what is being told could wait for a reader that has gone
-            await Task.WhenAll(answering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(inFlight).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        if (answering.Find(static a => a.Exception?.InnerException is { } e && !SocketWriter.IsEnd(e)) is { } failed)
+        if (inFlight.Find(static a => a.Exception?.InnerException is { } e && !SocketWriter.IsEnd(e)) is { } failed)
             await failed;
     }
 
     /// <summary>Answers one message. Whatever ends this ends the connection.</summary>
-    private async Task AnswerAsync(
-        HttpContext context, GatewayChain chain, Caller id, RequestBody body, RpcRights rights, Subscriptions subscriptions,
+    private async Task HandleAsync(
+        HttpContext context, GatewayChain chain, Caller id, RequestBody body, RpcPermissions permissions, Subscriptions subscriptions,
         SocketWriter writer)
     {
         await Task.Yield();
@@ -118,14 +118,14 @@ internal sealed class SocketServer(
             long start = time.GetTimestamp();
             ValueTask<bool> TakeAsync() =>
                 rates.TakeAsync(context, settings.RpcLimits.BatchWaitMax - time.GetElapsedTime(start));
-            RpcCaller caller = new(id, rights.MayChangeAsync, TakeAsync, rates.RateOf(id), writer.Ended)
+            RpcCaller caller = new(id, permissions.MayChangeAsync, TakeAsync, rates.RateOf(id), writer.Ended)
             {
                 IsCounted = await TakeAsync(),
                 Subscriptions = subscriptions,
             };
-            await AnswerAsync(chain, body, caller, writer);
+            await HandleAsync(chain, body, caller, writer);
             subscriptions.Start(caller.Subscribed);
-            rights.Tell(() => ChangeLog.Write(context, changes));
+            permissions.FlushAudit(() => AuditLog.Write(context, auditLog));
         }
         catch
         {
@@ -134,18 +134,18 @@ internal sealed class SocketServer(
         }
     }
 
-    private async Task AnswerAsync(GatewayChain chain, RequestBody body, RpcCaller caller, SocketWriter writer)
+    private async Task HandleAsync(GatewayChain chain, RequestBody body, RpcCaller caller, SocketWriter writer)
     {
         await using SocketMessage message = new(writer);
-        using AnswerBuffer answer = new(budgets.Answers, caller.Id, settings.RpcLimits.ResponseBytesMax, message);
-        await server.AnswerAsync(chain, body, answer, caller);
-        if (!answer.HasSent && answer.Length <= AnswerBuffer.SliceBytes)
+        using ResponseBuffer response = new(budgets.Responses, caller.Id, settings.RpcLimits.ResponseBytesMax, message);
+        await server.HandleAsync(chain, body, response, caller);
+        if (!response.HasSent && response.Length <= ResponseBuffer.SliceBytes)
         {
-            if (answer.Length > 0) await writer.SendAsync(answer.Written);
+            if (response.Length > 0) await writer.SendAsync(response.Written);
             return;
         }
 
-        await answer.SendAsync(caller.Aborted);
+        await response.SendAsync(caller.Aborted);
         await message.EndAsync();
     }
 

@@ -5,21 +5,21 @@ namespace OpSync.Gateway.Rpc.Sockets;
 /// <summary>The sending half of a WebSocket: one message at a time, each part of it within a time.</summary>
 /// <remarks>Thread-safe. A part that is not taken in time ends the connection, with no reason given: that would not be taken
 /// either.</remarks>
-internal sealed class SocketWriter(WebSocket socket, TimeSpan patience, TimeProvider time) : IDisposable
+internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeProvider time) : IDisposable
 {
     /// <summary>Time that the other side gets to close its half.</summary>
-    public static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly SemaphoreSlim _sendLock = new(1, 1);
     private readonly CancellationTokenSource _end = new();
 
     /// <summary>Cancelled when the connection is at its end.</summary>
     public CancellationToken Ended => _end.Token;
 
-    /// <param name="beforehand">Ends the wait for its turn. A message that was begun is sent to its end.</param>
-    public async Task SendAsync(ReadOnlyMemory<byte> message, CancellationToken beforehand = default)
+    /// <param name="waitToken">Ends the wait for its turn. A message that was begun is sent to its end.</param>
+    public async Task SendAsync(ReadOnlyMemory<byte> message, CancellationToken waitToken = default)
     {
-        using IDisposable turn = await EnterAsync(beforehand);
+        using IDisposable sendLock = await EnterAsync(waitToken);
         await SendPartAsync(message, isLast: true);
     }
 
@@ -27,14 +27,14 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan patience, TimeProv
     public async Task<IDisposable> EnterAsync(CancellationToken cancellationToken = default)
     {
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(_end.Token, cancellationToken);
-        await _turn.WaitAsync(either.Token);
-        return new Turn(_turn);
+        await _sendLock.WaitAsync(either.Token);
+        return new Releaser(_sendLock);
     }
 
     /// <summary>Sends a part of a message, by whoever has the turn.</summary>
     public async Task SendPartAsync(ReadOnlyMemory<byte> part, bool isLast)
     {
-        using CancellationTokenSource deadline = new(patience, time);
+        using CancellationTokenSource deadline = new(sendTimeout, time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, _end.Token);
         await socket.SendAsync(part, WebSocketMessageType.Text, isLast, either.Token);
     }
@@ -44,8 +44,8 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan patience, TimeProv
     {
         try
         {
-            _end.CancelAfter(FarewellMax);
-            using IDisposable turn = await EnterAsync();
+            _end.CancelAfter(CloseTimeout);
+            using IDisposable sendLock = await EnterAsync();
             if (socket.State is WebSocketState.Open or WebSocketState.CloseReceived)
                 await socket.CloseOutputAsync(status, reason, _end.Token);
         }
@@ -64,11 +64,11 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan patience, TimeProv
     public void Dispose()
     {
         _end.Dispose();
-        _turn.Dispose();
+        _sendLock.Dispose();
     }
 
-    private sealed class Turn(SemaphoreSlim turn) : IDisposable
+    private sealed class Releaser(SemaphoreSlim sendLock) : IDisposable
     {
-        public void Dispose() => turn.Release();
+        public void Dispose() => sendLock.Release();
     }
 }

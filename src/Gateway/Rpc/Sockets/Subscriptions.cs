@@ -18,7 +18,7 @@ internal sealed class Subscriptions(
     private readonly Dictionary<string, Subscription> _open = [];
     private int _count;   // with those that are being opened
 
-    private static readonly TimeSpan LogsPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LogsRetryDelay = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Subscribes to the new heads of a chain, or to their logs. They come once <see cref="Start"/> is called: a client
     /// must know the id first.</summary>
@@ -102,32 +102,32 @@ internal sealed class Subscriptions(
             while (!one.End.IsCancellationRequested)
             {
                 Task changed = one.Feed.Log.Changed;
-                if (await ReadAsync(one) is not { } part)
+                if (await ReadAsync(one) is not { } chunk)
                 {
                     await changed.WaitAsync(one.End.Token);
                     continue;
                 }
 
-                if (part.IsLost)
+                if (chunk.IsLost)
                 {
                     await writer.CloseAsync(
                         WebSocketCloseStatus.PolicyViolation,
-                        one.IsOfLogs ? Missed : $"more than {one.Feed.Log.ThingsMax} new heads were waiting to be read");
+                        one.IsOfLogs ? Missed : $"more than {one.Feed.Log.KeysMax} new heads were waiting to be read");
                     return;
                 }
 
-                if (part.Things is null)
+                if (chunk.Items is null)
                 {
                     // However long it takes: a program that subscribed again would miss what came between.
-                    await Task.Delay(LogsPause, time, one.End.Token);
+                    await Task.Delay(LogsRetryDelay, time, one.End.Token);
                     continue;
                 }
 
-                foreach (byte[] thing in part.Things)
+                foreach (byte[] item in chunk.Items)
                 {
                     message.ResetWrittenCount();
                     message.Write(start);
-                    message.Write(thing);
+                    message.Write(item);
                     message.Write("}}"u8);
                     await writer.SendAsync(message.WrittenMemory, one.End.Token);
                 }
@@ -141,19 +141,19 @@ internal sealed class Subscriptions(
 
     /// <summary>Reads on. A store that is away for a moment fails as a lost connection does, and must not be taken for
     /// one.</summary>
-    private async Task<HeadPart?> ReadAsync(Subscription one)
+    private async Task<SubscriptionChunk?> ReadAsync(Subscription one)
     {
         try
         {
-            HeadPart? part = await one.Heads.NextAsync();
+            SubscriptionChunk? chunk = await one.Heads.NextAsync();
             one.HasFailed = false;
-            return part;
+            return chunk;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             if (!one.HasFailed && !one.End.IsCancellationRequested) RpcLog.HeadsFailed(log, one.ChainId, e);
             one.HasFailed = true;
-            return HeadPart.Lacking;
+            return SubscriptionChunk.Unavailable;
         }
     }
 

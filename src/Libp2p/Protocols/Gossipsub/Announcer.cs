@@ -10,7 +10,7 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
     public int Promises => _promises.Count;
 
     /// <summary>A message has come.</summary>
-    public void Fulfil(GossipId message) => _promises.Fulfil(message);
+    public void Fulfill(GossipId message) => _promises.Fulfill(message);
 
     /// <summary>A peer tells what it has: we ask for what we have not seen.</summary>
     public void OnIHave(
@@ -23,15 +23,15 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
         }
         peer.IHaves++;
         List<GossipId> missing = [.. announced.SelectMany(static have => have.Ids).Where(id => seen.Find(id) is null).Distinct()];
-        int room = options.IHaveIdsMax - peer.Asked;
-        if (missing.Count > room)
+        int remaining = options.IHaveIdsMax - peer.RequestedIds;
+        if (missing.Count > remaining)
         {
             commands.Add(new GossipCommand.Refused(nameof(options.IHaveIdsMax)));
-            missing = random.Draw(missing, room);
+            missing = random.Draw(missing, remaining);
         }
         if (missing.Count == 0)
             return;
-        peer.Asked += missing.Count;
+        peer.RequestedIds += missing.Count;
         commands.Add(new GossipCommand.IWant(peer.Id, missing));
         _promises.Add(missing[random.Next(missing.Count)], peer, now);
     }
@@ -63,11 +63,11 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
     }
 
     /// <summary>Charges those who did not send what they announced.</summary>
-    public void ChargeBroken(TimeSpan now)
+    public void PenalizeBrokenPromises(TimeSpan now)
     {
         foreach (RouterPeer peer in _promises.TakeBroken(now))
         {
-            if (peer.Charge(1, now))
+            if (peer.Penalize(1, now))
                 commands.Add(new GossipCommand.Report(peer.Id, GossipFault.BrokenPromise));
         }
     }

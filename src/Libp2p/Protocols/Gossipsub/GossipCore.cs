@@ -32,20 +32,20 @@ internal sealed class GossipCore(
     }
 
     /// <summary>Gives the router an event and carries out what it commands.</summary>
-    public void Do(Func<GossipRouter, TimeSpan, IReadOnlyList<GossipCommand>> step)
+    public void Apply(Func<GossipRouter, TimeSpan, IReadOnlyList<GossipCommand>> step)
     {
         List<GossipCommand.Report>? reports = null;
         lock (_gate)
-            CarryOut(step(router, Now), ref reports);
+            Execute(step(router, Now), ref reports);
         foreach (GossipCommand.Report report in reports ?? [])   // foreign code, so outside of the lock
             handler.Misbehaved(report.Peer, report.Fault);
     }
 
     /// <summary>Asks the router something that changes nothing.</summary>
-    public T Ask<T>(Func<GossipRouter, TimeSpan, T> question)
+    public T Query<T>(Func<GossipRouter, TimeSpan, T> query)
     {
         lock (_gate)
-            return question(router, Now);
+            return query(router, Now);
     }
 
     /// <summary>Whether a message that waited for a peer is still to be sent.</summary>
@@ -55,7 +55,7 @@ internal sealed class GossipCore(
             return router.Wants(peer, message);
     }
 
-    public void Beat()
+    public void Heartbeat()
     {
         GossipLink[] stuck;
         lock (_gate)
@@ -63,25 +63,25 @@ internal sealed class GossipCore(
         foreach (GossipLink link in stuck)
         {
             LimitMetrics.Refused(nameof(options.OutboundFullTime));
-            Do((r, now) => r.Expel(link.Peer, now));
+            Apply((r, now) => r.Expel(link.Peer, now));
         }
-        Do(static (r, now) => r.Beat(now));
+        Apply(static (r, now) => r.Heartbeat(now));
 
         // Any stranger may speak gossip. Only who is in a mesh keeps its place when others need one.
-        foreach (PeerId peer in Ask(static (r, _) => r.MeshPeers.ToArray()))
-            swarm.NoteUse(peer);
+        foreach (PeerId peer in Query(static (r, _) => r.MeshPeers.ToArray()))
+            swarm.MarkUsed(peer);
     }
 
     /// <summary>A connected peer speaks gossipsub. Null where there are too many.</summary>
-    public GossipLink? Meet(PeerId peer, GossipVersion version)
+    public GossipLink? GetOrAddLink(PeerId peer, GossipVersion version)
     {
         bool isOutbound = swarm.Connections.Any(c => c.Peer == peer && !c.IsInbound);
         GossipLink? link = null;
-        Do((r, now) =>
+        Apply((r, now) =>
         {
             if (_links.TryGetValue(peer, out link))
             {
-                r.Learn(peer, isOutbound: isOutbound);
+                r.UpdatePeer(peer, isOutbound: isOutbound);
                 return [];
             }
             if (_isStopped)
@@ -102,26 +102,26 @@ internal sealed class GossipCore(
     /// <summary>A peer began to write to us. Its former stream, if there is one, gives way.</summary>
     public GossipLink? Attach(InboundStream request)
     {
-        GossipLink? link = Meet(request.Peer, GossipProtocols.VersionOf(request.Protocol));
-        Do((r, _) =>
+        GossipLink? link = GetOrAddLink(request.Peer, GossipProtocols.VersionOf(request.Protocol));
+        Apply((r, _) =>
         {
             if (link is null || !link.MayRestart())
             {
                 link = null;
                 return [];
             }
-            Libp2pStream? former = link.Inbound;
+            Libp2pStream? previous = link.Inbound;
             link.Inbound = request.Stream;
-            former?.Reset();
-            return former is null ? [] : r.Restart(request.Peer, isInbound: true);
+            previous?.Reset();
+            return previous is null ? [] : r.Restart(request.Peer, isInbound: true);
         });
         return link;
     }
 
     /// <summary>Our stream to a peer is open. The first carries what is queued, a later one begins anew.</summary>
-    public void Opened(GossipLink link, GossipVersion version, bool isFirst) => Do((r, _) =>
+    public void Opened(GossipLink link, GossipVersion version, bool isFirst) => Apply((r, _) =>
     {
-        r.Learn(link.Peer, version);
+        r.UpdatePeer(link.Peer, version);
         if (isFirst)
             return [];
         link.Queue.Clear();
@@ -129,17 +129,17 @@ internal sealed class GossipCore(
     });
 
     /// <summary>Ends the link to a peer that is not connected any more.</summary>
-    public void Forget(PeerId peer)
+    public void RemoveLink(PeerId peer)
     {
         GossipLink? link;
         lock (_gate)
             _links.TryGetValue(peer, out link);
         if (link is not null)
-            TryForget(link);
+            TryRemoveLink(link);
     }
 
     /// <summary>Ends a link unless its peer is connected.</summary>
-    public bool TryForget(GossipLink link)
+    public bool TryRemoveLink(GossipLink link)
     {
         lock (_gate)
         {
@@ -197,7 +197,7 @@ internal sealed class GossipCore(
         }
     }
 
-    private void CarryOut(IReadOnlyList<GossipCommand> commands, ref List<GossipCommand.Report>? reports)
+    private void Execute(IReadOnlyList<GossipCommand> commands, ref List<GossipCommand.Report>? reports)
     {
         foreach (GossipCommand command in commands)
         {
@@ -210,10 +210,10 @@ internal sealed class GossipCore(
                     if (_links.TryGetValue(send.Peer, out GossipLink? receiver))
                         receiver.Queue.TryAdd(frame, OutboundLane.Bulk, Now);
                     break;
-                case GossipCommand.Tell tell:
-                    if (_links.TryGetValue(tell.Peer, out GossipLink? link))
+                case GossipCommand.Tell control:
+                    if (_links.TryGetValue(control.Peer, out GossipLink? link))
                     {
-                        link.Pack(tell);
+                        link.Pack(control);
                         _packed.Add(link);
                     }
                     break;

@@ -29,7 +29,7 @@ internal enum GossipRead
 /// <remarks>Small frames share one buffer. The buffer of a large one grows with what has come, at most to twice of it, and the
 /// growth is taken from what all peers share: announcing a length costs us nothing.</remarks>
 internal sealed class GossipFrameReader(
-    Libp2pStream stream, IPAddress from, FairShares room, GossipsubOptions options, TimeProvider time) : IDisposable
+    Libp2pStream stream, IPAddress from, FairShareQuota quota, GossipsubOptions options, TimeProvider time) : IDisposable
 {
     private const int SmallSize = 4 * 1024;
 
@@ -76,7 +76,7 @@ internal sealed class GossipFrameReader(
     }
 
     /// <summary>Hands the last frame over to whoever needs it for longer.</summary>
-    public ReadOnlyMemory<byte> Keep()
+    public ReadOnlyMemory<byte> Detach()
     {
         if (_large is null)
             return Frame.ToArray();
@@ -113,7 +113,7 @@ internal sealed class GossipFrameReader(
                 if (filled == capacity)
                 {
                     int more = Math.Min(size - capacity, capacity);
-                    if (!room.TryTake(from, more))
+                    if (!quota.TryTake(from, more))
                     {
                         LimitMetrics.Refused(nameof(options.GossipBytesMax));
                         return GossipRead.NoRoom;
@@ -152,7 +152,7 @@ internal sealed class GossipFrameReader(
             ArrayPool<byte>.Shared.Return(_large);
         _large = null;
         if (_taken > 0)
-            room.Return(from, _taken);
+            quota.Return(from, _taken);
         _taken = 0;
     }
 }

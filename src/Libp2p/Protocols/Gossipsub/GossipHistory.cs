@@ -5,7 +5,7 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 /// <summary>Accepted messages of the last beats, for peers that ask for them (gossipsub 1.0, "Message cache").</summary>
 internal sealed class GossipHistory(GossipsubOptions options)
 {
-    private sealed record Entry(GossipFrame Message, long Beat)
+    private sealed record Entry(GossipFrame Message, long Heartbeat)
     {
         /// <summary>How often a peer got it on request.</summary>
         public Dictionary<PeerId, int> Sent { get; } = [];
@@ -13,7 +13,7 @@ internal sealed class GossipHistory(GossipsubOptions options)
 
     private readonly Dictionary<GossipId, Entry> _byId = [];
     private readonly Queue<Entry> _entries = new();
-    private long _beat;
+    private long _heartbeat;
 
     public long Bytes { get; private set; }
 
@@ -21,7 +21,7 @@ internal sealed class GossipHistory(GossipsubOptions options)
 
     public void Add(GossipFrame message)
     {
-        Entry entry = new(message, _beat);
+        Entry entry = new(message, _heartbeat);
         if (!_byId.TryAdd(message.Id, entry))
             return;
         _entries.Enqueue(entry);
@@ -48,7 +48,7 @@ internal sealed class GossipHistory(GossipsubOptions options)
         Dictionary<string, List<GossipId>> recent = [];
         foreach (Entry entry in _entries)
         {
-            if (entry.Beat <= _beat - options.AnnouncedBeats)
+            if (entry.Heartbeat <= _heartbeat - options.AnnouncedBeats)
                 continue;
             if (!recent.TryGetValue(entry.Message.Topic, out List<GossipId>? ids))
                 recent.Add(entry.Message.Topic, ids = []);
@@ -58,10 +58,10 @@ internal sealed class GossipHistory(GossipsubOptions options)
     }
 
     /// <summary>A beat is over: what is too old goes.</summary>
-    public void Beat()
+    public void Heartbeat()
     {
-        _beat++;
-        while (_entries.TryPeek(out Entry? oldest) && oldest.Beat <= _beat - options.HistoryBeats)
+        _heartbeat++;
+        while (_entries.TryPeek(out Entry? oldest) && oldest.Heartbeat <= _heartbeat - options.HistoryBeats)
             DropOldest();
     }
 

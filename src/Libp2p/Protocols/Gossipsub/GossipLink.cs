@@ -13,8 +13,8 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 internal sealed class GossipLink(
     PeerId peer, GossipCore core, Swarm swarm, GossipsubOptions options, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BackoffMax = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly GossipRpcWriter[] _writers = [new(), new(), new()];   // by lane; the core's lock
@@ -66,7 +66,7 @@ internal sealed class GossipLink(
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         bool isFirst = true;
-        for (TimeSpan pause = default; ; pause = TimeSpan.FromTicks(Math.Clamp(2 * pause.Ticks, PauseMin.Ticks, PauseMax.Ticks)))
+        for (TimeSpan backoff = default; ; backoff = TimeSpan.FromTicks(Math.Clamp(2 * backoff.Ticks, BackoffMin.Ticks, BackoffMax.Ticks)))
         {
             OpenResult open = await swarm.OpenStreamAsync(peer, GossipProtocols.All, _stop.Token);
             if (open.IsOpened)
@@ -76,14 +76,14 @@ internal sealed class GossipLink(
                 isFirst = false;
                 await using (open.Stream)
                     await WriteAsync(open.Stream, open.Protocol);
-                if (time.GetElapsedTime(opened) > PauseMax)
-                    pause = default;
+                if (time.GetElapsedTime(opened) > BackoffMax)
+                    backoff = default;
             }
-            else if (open.Outcome == OpenOutcome.NotConnected && core.TryForget(this))
+            else if (open.Outcome == OpenOutcome.NotConnected && core.TryRemoveLink(this))
             {
                 return;
             }
-            await Task.Delay(pause, time, _stop.Token);
+            await Task.Delay(backoff, time, _stop.Token);
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class GossipLink(
         }
         catch (ProtocolRefusedException)
         {
-            swarm.Forget(peer, protocol);
+            swarm.MarkUnsupported(peer, protocol);
         }
         catch (IOException)
         {

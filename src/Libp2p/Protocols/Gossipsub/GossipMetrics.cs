@@ -35,14 +35,14 @@ internal static class GossipMetrics
     }
 
     /// <summary>What became of it by its validation.</summary>
-    public static void Judged(GossipVerdict verdict) => Count(verdict.ToString());
+    public static void Validated(GossipVerdict verdict) => Count(verdict.ToString());
 
     /// <summary>An accepted message waits for its receivers.</summary>
     /// <param name="duration">Time since its last byte came.</param>
-    /// <param name="judged">The part of it that its validation took.</param>
-    public static void Forwarded(TimeSpan duration, TimeSpan judged)
+    /// <param name="validationTime">The part of it that its validation took.</param>
+    public static void Forwarded(TimeSpan duration, TimeSpan validationTime)
     {
-        s_forward.Record((duration - judged).TotalSeconds);
+        s_forward.Record((duration - validationTime).TotalSeconds);
         s_relay.Record(duration.TotalSeconds);
     }
 

@@ -17,7 +17,7 @@ internal sealed class GossipPromises(GossipsubOptions options)
     }
 
     /// <summary>The message has come, whoever sent it.</summary>
-    public void Fulfil(GossipId message) => _open.Remove(message);
+    public void Fulfill(GossipId message) => _open.Remove(message);
 
     /// <summary>Takes those that were not kept.</summary>
     public List<RouterPeer> TakeBroken(TimeSpan now)

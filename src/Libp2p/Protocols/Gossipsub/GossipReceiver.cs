@@ -12,9 +12,9 @@ internal sealed class GossipReceiver(
     GossipCore core, GossipsubOptions options, IGossipHandler handler, TimeProvider time, ILogger logger, CancellationToken stop)
 {
     /// <summary>How long a peer rests that sends too many frames.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ThrottleDelay = TimeSpan.FromMilliseconds(100);
 
-    private readonly FairShares _room = new(options.GossipBytesMax);
+    private readonly FairShareQuota _frameQuota = new(options.GossipBytesMax);
     private readonly ByteQuota _validatedBytes = new(options.ValidationBytesMax);
     private readonly Dictionary<PeerId, int> _validatedBy = [];   // its own lock
     private int _validated;
@@ -22,7 +22,7 @@ internal sealed class GossipReceiver(
     /// <summary>Present use of the limits here.</summary>
     public IEnumerable<LimitUse> Measure() =>
     [
-        new(nameof(options.GossipBytesMax), _room.Used, _room.Capacity),
+        new(nameof(options.GossipBytesMax), _frameQuota.Used, _frameQuota.Capacity),
         new(nameof(options.ValidationsMax), Volatile.Read(ref _validated), options.ValidationsMax),
         new(nameof(options.ValidationBytesMax), _validatedBytes.Used, options.ValidationBytesMax),
     ];
@@ -35,7 +35,7 @@ internal sealed class GossipReceiver(
             request.Stream.Reset();
             return;
         }
-        using GossipFrameReader reader = new(request.Stream, request.RemoteIp, _room, options, time);
+        using GossipFrameReader reader = new(request.Stream, request.RemoteIp, _frameQuota, options, time);
         TokenMeter frames = new(options.FramesPerSecond, options.FramesPerSecond, time);
         GossipRead read;
         while ((read = await reader.NextAsync(cancellationToken)) == GossipRead.Frame)
@@ -43,7 +43,7 @@ internal sealed class GossipReceiver(
             if (!frames.TryTake(1))
             {
                 LimitMetrics.Refused(nameof(options.FramesPerSecond));
-                await Task.Delay(Rest, time, cancellationToken);
+                await Task.Delay(ThrottleDelay, time, cancellationToken);
             }
             if (!Receive(link.Peer, reader))
             {
@@ -52,7 +52,7 @@ internal sealed class GossipReceiver(
             }
         }
         if (read == GossipRead.Malformed)
-            core.Do((r, now) => r.Charge(link.Peer, GossipFault.MalformedRpc, now));
+            core.Apply((r, now) => r.Penalize(link.Peer, GossipFault.MalformedRpc, now));
         if (read != GossipRead.End)
             request.Stream.Reset();
     }
@@ -63,7 +63,7 @@ internal sealed class GossipReceiver(
         if (GossipRpcReader.Read(reader.Frame.Span[reader.BodyStart..], out GossipRpc rpc) != GossipRpcVerdict.Ok)
             return false;
         if (rpc.HasControl)
-            core.Do((r, now) => r.Receive(from, rpc, now));
+            core.Apply((r, now) => r.Receive(from, rpc, now));
         foreach (GossipPublished message in rpc.Messages)
             Receive(from, reader, message, receivedAt);
         return true;
@@ -73,10 +73,10 @@ internal sealed class GossipReceiver(
     {
         if (message.IsSigned)
         {
-            core.Do((r, now) => r.Charge(from, GossipFault.SignedMessage, now));
+            core.Apply((r, now) => r.Penalize(from, GossipFault.SignedMessage, now));
             return;
         }
-        if (!core.Ask((r, now) => r.Accepts(from, message.Topic, now)))
+        if (!core.Query((r, now) => r.Accepts(from, message.Topic, now)))
         {
             GossipMetrics.Arrived(GossipArrival.Unwanted);
             return;
@@ -85,22 +85,22 @@ internal sealed class GossipReceiver(
         int start = reader.BodyStart + message.DataStart;
         ReadOnlyMemory<byte> data = reader.Frame.Slice(start, message.DataSize);
         GossipId id = handler.IdOf(message.Topic, data.Span);
-        bool hasRoom = TryTake(from, data.Length);
+        bool hasCapacity = TryTake(from, data.Length);
         GossipArrival arrival = default;
-        core.Do((r, now) =>
+        core.Apply((r, now) =>
         {
-            arrival = r.Arrive(from, message.Topic, id, data.Length, hasRoom, now, out IReadOnlyList<GossipCommand> commands);
+            arrival = r.OnMessage(from, message.Topic, id, data.Length, hasCapacity, now, out IReadOnlyList<GossipCommand> commands);
             return commands;
         });
         GossipMetrics.Arrived(arrival);
         if (arrival == GossipArrival.New)
         {
             GossipFrame frame = GossipFrame.IsPlain(message.Topic, reader.Frame.Length, start, data.Length)
-                ? GossipFrame.FromPlain(id, message.Topic, reader.Keep(), start, data.Length)
+                ? GossipFrame.FromPlain(id, message.Topic, reader.Detach(), start, data.Length)
                 : GossipFrame.Create(id, message.Topic, data.Span);
             _ = core.TrackAsync(ValidateAsync(from, frame, receivedAt));
         }
-        else if (hasRoom)
+        else if (hasCapacity)
         {
             Return(from, data.Length);
         }
@@ -111,16 +111,16 @@ internal sealed class GossipReceiver(
         // The peer's next frame is read meanwhile.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         long began = time.GetTimestamp();
-        GossipVerdict verdict = await JudgeAsync(new GossipMessage(frame.Topic, frame.Data, frame.Id, from, receivedAt));
-        TimeSpan judged = time.GetElapsedTime(began);
-        core.Do((r, now) => r.Judge(frame, verdict, now));
+        GossipVerdict verdict = await InvokeValidatorAsync(new GossipMessage(frame.Topic, frame.Data, frame.Id, from, receivedAt));
+        TimeSpan validationTime = time.GetElapsedTime(began);
+        core.Apply((r, now) => r.OnValidated(frame, verdict, now));
         if (verdict == GossipVerdict.Accept)
-            GossipMetrics.Forwarded(time.GetElapsedTime(receivedAt), judged);
-        GossipMetrics.Judged(verdict);
+            GossipMetrics.Forwarded(time.GetElapsedTime(receivedAt), validationTime);
+        GossipMetrics.Validated(verdict);
         Return(from, frame.Data.Length);
     }
 
-    private async ValueTask<GossipVerdict> JudgeAsync(GossipMessage message)
+    private async ValueTask<GossipVerdict> InvokeValidatorAsync(GossipMessage message)
     {
         using Deadline deadline = new(options.ValidationTimeout, time, stop);
         try

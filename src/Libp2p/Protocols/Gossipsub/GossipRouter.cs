@@ -5,7 +5,7 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 /// <summary>What becomes of a message that has just come.</summary>
 internal enum GossipArrival
 {
-    /// <summary>It is to be validated, and then to be given to <see cref="GossipRouter.Judge"/>.</summary>
+    /// <summary>It is to be validated, and then to be given to <see cref="GossipRouter.OnValidated"/>.</summary>
     New,
 
     /// <summary>It was seen before.</summary>
@@ -37,9 +37,9 @@ internal sealed class GossipRouter
     private readonly GossipCommands _commands = new();
     private readonly GossipHistory _history;
     private readonly SeenMessages _seen;
-    private readonly MeshKeeper _meshes;
+    private readonly MeshManager _meshes;
     private readonly Announcer _announcer;
-    private long _beat;
+    private long _heartbeat;
 
     public GossipRouter(GossipsubOptions options, int seed)
     {
@@ -47,7 +47,7 @@ internal sealed class GossipRouter
         _random = new Random(seed);
         _history = new GossipHistory(options);
         _seen = new SeenMessages(options);
-        _meshes = new MeshKeeper(options, _random, _commands);
+        _meshes = new MeshManager(options, _random, _commands);
         _announcer = new Announcer(options, _random, _history, _commands);
     }
 
@@ -77,12 +77,12 @@ internal sealed class GossipRouter
             _peers.Add(id, peer = new RouterPeer(id, _options));
         peer.IsConnected = true;
         (peer.Version, peer.IsOutbound) = (version, isOutbound);
-        Greet(peer);
+        SendSubscriptions(peer);
         return _commands.Take();
     }
 
     /// <summary>More is known of a connected peer.</summary>
-    public void Learn(PeerId id, GossipVersion? version = null, bool? isOutbound = null)
+    public void UpdatePeer(PeerId id, GossipVersion? version = null, bool? isOutbound = null)
     {
         if (!_peers.TryGetValue(id, out RouterPeer? peer))
             return;
@@ -105,7 +105,7 @@ internal sealed class GossipRouter
         }
         if (isInbound)
             peer.Topics.Clear();
-        Greet(peer);
+        SendSubscriptions(peer);
         return _commands.Take();
     }
 
@@ -118,11 +118,11 @@ internal sealed class GossipRouter
             topic.Remove(peer);
         peer.Topics.Clear();
         peer.IsConnected = false;
-        peer.GoneAt = now;
-        if (!peer.IsNotable(now))
+        peer.DisconnectedAt = now;
+        if (!peer.HasStateToRetain(now))
             _peers.Remove(id);
         else if (_peers.Values.Count(static p => !p.IsConnected) > _options.GonePeersMax)
-            _peers.Remove(_peers.Values.Where(static p => !p.IsConnected).MinBy(static p => p.GoneAt)!.Id);
+            _peers.Remove(_peers.Values.Where(static p => !p.IsConnected).MinBy(static p => p.DisconnectedAt)!.Id);
     }
 
     /// <summary>Takes part in a topic.</summary>
@@ -133,7 +133,7 @@ internal sealed class GossipRouter
         if (topic.IsSubscribed)
             return [];
         topic.IsSubscribed = true;
-        TellAll(name, isOn: true);
+        BroadcastSubscription(name, isOn: true);
         _meshes.Join(topic, now);
         return _commands.Take();
     }
@@ -142,7 +142,7 @@ internal sealed class GossipRouter
     {
         if (Find(name) is not { IsSubscribed: true } topic)
             return [];
-        TellAll(name, isOn: false);
+        BroadcastSubscription(name, isOn: false);
         _meshes.Leave(topic, now);
         _topics.Remove(name);
         return _commands.Take();
@@ -161,7 +161,7 @@ internal sealed class GossipRouter
 
         foreach (GossipId id in rpc.IDontWants)
         {
-            if (!peer.TryForgo(id, _beat + _options.IDontWantBeats))
+            if (!peer.TryMarkUnwanted(id, _heartbeat + _options.IDontWantBeats))
             {
                 _commands.Add(new GossipCommand.Refused(nameof(_options.IDontWantsMax)));
                 break;
@@ -194,15 +194,15 @@ internal sealed class GossipRouter
 
     /// <summary>Decides on a message that has just come.</summary>
     /// <param name="size">Bytes of its data.</param>
-    /// <param name="hasRoom">Whether it could be validated now.</param>
+    /// <param name="hasCapacity">Whether it could be validated now.</param>
     /// <param name="commands">For a large new message, the news to the mesh that we have it.</param>
-    public GossipArrival Arrive(
-        PeerId from, string topic, GossipId id, int size, bool hasRoom, TimeSpan now, out IReadOnlyList<GossipCommand> commands)
+    public GossipArrival OnMessage(
+        PeerId from, string topic, GossipId id, int size, bool hasCapacity, TimeSpan now, out IReadOnlyList<GossipCommand> commands)
     {
         commands = [];
         if (!Accepts(from, topic, now))
             return GossipArrival.Unwanted;
-        _announcer.Fulfil(id);
+        _announcer.Fulfill(id);
         RouterPeer peer = _peers[from];
         if (_seen.Find(id) is { } seen)
         {
@@ -212,7 +212,7 @@ internal sealed class GossipRouter
                 seen.Senders.Add(peer);
             return GossipArrival.Duplicate;
         }
-        if (!hasRoom)
+        if (!hasCapacity)
             return GossipArrival.NoRoom;
 
         _seen.Add(id, now).Senders.Add(peer);
@@ -229,7 +229,7 @@ internal sealed class GossipRouter
     }
 
     /// <summary>The validation of a message is over: it goes on to the mesh, or no further.</summary>
-    public IReadOnlyList<GossipCommand> Judge(GossipFrame message, GossipVerdict verdict, TimeSpan now)
+    public IReadOnlyList<GossipCommand> OnValidated(GossipFrame message, GossipVerdict verdict, TimeSpan now)
     {
         SeenMessage seen = _seen.Find(message.Id) ?? new SeenMessage();
         List<RouterPeer> senders = seen.Senders;
@@ -243,7 +243,7 @@ internal sealed class GossipRouter
         else if (verdict == GossipVerdict.Accept)
         {
             if (senders.Count > 0)
-                senders[0].CountFirst(now);
+                senders[0].CountFirstDelivery(now);
             _history.Add(message);
             if (Find(message.Topic) is { } topic)
                 Send(message, topic.Receivers(), senders);
@@ -295,7 +295,7 @@ internal sealed class GossipRouter
     }
 
     /// <summary>A peer sent what no honest one sends.</summary>
-    public IReadOnlyList<GossipCommand> Charge(PeerId id, GossipFault fault, TimeSpan now)
+    public IReadOnlyList<GossipCommand> Penalize(PeerId id, GossipFault fault, TimeSpan now)
     {
         if (_peers.TryGetValue(id, out RouterPeer? peer))
             peer.CountInvalid(now);
@@ -304,28 +304,28 @@ internal sealed class GossipRouter
     }
 
     /// <summary>One heartbeat: repairs meshes, announces messages, forgets what is old.</summary>
-    public IReadOnlyList<GossipCommand> Beat(TimeSpan now)
+    public IReadOnlyList<GossipCommand> Heartbeat(TimeSpan now)
     {
-        _beat++;
+        _heartbeat++;
         foreach (RouterPeer peer in _peers.Values)
         {
-            peer.Beat(_beat, now);
-            if (!peer.IsConnected && (now - peer.GoneAt > _options.GoneTime || !peer.IsNotable(now)))
+            peer.Heartbeat(_heartbeat, now);
+            if (!peer.IsConnected && (now - peer.DisconnectedAt > _options.GoneTime || !peer.HasStateToRetain(now)))
                 _peers.Remove(peer.Id);
         }
-        _announcer.ChargeBroken(now);
+        _announcer.PenalizeBrokenPromises(now);
         Dictionary<string, List<GossipId>> recent = _history.Recent();
         foreach (RouterTopic topic in _topics.Values)
         {
             if (topic.IsSubscribed)
-                _meshes.Maintain(topic, isOpportune: _beat % _options.OpportunityBeats == 0, now);
+                _meshes.Maintain(topic, isOpportunistic: _heartbeat % _options.OpportunityBeats == 0, now);
             else if (now - topic.PublishedAt > _options.FanoutTime)
                 _topics.Remove(topic.Name);
             if (recent.TryGetValue(topic.Name, out List<GossipId>? ids))
                 _announcer.Announce(topic, ids, now);
         }
-        _history.Beat();
-        _seen.Forget(now);
+        _history.Heartbeat();
+        _seen.RemoveExpired(now);
         return _commands.Take();
     }
 
@@ -357,13 +357,13 @@ internal sealed class GossipRouter
         }
     }
 
-    private void Greet(RouterPeer peer)
+    private void SendSubscriptions(RouterPeer peer)
     {
         foreach (RouterTopic topic in _topics.Values.Where(static t => t.IsSubscribed))
             _commands.Add(new GossipCommand.Subscription(peer.Id, topic.Name, IsOn: true));
     }
 
-    private void TellAll(string topic, bool isOn)
+    private void BroadcastSubscription(string topic, bool isOn)
     {
         foreach (RouterPeer peer in _peers.Values.Where(static p => p.IsConnected))
             _commands.Add(new GossipCommand.Subscription(peer.Id, topic, isOn));

@@ -53,7 +53,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         foreach (string protocol in GossipProtocols.All)
             _swarm.Handle(protocol, _receiver.ServeAsync);
         _heartbeat = _time.CreateTimer(
-            static self => ((Gossipsub)self!).Beat(), this, _options.HeartbeatInterval, _options.HeartbeatInterval);
+            static self => ((Gossipsub)self!).OnHeartbeat(), this, _options.HeartbeatInterval, _options.HeartbeatInterval);
         LimitMetrics.Register(this);
     }
 
@@ -62,10 +62,10 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     public void Subscribe(string topic)
     {
         CheckTopic(topic);
-        _core.Do((router, now) => router.Subscribe(topic, now));
+        _core.Apply((router, now) => router.Subscribe(topic, now));
     }
 
-    public void Unsubscribe(string topic) => _core.Do((router, now) => router.Unsubscribe(topic, now));
+    public void Unsubscribe(string topic) => _core.Apply((router, now) => router.Unsubscribe(topic, now));
 
     /// <summary>Sends a message of our own to the mesh or, without a subscription, to some subscribers.</summary>
     /// <param name="data">Copied before this returns.</param>
@@ -80,7 +80,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         if (frame.Bytes.Length > _options.GossipSizeMax)
             throw new ArgumentException($"{data.Length} bytes are more than {nameof(_options.GossipSizeMax)}.", nameof(data));
         bool isNew = false;
-        _core.Do((router, now) =>
+        _core.Apply((router, now) =>
         {
             isNew = router.Publish(frame, now, out IReadOnlyList<GossipCommand> commands);
             return commands;
@@ -89,7 +89,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     }
 
     /// <summary>Who takes part in a topic, as far as we know. Empty where it is none of ours.</summary>
-    public TopicStatus StatusOf(string topic) => _core.Ask((router, _) => router.Find(topic) is { } known
+    public TopicStatus StatusOf(string topic) => _core.Query((router, _) => router.Find(topic) is { } known
         ? new TopicStatus([.. known.Subscribers.Select(static p => p.Id)], [.. known.Mesh.Select(static p => p.Id)])
         : new TopicStatus([], []));
 
@@ -99,13 +99,13 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     }
 
     /// <summary>The peer leaves all meshes with its last connection.</summary>
-    public void Disconnected(ConnectionInfo connection, string reason) => _core.Forget(connection.Peer);
+    public void Disconnected(ConnectionInfo connection, string reason) => _core.RemoveLink(connection.Peer);
 
     /// <summary>A peer that speaks gossipsub gets a stream.</summary>
     public void Identified(PeerId peer, IdentifyInfo info)
     {
         if (_heartbeat is not null && GossipProtocols.BestOf(info.Protocols) is { } version)
-            _core.Meet(peer, version);
+            _core.GetOrAddLink(peer, version);
     }
 
     /// <summary>Ends all streams and waits for running validations.</summary>
@@ -121,11 +121,11 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     IEnumerable<LimitUse> ILimitSource.Measure() =>
         [new(nameof(_options.GossipPeersMax), _core.LinkCount, _options.GossipPeersMax), .. _receiver.Measure()];
 
-    private void Beat()
+    private void OnHeartbeat()
     {
         try
         {
-            _core.Beat();
+            _core.Heartbeat();
         }
 #pragma warning disable CA1031 // an exception of a timer would end the process; the next beat tries again
         catch (Exception e)

@@ -9,7 +9,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     private readonly Dictionary<string, TimeSpan> _backoffs = [];   // topics of ours only
     private DecayingCount _behaviour;
     private DecayingCount _invalid;
-    private DecayingCount _first;
+    private DecayingCount _firstDeliveries;
 
     public PeerId Id => id;
 
@@ -20,7 +20,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
 
     public bool IsConnected { get; set; }
 
-    public TimeSpan GoneAt { get; set; }
+    public TimeSpan DisconnectedAt { get; set; }
 
     /// <summary>What it subscribed to, up to <see cref="GossipsubOptions.SubscriptionsMax"/>.</summary>
     public HashSet<string> Topics { get; } = [];
@@ -29,7 +29,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     public int IHaves { get; set; }
 
     /// <summary>Ids asked for in this beat.</summary>
-    public int Asked { get; set; }
+    public int RequestedIds { get; set; }
 
     /// <summary>See <see cref="GossipScoring"/>.</summary>
     public double Score(TimeSpan now)
@@ -41,14 +41,14 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     }
 
     /// <summary>How many messages it was first with, the latest counting most.</summary>
-    public double First(TimeSpan now) => _first.At(now, options.Scoring.FirstDecay);
+    public double FirstDeliveries(TimeSpan now) => _firstDeliveries.At(now, options.Scoring.FirstDecay);
 
-    public void CountFirst(TimeSpan now) => _first.Add(1, now, options.Scoring.FirstDecay);
+    public void CountFirstDelivery(TimeSpan now) => _firstDeliveries.Add(1, now, options.Scoring.FirstDecay);
 
     public void CountInvalid(TimeSpan now) => _invalid.Add(1, now, options.Scoring.InvalidDecay);
 
     /// <summary>Charges bad behaviour; true once it is more than what is free.</summary>
-    public bool Charge(double amount, TimeSpan now)
+    public bool Penalize(double amount, TimeSpan now)
     {
         _behaviour.Add(amount, now, options.Scoring.BehaviourDecay);
         return _behaviour.At(now, options.Scoring.BehaviourDecay) > options.Scoring.BehaviourFree;
@@ -68,21 +68,21 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     public bool Wants(GossipId message) => !_unwanted.ContainsKey(message);
 
     /// <summary>Remembers that it does not want a message; false when there is no more room.</summary>
-    public bool TryForgo(GossipId message, long untilBeat)
+    public bool TryMarkUnwanted(GossipId message, long untilHeartbeat)
     {
         if (_unwanted.Count >= options.IDontWantsMax && !_unwanted.ContainsKey(message))
             return false;
-        _unwanted[message] = untilBeat;
+        _unwanted[message] = untilHeartbeat;
         return true;
     }
 
     /// <summary>A new beat: counts start again, and what is over is forgotten.</summary>
-    public void Beat(long beat, TimeSpan now)
+    public void Heartbeat(long heartbeat, TimeSpan now)
     {
-        IHaves = Asked = 0;
+        IHaves = RequestedIds = 0;
         foreach ((GossipId message, long until) in _unwanted)
         {
-            if (until <= beat)
+            if (until <= heartbeat)
                 _unwanted.Remove(message);
         }
         foreach ((string topic, TimeSpan until) in _backoffs)
@@ -93,7 +93,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     }
 
     /// <summary>Whether there is anything to remember once it is gone.</summary>
-    public bool IsNotable(TimeSpan now) => _backoffs.Count > 0
+    public bool HasStateToRetain(TimeSpan now) => _backoffs.Count > 0
         || _behaviour.At(now, options.Scoring.BehaviourDecay) > 0
         || _invalid.At(now, options.Scoring.InvalidDecay) > 0;
 }

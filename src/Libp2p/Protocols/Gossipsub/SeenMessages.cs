@@ -31,7 +31,7 @@ internal sealed class SeenMessages(GossipsubOptions options)
         return seen;
     }
 
-    public void Forget(TimeSpan now)
+    public void RemoveExpired(TimeSpan now)
     {
         while (_ends.TryPeek(out (GossipId Id, TimeSpan Until) oldest) && oldest.Until <= now)
             _byId.Remove(_ends.Dequeue().Id);

@@ -112,7 +112,7 @@ public static class IdentifyMessage
     private static IdentifyVerdict Merge(
         ReadOnlySpan<byte> part, PeerId peer, ref IdentifyInfo info, ref List<string>? protocols, ref List<Multiaddr>? addresses)
     {
-        int room = IdentifyInfo.ProtocolsLengthMax - (protocols?.Sum(static p => p.Length) ?? 0);
+        int lengthLeft = IdentifyInfo.ProtocolsLengthMax - (protocols?.Sum(static p => p.Length) ?? 0);
         ProtobufReader reader = new(part);
         while (reader.Next())
         {
@@ -127,20 +127,20 @@ public static class IdentifyMessage
                         addresses.Add(address);
                     break;
                 case ProtocolField when (protocols ??= []).Count < IdentifyInfo.ProtocolsMax:
-                    if (reader.Bytes.Length is > 0 and <= IdentifyInfo.ProtocolLengthMax && reader.Bytes.Length <= room && Ascii.IsValid(reader.Bytes))
+                    if (reader.Bytes.Length is > 0 and <= IdentifyInfo.ProtocolLengthMax && reader.Bytes.Length <= lengthLeft && Ascii.IsValid(reader.Bytes))
                     {
                         protocols.Add(Encoding.ASCII.GetString(reader.Bytes));
-                        room -= reader.Bytes.Length;
+                        lengthLeft -= reader.Bytes.Length;
                     }
                     break;
                 case ObservedAddressField when Multiaddr.TryRead(reader.Bytes, out Multiaddr? observed):
                     info = info with { ObservedAddress = observed };
                     break;
                 case ProtocolVersionField:
-                    info = info with { ProtocolVersion = PlainText.Of(reader.Bytes, IdentifyInfo.VersionLengthMax) };
+                    info = info with { ProtocolVersion = PlainText.ToPrintableAscii(reader.Bytes, IdentifyInfo.VersionLengthMax) };
                     break;
                 case AgentVersionField:
-                    info = info with { AgentVersion = PlainText.Of(reader.Bytes, IdentifyInfo.VersionLengthMax) };
+                    info = info with { AgentVersion = PlainText.ToPrintableAscii(reader.Bytes, IdentifyInfo.VersionLengthMax) };
                     break;
             }
         }

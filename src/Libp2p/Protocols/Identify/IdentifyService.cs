@@ -18,7 +18,7 @@ internal sealed class IdentifyService(
     /// <summary>Answers with all we are; who asks too often is reset.</summary>
     public async ValueTask ServeAsync(InboundStream request, CancellationToken cancellationToken)
     {
-        if (swarm.Find(request.Peer, request.Connection) is not { } connection || !connection.MayAsk())
+        if (swarm.Find(request.Peer, request.Connection) is not { } connection || !connection.MayRequestIdentify())
         {
             request.Stream.Reset();
             return;
@@ -49,7 +49,7 @@ internal sealed class IdentifyService(
     }
 
     /// <summary>Asks a new connection. What goes wrong is the peer's choice: nothing is known of it then.</summary>
-    public async Task AskAsync(Connection connection)
+    public async Task RequestAsync(Connection connection)
     {
         try
         {
@@ -80,7 +80,7 @@ internal sealed class IdentifyService(
         {
             int length = await ReadUpToAsync(stream, buffer.AsMemory(0, IdentifyMessage.SizeMax + 1), deadline);
             PeerId peer = connection.Info.Peer;
-            if (!connection.TryLearn(buffer.AsSpan(0, length), isPush, out IdentifyInfo info))
+            if (!connection.TryApplyIdentify(buffer.AsSpan(0, length), isPush, out IdentifyInfo info))
                 return;
             await events.PostAsync(observer => observer.Identified(peer, info));
         }

@@ -67,7 +67,7 @@ public static class Exchange
             }
             catch (ProtocolRefusedException e) when (e.Verdict == MultistreamVerdict.Refused)
             {
-                swarm.Forget(peer, open.Protocol);
+                swarm.MarkUnsupported(peer, open.Protocol);
                 throw;
             }
         }

@@ -131,7 +131,7 @@ public sealed class ExchangeStream(Swarm swarm, PeerId peer, string protocol, Ex
     {
         if (e is not ProtocolRefusedException { Verdict: MultistreamVerdict.Refused })
             return Exchange.OutcomeOf(e, cancellationToken);
-        swarm.Forget(peer, protocol);
+        swarm.MarkUnsupported(peer, protocol);
         return ExchangeOutcome.Unsupported;
     }
 }

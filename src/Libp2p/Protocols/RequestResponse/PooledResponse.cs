@@ -20,7 +20,7 @@ public sealed class PooledResponse : IMemoryOwner<byte>
 
     /// <summary>An answer that did not come over libp2p, to be filled through <see cref="IMemoryOwner{T}.Memory"/>.</summary>
     public static PooledResponse Rent(int length) =>
-        new(AnswerBuffers.Rent(length), length, isPooled: length <= AnswerBuffers.SizeMax);
+        new(ResponseBufferPool.Rent(length), length, isPooled: length <= ResponseBufferPool.SizeMax);
 
     public ReadOnlyMemory<byte> Memory => Writable;
 
@@ -36,6 +36,6 @@ public sealed class PooledResponse : IMemoryOwner<byte>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _buffer, null) is { } buffer && _isPooled)
-            AnswerBuffers.Return(buffer);
+            ResponseBufferPool.Return(buffer);
     }
 }

@@ -9,14 +9,14 @@ namespace OpSync.Libp2p.Protocols.RequestResponse;
 internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) : IDisposable
 {
     private const int PieceMin = 256;
-    private const int PieceMax = AnswerBuffers.SizeMax;
+    private const int PieceMax = ResponseBufferPool.SizeMax;
 
     /// <summary>Room grows by this part of what there is.</summary>
     private const int GrowthPart = 4;
 
     private readonly List<byte[]> _pieces = new(1);
     private readonly List<int> _sizes = new(1);   // what is used of each; the rented array may be longer
-    private int _room;        // of all pieces together
+    private int _capacity;        // of all pieces together
     private int _accounted;   // at least that
     private int _length;
     private int _free;        // of the last piece
@@ -39,8 +39,8 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
         Begin(limits.ReadTimeout);
         while (true)
         {
-            if (_free == 0 && _room < _accounted)
-                AddPiece(Math.Min(_accounted - _room, PieceMax));
+            if (_free == 0 && _capacity < _accounted)
+                AddPiece(Math.Min(_accounted - _capacity, PieceMax));
             bool isFull = _free == 0;
             Memory<byte> target = isFull ? _probe ??= new byte[1] : _pieces[^1].AsMemory(_sizes[^1] - _free, _free);
             int read = await stream.ReadAsync(target, deadline.Token);
@@ -71,18 +71,18 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
         Begin(limit);
         if (length <= accounted)
         {
-            byte[] whole = AnswerBuffers.Rent(length);
-            await stream.ReadExactlyAsync(whole.AsMemory(0, length), deadline.Token);
-            return new PooledResponse(whole, length, isPooled: length <= AnswerBuffers.SizeMax);
+            byte[] buffer = ResponseBufferPool.Rent(length);
+            await stream.ReadExactlyAsync(buffer.AsMemory(0, length), deadline.Token);
+            return new PooledResponse(buffer, length, isPooled: length <= ResponseBufferPool.SizeMax);
         }
         Dispose();
         _accounted = accounted;
         while (_length < length)
         {
-            if (_free == 0 && _room < _accounted)
-                AddPiece(Math.Min(_accounted - _room, PieceMax));
+            if (_free == 0 && _capacity < _accounted)
+                AddPiece(Math.Min(_accounted - _capacity, PieceMax));
             else if (_free == 0)
-                await GrowAsync(Math.Min(length - _room, PieceMax), deadline);
+                await GrowAsync(Math.Min(length - _capacity, PieceMax), deadline);
             int read = await stream.ReadAsync(_pieces[^1].AsMemory(_sizes[^1] - _free, _free), deadline.Token);
             if (read == 0)
                 throw new EndOfStreamException();
@@ -101,29 +101,29 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
             _pieces.Clear();
             return new PooledResponse(only, _length, isPooled: true);
         }
-        byte[] whole = GC.AllocateUninitializedArray<byte>(_length);
+        byte[] buffer = GC.AllocateUninitializedArray<byte>(_length);
         for (int i = 0, at = 0; at < _length; at += _sizes[i++])
-            _pieces[i].AsSpan(0, Math.Min(_sizes[i], _length - at)).CopyTo(whole.AsSpan(at));
+            _pieces[i].AsSpan(0, Math.Min(_sizes[i], _length - at)).CopyTo(buffer.AsSpan(at));
         Dispose();
-        return new PooledResponse(whole, whole.Length, isPooled: false);
+        return new PooledResponse(buffer, buffer.Length, isPooled: false);
     }
 
     public void Dispose()
     {
         foreach (byte[] piece in _pieces)
-            AnswerBuffers.Return(piece);
+            ResponseBufferPool.Return(piece);
         _pieces.Clear();
         _sizes.Clear();
-        _room = _free = _length = 0;
+        _capacity = _free = _length = 0;
     }
 
     private void Begin(TimeSpan limit) => (_started, _limit, _waitedBefore) = (time.GetTimestamp(), limit, BudgetWait);
 
     private void AddPiece(int size)
     {
-        _pieces.Add(AnswerBuffers.Rent(size));
+        _pieces.Add(ResponseBufferPool.Rent(size));
         _sizes.Add(size);
-        _room += size;
+        _capacity += size;
         _free = size;
     }
 

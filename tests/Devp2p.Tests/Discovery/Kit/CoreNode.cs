@@ -4,6 +4,8 @@ using OpSync.Devp2p.Discovery;
 using OpSync.Devp2p.Discovery.Sessions;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Devp2p.Records;
+using OpSync.PeerKit;
+using OpSync.PeerKit.Discovery;
 
 namespace OpSync.Devp2p.Tests.Discovery.Kit;
 

@@ -3,6 +3,7 @@ using OpSync.Codec.Secp256k1;
 using OpSync.Devp2p.Discovery.Sessions;
 using OpSync.Devp2p.Discovery.Table;
 using OpSync.Devp2p.Discovery.Wire;
+using OpSync.PeerKit;
 using OpSync.TestKit;
 using Xunit;
 
@@ -52,7 +53,7 @@ public class LookupTests
         NodeContact? node = lookup.TakeNext(static _ => true);
         Assert.NotNull(node);
         Assert.Equal(Nodes[0], node);
-        lookup.End(node.Key.Id, isAnswered: false);
+        lookup.End(node.Key.Id, hasResponse: false);
         Assert.True(lookup.IsDone);
     }
 
@@ -65,7 +66,7 @@ public class LookupTests
         for (; lookup.TakeNext(static _ => true) is { } node; asked++)
         {
             lookup.Add(next.Dequeue());
-            lookup.End(node.Key.Id, isAnswered: true);
+            lookup.End(node.Key.Id, hasResponse: true);
         }
 
         Assert.Equal((64, true), (asked, lookup.IsDone));

@@ -5,6 +5,7 @@ using OpSync.Devp2p.Discovery.Sessions;
 using OpSync.Devp2p.Discovery.Table;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Devp2p.Records;
+using OpSync.PeerKit;
 using Xunit;
 
 namespace OpSync.Devp2p.Tests.Discovery.Table;
@@ -27,11 +28,11 @@ public class NodeTableTests
         // Half of the nodes never answer. The waiting ones take their places, as long as there are any.
         for (int i = 0; table.FindDue(default) is { } due; i++)
         {
-            if (i % 2 == 0) table.Prove(due.Contact.SessionKey, isChecked: true, default);
+            if (i % 2 == 0) table.MarkVerified(due.Contact.SessionKey, isChecked: true, default);
             else table.Fail(due.Contact.SessionKey, default);
         }
 
-        Assert.Equal(table.Count, table.Proven.Count());
+        Assert.Equal(table.Count, table.Verified.Count());
         Assert.InRange(table.Count, NodeTable.BucketSize, byDistance.Sum());
     }
 
@@ -60,10 +61,10 @@ public class NodeTableTests
         Assert.Empty(table.At(distance, AddressReach.Loopback));
 
         // An answer from elsewhere proves nothing.
-        table.Prove(new SessionKey(record.Id, Address(Record(1, "10.0.0.2"))), isChecked: true, default);
+        table.MarkVerified(new SessionKey(record.Id, Address(Record(1, "10.0.0.2"))), isChecked: true, default);
         Assert.Empty(table.At(distance, AddressReach.Loopback));
 
-        table.Prove(new SessionKey(record.Id, Address(record)), isChecked: true, default);
+        table.MarkVerified(new SessionKey(record.Id, Address(record)), isChecked: true, default);
         Assert.Equal([record], table.At(distance, AddressReach.Private));
         Assert.Empty(table.At(distance, AddressReach.Public));
         Assert.Empty(table.At(distance - 1, AddressReach.Private));
@@ -76,7 +77,7 @@ public class NodeTableTests
         NodeRecord record = Record(1, "10.0.0.1");
         SessionKey node = new(record.Id, Address(record));
         table.Add(record, node.Address, default);
-        table.Prove(node, isChecked: true, default);
+        table.MarkVerified(node, isChecked: true, default);
         Assert.Null(table.FindDue(Recheck - TimeSpan.FromTicks(1)));
         Assert.NotNull(table.FindDue(Recheck));
 
@@ -92,12 +93,12 @@ public class NodeTableTests
         NodeTable table = new(Self, Recheck);
         NodeRecord first = Record(1, "10.0.0.1", seq: 1), moved = Record(1, "10.0.0.2", seq: 2);
         table.Add(first, Address(first), default);
-        table.Prove(new SessionKey(first.Id, Address(first)), isChecked: true, default);
+        table.MarkVerified(new SessionKey(first.Id, Address(first)), isChecked: true, default);
         table.Add(moved, Address(moved), default);
         table.Add(first, Address(first), default);
 
         TableNode node = table.Find(first.Id)!;
-        Assert.Equal((moved, Address(moved), false, 1), (node.Record, node.Address, node.IsProven, table.Count));
+        Assert.Equal((moved, Address(moved), false, 1), (node.Record, node.Address, node.IsVerified, table.Count));
     }
 
     [Fact]

@@ -4,7 +4,8 @@ using OpSync.Devp2p.Crypto;
 using OpSync.Devp2p.Discovery.Sessions;
 using OpSync.Devp2p.Discovery.Wire;
 using OpSync.Devp2p.Records;
-using OpSync.Devp2p.Tests.Discovery.Kit;
+using OpSync.PeerKit;
+using OpSync.PeerKit.Discovery;
 using OpSync.TestKit;
 using Xunit;
 
@@ -77,24 +78,24 @@ public class PacketTests
         Packet packet = Read(hex);
 
         Assert.Equal(PacketFlag.Handshake, packet.Flag);
-        Assert.True(Proof.TryRead(packet.AuthData, KeyA.PublicKey, challenge, B, out NodePublicKey? read));
+        Assert.True(IdentityProof.TryRead(packet.AuthData, KeyA.PublicKey, challenge, B, out NodePublicKey? read));
         Assert.Equal(ephemeral.PublicKey, read);
         SessionKeys.Derive(KeyB, read, A, B, challenge, keys);
         Assert.Equal(readKey, Convert.ToHexStringLower(keys.AsSpan(0, 16)));
         Assert.Equal((1ul, new RequestId(1, 4)), ReadPing(packet, keys[..16]));
 
-        ReadOnlySpan<byte> record = packet.AuthData[Proof.AuthSize..];
+        ReadOnlySpan<byte> record = packet.AuthData[IdentityProof.AuthSize..];
         Assert.Equal(knownSeq == 0, NodeRecord.TryRead(record, out NodeRecord? sender) && sender.Id == A);
-        byte[] authData = new byte[Proof.AuthSize + record.Length];
-        Proof.Write(authData, KeyA, ephemeral.PublicKey, challenge, B);
-        record.CopyTo(authData.AsSpan(Proof.AuthSize));
+        byte[] authData = new byte[IdentityProof.AuthSize + record.Length];
+        IdentityProof.Write(authData, KeyA, ephemeral.PublicKey, challenge, B);
+        record.CopyTo(authData.AsSpan(IdentityProof.AuthSize));
         SessionKeys.Derive(ephemeral, KeyB.PublicKey, A, B, challenge, keys);
         Assert.Equal(hex, Write(PacketFlag.Handshake, authData, keys[..16], 1));
 
         // Made for another challenge, by another node or for another one.
-        Assert.False(Proof.TryRead(packet.AuthData, KeyA.PublicKey, challenge[..^1], B, out _));
-        Assert.False(Proof.TryRead(packet.AuthData, KeyB.PublicKey, challenge, B, out _));
-        Assert.False(Proof.TryRead(packet.AuthData, KeyA.PublicKey, challenge, A, out _));
+        Assert.False(IdentityProof.TryRead(packet.AuthData, KeyA.PublicKey, challenge[..^1], B, out _));
+        Assert.False(IdentityProof.TryRead(packet.AuthData, KeyB.PublicKey, challenge, B, out _));
+        Assert.False(IdentityProof.TryRead(packet.AuthData, KeyA.PublicKey, challenge, A, out _));
     }
 
     [Fact]
@@ -102,7 +103,7 @@ public class PacketTests
     {
         const string secret = "fb757dc581730490a1d7a00deea65e9b1936924caaea8f44d476014856b68736";
         byte[] challenge = Convert.FromHexString(ChallengeHead + "0000000000000000");
-        byte[] keys = new byte[32], authData = new byte[Proof.AuthSize];
+        byte[] keys = new byte[32], authData = new byte[IdentityProof.AuthSize];
         using NodeKey key = Keys.Read(secret);
         Assert.True(NodePublicKey.TryRead(
             Convert.FromHexString(
@@ -114,7 +115,7 @@ public class PacketTests
         Assert.True(NodePublicKey.TryRead(
             Convert.FromHexString(
                 "039961e4c2356d61bedb83052c115d311acb3a96f5777296dcf297351130266231"), out NodePublicKey? ephemeral));
-        Proof.Write(authData, key, ephemeral, challenge, B);
+        IdentityProof.Write(authData, key, ephemeral, challenge, B);
         Assert.Equal(
             "94852a1e2318c4e5e9d422c98eaf19d1d90d876b29cd06ca7cb7546d0fff7b484fe86c09a064fe72bdbef73ba8e9c34df0cd2b53e9d6"
             + "5528c2c7f336d5dfc6e6",

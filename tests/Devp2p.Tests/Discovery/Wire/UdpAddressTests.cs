@@ -49,13 +49,13 @@ public class UdpAddressTests
     [Fact]
     public void Host_and_site_are_what_one_owner_has()
     {
-        Assert.Equal(Read("198.51.100.7", 1).Site, Read("198.51.100.200", 2).Site);
+        Assert.Equal(Read("198.51.100.7", 1).Subnet, Read("198.51.100.200", 2).Subnet);
         Assert.NotEqual(Read("198.51.100.7", 1).Host, Read("198.51.100.200", 1).Host);
-        Assert.NotEqual(Read("198.51.100.7", 1).Site, Read("198.51.101.7", 1).Site);
+        Assert.NotEqual(Read("198.51.100.7", 1).Subnet, Read("198.51.101.7", 1).Subnet);
         Assert.Equal(Read("2001:db8:1:2::1", 1).Host, Read("2001:db8:1:2:ffff::1", 1).Host);
         Assert.NotEqual(Read("2001:db8:1:2::1", 1).Host, Read("2001:db8:1:3::1", 1).Host);
-        Assert.Equal(Read("2001:db8:1:2::1", 1).Site, Read("2001:db8:1:3::1", 1).Site);
-        Assert.NotEqual(Read("2001:db8:1:2::1", 1).Site, Read("2001:db8:2:2::1", 1).Site);
+        Assert.Equal(Read("2001:db8:1:2::1", 1).Subnet, Read("2001:db8:1:3::1", 1).Subnet);
+        Assert.NotEqual(Read("2001:db8:1:2::1", 1).Subnet, Read("2001:db8:2:2::1", 1).Subnet);
     }
 
     private static UdpAddress Read(string address, int port) => UdpAddress.From(new IPEndPoint(IPAddress.Parse(address), port));

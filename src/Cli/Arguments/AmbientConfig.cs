@@ -1,0 +1,88 @@
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
+using OpSync.Storage;
+
+namespace OpSync.Cli.Arguments;
+
+/// <summary>What is set where a command runs: by the configuration file, and over it by the environment.</summary>
+internal static class AmbientConfig
+{
+    public const string DefaultFile = "opsync.json";
+
+    /// <summary>Names the configuration file where no flag does.</summary>
+    public const string ConfigVariable = "OPSYNC_CONFIG";
+
+    /// <summary>True if a service is set up here by a file.</summary>
+    public static bool HasFile => Variables.Get(ConfigVariable) is not null || Path.Exists(DefaultFile);
+
+    public static SettingValues Read(string? file = null)
+    {
+        SettingValues values = new();
+        file ??= Variables.Get(ConfigVariable);
+        if (file is null && Path.Exists(DefaultFile))
+        {
+            // Nobody named it, so it says itself that it counts.
+            file = DefaultFile;
+            values.Note = $"Settings are taken from {Path.GetFullPath(file)}.";
+        }
+
+        if (file is not null) values.AddFile(file);
+        values.AddEnvironment(Environment.GetEnvironmentVariables());
+        return values;
+    }
+
+    /// <summary>Where the service that is set up here keeps its blocks: a directory, unless there is a database.</summary>
+    public static (string DataDir, string? Postgres) Stores()
+    {
+        SettingValues values = Read();
+        if (values.Note is { } note) Terminal.WriteError(note);
+        return values.HasUnreadFile ? throw new UsageException(string.Join('\n', values.FormatErrors())) : (values.DataDir, values.Text("postgres"));
+    }
+
+    /// <summary>Every directory of the service whose data directory this is: as it has noted them, and as they are configured
+    /// here if that is the same service.</summary>
+    public static DataPaths Paths(string dataDir)
+    {
+        DataPaths recorded = DataPaths.Read(dataDir);
+        SettingValues values = Read();
+        return values.HasUnreadFile || values.Has("postgres") || !IsSame(values.DataDir, recorded.Root)
+            ? recorded
+            : new DataPaths(
+                dataDir, [.. recorded.ExternalChains, .. Configured(values, recorded)], values.Text("p2p.key") ?? recorded.KeyFile,
+                values.ConfigFile ?? recorded.ConfigFile);
+    }
+
+    /// <summary>True if the service with this data directory keeps its blocks in a database.</summary>
+    public static bool HasDatabase(string dataDir)
+    {
+        SettingValues values = Read();
+        return values.Has("postgres") && IsSame(values.DataDir, dataDir);
+    }
+
+    /// <summary>The file with the identity of the service that is set up here; for a cluster, the directory with all.</summary>
+    public static string Identity()
+    {
+        SettingValues values = Read();
+        return Path.GetFullPath(
+            values.Text("p2p.keyDir") ?? values.Text("p2p.key") ?? Path.Combine(values.DataDir, IdentityFile.DefaultName));
+    }
+
+    private static bool IsSame(string one, string other) =>
+        Path.TrimEndingDirectorySeparator(Path.GetFullPath(one)) == Path.TrimEndingDirectorySeparator(Path.GetFullPath(other));
+
+    /// <summary>The chains that have a directory of their own, and those that came back from one.</summary>
+    private static IEnumerable<KeyValuePair<ulong, string>> Configured(SettingValues values, DataPaths recorded)
+    {
+        foreach (string at in values.Entries("chains").Select(static i => $"chains[{i}]"))
+        {
+            string? own = values.Text($"{at}.dataDir");
+            if (own is null && recorded.ExternalChains.Count == 0) continue;
+            ulong id = (own is null ? null : DataDirectory.Identify(own)?.ChainId)
+                ?? ValueParser.Chain(values.Text($"{at}.network"), values.Text($"{at}.rollup")).ChainId;
+            string directory = own ?? ChainDirectory.Of(recorded.Root, id);
+            if (own is not null || DataDirectory.HasBlocks(directory)) yield return KeyValuePair.Create(id, directory);
+        }
+    }
+}

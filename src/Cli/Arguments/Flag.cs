@@ -1,0 +1,11 @@
+using System.CommandLine;
+
+namespace OpSync.Cli.Arguments;
+
+/// <summary>Options that take a value.</summary>
+internal static class Flag
+{
+    /// <param name="value">Stands for the value in the help.</param>
+    public static Option<T> Of<T>(string name, string value, string description, params string[] aliases) =>
+        new(name, aliases) { Description = description, HelpName = value };
+}

@@ -1,0 +1,92 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Arguments;
+
+/// <summary>The flags of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>, made of the table of settings.</summary>
+internal sealed class UpOptions
+{
+    private readonly Option<string?> _config = new("--config") { Description = "Configuration file; without it opsync.json of this directory, if there is one", HelpName = "FILE" };
+    private readonly Option<string[]> _set = new("--set") { Description = "Any setting by its path, for instance --set chains[1].network=op-sepolia", HelpName = "PATH=VALUE" };
+    private readonly List<(string Path, Option Option)> _flags = [];
+    private readonly SyncModeOptions _mode = new();
+    private readonly (string Path, Option Option)[] _firstChain =
+    [
+        ("chains[0].network", CommonOptions.Network()),
+        ("chains[0].rollup", CommonOptions.Rollup()),
+        ("chains[0].peers", CommonOptions.Peers("Peer of the first chain")),
+        ("chains[0].endpoints", Flag.Of<string[]>("--endpoint", "URL",
+            "Execution client or provider to ask for blocks of the first chain; may be given several times")),
+        ("chains[0].signer", Flag.Of<string?>("--signer", "ADDRESS", "Address that signs the new blocks of the first chain")),
+        ("chains[0].l1", Flag.Of<string?>("--l1", "URL", "L1 endpoint that names the signer of the first chain")),
+        ("chains[0].source", Flag.Of<string[]>(
+            "--source", "URL", "Trusted op-node or execution client of the first chain; may be given several times")),
+        ("chains[0].keep", Flag.Of<string?>("--keep", "AMOUNT",
+            "How much of the first chain is kept: blocks (100000), days (30d) or a size (50GB); the oldest goes")),
+        ("chains[0].anchors", new Option<string[]>("--anchor") { Description = "Trusted block of the first chain; may be given several times", HelpName = "NUMBER:HASH" }),
+        ("nodes[0].engine", Flag.Of<string?>("--engine", "URL",
+            "Engine API of an execution client to keep at the tip; more of them go into the configuration", "--l2")),
+        ("nodes[0].jwtSecret", Flag.Of<string?>(
+            "--engine-jwt", "FILE", "File with the secret of that Engine API", "--l2.jwt-secret")),
+    ];
+
+    public UpOptions()
+    {
+        foreach (Setting setting in SettingTable.All.Where(s => !s.IsIndexed))
+        {
+            string description = setting.Default.Length == 0 ? setting.Description : $"{setting.Description} [{setting.Default}]";
+            _flags.Add((setting.Path, setting.Kind switch
+            {
+                SettingKind.List => new Option<string[]>(setting.Flag) { Description = description, HelpName = "TEXT" },
+                SettingKind.Switch => new Option<bool?>(setting.Flag) { Description = description },
+                _ => new Option<string?>(setting.Flag) { Description = description, HelpName = setting.Kind is SettingKind.Whole or SettingKind.Decimal ? "N" : setting.Kind == SettingKind.Path ? "FILE" : "TEXT" },
+            }));
+        }
+    }
+
+    public void AddTo(Command command)
+    {
+        command.Options.Add(_config);
+        foreach ((_, Option option) in _firstChain) command.Options.Add(option);
+        _mode.AddTo(command);
+        foreach ((_, Option option) in _flags) command.Options.Add(option);
+        command.Options.Add(_set);
+    }
+
+    /// <summary>File, environment and flags, the later over the earlier.</summary>
+    public SettingValues Read(ParseResult parsed)
+    {
+        SettingValues values = AmbientConfig.Read(parsed.GetValue(_config));
+        foreach ((string path, Option option) in _flags.Concat(_firstChain)) Add(values, parsed, path, option);
+        if (_mode.Mode(parsed) is { } mode) values.AddText("nodes[0].syncMode", mode, "--sync-mode");
+        if (_mode.Skips(parsed) is { } skips)
+            values.AddText("nodes[0].skipSyncStartCheck", skips ? "true" : "false", "--skip-sync-start-check");
+        foreach (string text in parsed.GetValue(_set) ?? [])
+        {
+            int sign = text.IndexOf('=', StringComparison.Ordinal);
+            if (sign > 0) values.AddText(text[..sign], text[(sign + 1)..], "--set");
+            else throw new UsageException($"--set '{text}' is not PATH=VALUE.");
+        }
+
+        return values;
+    }
+
+    private static void Add(SettingValues values, ParseResult parsed, string path, Option option)
+    {
+        if (parsed.GetResult(option) is not OptionResult { Implicit: false } given) return;
+        switch (option)
+        {
+            case Option<string[]> list:
+                values.AddList(path, parsed.GetValue(list) ?? [], option.Name);
+                break;
+            case Option<bool?> flag:
+                values.AddText(path, given.Tokens.Count == 0 || parsed.GetValue(flag) == true ? "true" : "false", option.Name);
+                break;
+            default:
+                values.AddText(path, parsed.GetValue((Option<string?>)option) ?? "", option.Name);
+                break;
+        }
+    }
+}

@@ -1,0 +1,261 @@
+using System.CommandLine;
+using System.Formats.Tar;
+using System.Globalization;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using OpSync.Hosting.Stores;
+using OpSync.Storage;
+
+namespace OpSync.Cli.Backup;
+
+/// <summary><c>opsync backup</c> and <c>restore</c>: the data directory of a service, copied while it runs.</summary>
+internal static class BackupCommands
+{
+    private const string Pipe = "-";
+
+    public static Command Backup()
+    {
+        Argument<string> target = new("DIR")
+        {
+            Description = "New directory for the copy, or - to write it as a tar file to the standard output",
+        };
+        Option<string?> dataDir = CommonOptions.ServiceDir();
+        Option<bool> withoutSecrets = new("--without-secrets")
+        {
+            Description = "Leave out the identity, and files with keys that the configuration names",
+        };
+        Command command = new(
+            "backup", "Copy all data of a service and its configuration, also while it runs. The copy holds its keys, and "
+                + "nothing that lies in PostgreSQL: pg_dump copies that.")
+        {
+            target, dataDir, withoutSecrets,
+        };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            string to = parsed.GetValue(target)!, from = FindSource(parsed.GetValue(dataDir));
+            if (to == Pipe && !Console.IsOutputRedirected)
+                throw new UsageException("This would fill the window. Write to a file, or into a pipe: opsync backup - >FILE");
+            DataPaths paths = AmbientConfig.Paths(from);
+            bool hasSecrets = !parsed.GetValue(withoutSecrets);
+            BackupConfig config = BackupConfig.Read(paths, hasSecrets);
+            using StagingDirectory copy = to == Pipe
+                ? StagingDirectory.In([from, Path.GetTempPath()], paths.All.Sum(DatabaseBytes)) : StagingDirectory.For(to);
+            string databases = NewIn(copy.Location, ".databases");
+            using (DirectorySnapshot snapshot = DirectorySnapshot.Take(paths, databases))
+            {
+                using Progress progress = new(snapshot.Files.Sum(static f => f.Length));
+                if (to == Pipe)
+                {
+                    await using TarWriter tar = new(NewFile.OpenStdout(), TarEntryFormat.Pax, leaveOpen: true);
+                    await CopyAsync(snapshot, config, progress, (name, content) => AddAsync(
+                        tar, name, content, cancellationToken));
+                }
+                else
+                {
+                    await CopyAsync(snapshot, config, progress, (name, content) => WriteAsync(
+                        Path.Combine(copy.Location, name), content, cancellationToken));
+                    Directory.Delete(databases, recursive: true);
+                    copy.Finish();
+                }
+
+                foreach ((ulong chain, string directory) in paths.ExternalChains)
+                    Terminal.WriteError($"Chain {chain} came from {directory}.");
+                if (config.Missing is { } missing) Terminal.WriteError(missing);
+                if (!hasSecrets)
+                    Terminal.WriteError("Not copied: the identity. A new one opens no secret of nodes that were added by command.");
+                else if (paths.KeyFile is { } key)
+                {
+                    Terminal.WriteError(File.Exists(key)
+                        ? $"The identity came from {key}." : $"Not copied: the identity. {key} is missing.");
+                }
+
+                if (AmbientConfig.HasDatabase(from)) Terminal.WriteError("Not copied: what lies in PostgreSQL. Use pg_dump for that.");
+                Terminal.WriteError(
+                    $"{progress.Done} copied. 'opsync restore {to}' on another machine goes on with it; " +
+                    "stop the service here first.");
+            }
+
+            return ExitCode.Done;
+        });
+        return command;
+    }
+
+    public static Command Restore()
+    {
+        Argument<string> source = new("DIR")
+        {
+            Description = "Directory that 'opsync backup' made, or - to read its tar file from the standard input",
+        };
+        Option<string?> dataDir = CommonOptions.ServiceDir();
+        Command command = new("restore", "Put a backup where a service expects its data.") { source, dataDir };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            string from = parsed.GetValue(source)!, to = parsed.GetValue(dataDir) ?? AmbientConfig.Stores().DataDir;
+            if (from != Pipe && !IsData(from)) throw new UsageException($"'{from}' is no backup: it holds no data of OpSync.");
+            using RestoreTargets copy = new(AmbientConfig.Paths(to));
+            using Progress progress = new(from == Pipe ? 0 : Files(from).Sum(static f => new FileInfo(f).Length));
+            BackupChecksums sums = new();
+            if (from == Pipe) await ReadTarAsync(Console.OpenStandardInput(), copy.Root, ReadAsync, cancellationToken);
+            else
+            {
+                foreach (string file in Files(from))
+                {
+                    await using FileStream content = File.OpenRead(file);
+                    await ReadAsync(Path.GetRelativePath(from, file), content);
+                }
+            }
+
+            if (!IsData(copy.Root)) throw new IOException("What came is no backup: it holds no data of OpSync.");
+            bool isChecked = sums.Check(copy.Root);
+            copy.Finish();
+            Terminal.WriteError($"{progress.Done} restored to {Path.GetFullPath(to)}. {BackupConfig.HowToStart(to)}");
+            foreach (string chain in copy.Elsewhere) Terminal.WriteError($"{chain} has its chain, as it is configured here.");
+            if (copy.KeyNote is { } note) Terminal.WriteError(note);
+            if (!isChecked) Terminal.WriteError("This backup is without checksums, as of an older version: see 'opsync blocks verify'.");
+            return ExitCode.Done;
+
+            Task ReadAsync(string name, Stream content) => sums.ReadAsync(
+                name, content, progress.Add, c => WriteAsync(copy.PathOf(name), c, cancellationToken));
+        });
+        return command;
+    }
+
+    private static string FindSource(string? named)
+    {
+        (string directory, string? database) = named is null ? AmbientConfig.Stores() : (named, null);
+        if (database is not null)
+        {
+            throw new UsageException(
+                "The data lies in PostgreSQL: back that up with pg_dump. It has the blocks and all that the service knows, but "
+                + $"not its identity, which opens the stored secrets: copy {AmbientConfig.Identity()} too.");
+        }
+
+        return IsData(directory)
+            ? directory
+            : throw new UsageException($"'{directory}' holds no data of OpSync. Name its directory with --data-dir.");
+    }
+
+    private static bool IsData(string directory)
+    {
+        // To those who may not look into it, it would seem to be empty.
+        if (Directory.Exists(directory)) Directory.GetFileSystemEntries(directory);
+        if (StagingMarkers.IsPartlyRestored(directory))
+        {
+            throw new IOException(
+                $"'{directory}' has only a part of a backup: the command that wrote it was stopped while its files moved there. "
+                + $"Run that again, or move what '{Path.Combine(directory, StagingMarkers.Partial)}' still has up to the rest.");
+        }
+
+        return DataDirectory.HasBlocks(directory) || StateDirectory.Exists(directory);
+    }
+
+    private static long DatabaseBytes(string directory) => Files(directory).Where(static f => Path.GetExtension(f) == ".db")
+        .Sum(static f => new FileInfo(f).Length);
+
+    private static string NewIn(string directory, string name) =>
+        Directory.CreateDirectory(Path.Combine(directory, name)).FullName;
+
+    /// <summary>The files of a backup; not what a file system or an unfinished copy has there.</summary>
+    private static string[] Files(string directory) =>
+        [.. Directory.GetFiles(directory).Where(static f => Path.GetFileName(f) != StagingMarkers.Running),
+            .. Directory.GetDirectories(directory).Where(static d => !DirectorySnapshot.IsForeign(d)).SelectMany(Files)];
+
+    /// <summary>Writes each file of a backup, and at last their checksums.</summary>
+    private static async Task CopyAsync(
+        DirectorySnapshot snapshot, BackupConfig config, Progress progress, Func<string, Stream, Task> write)
+    {
+        BackupChecksums sums = new();
+        foreach ((string name, byte[] text) in config.Files)
+        {
+            using MemoryStream content = new(text);
+            await sums.ReadAsync(name, content, progress.Add, c => write(name, c));
+        }
+
+        foreach (SnapshotFile file in snapshot.Files)
+        {
+            if (!config.Includes(file.Name)) continue;
+            await using Stream content = file.Read();
+            await sums.ReadAsync(file.Name, content, progress.Add, c => write(file.Name, c));
+            file.Dispose();   // what the service has deleted meanwhile takes space as long as it is open here
+        }
+
+        using MemoryStream list = new(sums.Text);
+        await write(DirectorySnapshot.SumsFile, list);
+    }
+
+    private static Task AddAsync(TarWriter tar, string name, Stream content, CancellationToken cancellationToken) =>
+        tar.WriteEntryAsync(
+            new PaxTarEntry(TarEntryType.RegularFile, name)
+            {
+                DataStream = content,
+                Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            },
+            cancellationToken);
+
+    private static async Task ReadTarAsync(
+        Stream input, string directory, Func<string, Stream, Task> readAsync, CancellationToken cancellationToken)
+    {
+        CheckedTar checkedTar = new(input);
+        await using TarReader tar = new(checkedTar);
+        try
+        {
+            while (await tar.GetNextEntryAsync(copyData: false, cancellationToken) is { } entry)
+            {
+                // A backup has plain files below its root. Whatever leads elsewhere is none.
+                string path = Path.GetFullPath(Path.Combine(directory, entry.Name));
+                if (entry.EntryType != TarEntryType.RegularFile ||
+                    !path.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal))
+                {
+                    throw new IOException($"What came is no backup: it has '{Terminal.Clean(entry.Name)}'.");
+                }
+
+                await readAsync(Path.GetRelativePath(directory, path), entry.DataStream ?? Stream.Null);
+            }
+
+            if (!checkedTar.HasEnded) throw new EndOfStreamException("it ends in the middle.");
+        }
+        catch (Exception e) when (e is InvalidDataException or EndOfStreamException)
+        {
+            throw new IOException($"What came is no whole backup: {e.Message}", e);
+        }
+    }
+
+    private static async Task WriteAsync(string path, Stream content, CancellationToken cancellationToken)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        FileStreamOptions options = new()
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            Options = FileOptions.Asynchronous,
+        };
+
+        // Keys are for their owner alone, and the copy has them too.
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        await using FileStream file = new(path, options);
+        await content.CopyToAsync(file, 1 << 20, cancellationToken);
+        DiskSync.Flush(file);
+    }
+
+    /// <summary>How much is copied, in one live line.</summary>
+    private sealed class Progress(long all) : IDisposable
+    {
+        private readonly LiveLine _line = new();
+        private long _done;
+
+        public string Done => Text(_done);
+
+        public void Add(int bytes)
+        {
+            _done += bytes;
+            if (LiveLine.IsVisible) _line.Show(all > 0 ? $"{Text(_done)} of {Text(all)}" : Text(_done));
+        }
+
+        public void Dispose() => _line.Clear();
+
+        private static string Text(long bytes) => bytes < 1_000_000_000
+            ? string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e6:F1} MB")
+            : string.Create(CultureInfo.InvariantCulture, $"{bytes / 1e9:F1} GB");
+    }
+}

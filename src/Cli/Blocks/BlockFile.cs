@@ -1,0 +1,87 @@
+using System.IO.Compression;
+using OpSync.Codec.OpStack;
+using OpSync.Hosting;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary>Blocks as people have them: in a file or a pipe, plain or gzip, as <c>opsync export</c> and the streams of a service
+/// write them or as execution clients do.</summary>
+internal sealed class BlockFile : IDisposable
+{
+    public const string Stdin = "-";
+
+    private const int BufferSize = 1 << 20;
+
+    private readonly string _name;
+    private readonly Stream _bytes;
+    private readonly ChainSpec _chain;
+    private readonly PayloadResponseReader _payloads;
+    private GZipStream? _unpacked;
+
+    private BlockFile(string name, Stream bytes, ChainSpec chain) =>
+        (_name, _bytes, _chain, _payloads) = (name, bytes, chain, new PayloadResponseReader(chain));
+
+    /// <summary>Opens a file of this chain.</summary>
+    /// <param name="path">A file or a pipe, or <see cref="Stdin"/>.</param>
+    /// <param name="scratch">Directory where the bytes of a pipe are kept until it is disposed, to be read more than
+    /// once.</param>
+    public static async Task<BlockFile> OpenAsync(
+        string path, ChainSpec chain, string scratch, CancellationToken cancellationToken)
+    {
+        (string name, Stream source) = Open(path, "What came on stdin");
+        if (source.CanSeek) return new BlockFile(name, source, chain);
+
+        await using (source)
+        {
+            Directory.CreateDirectory(scratch);
+            FileStream kept = new(
+                Path.Combine(scratch, "import.partial"), FileMode.Create, FileAccess.ReadWrite, FileShare.None, BufferSize,
+                FileOptions.DeleteOnClose);
+            try
+            {
+                await source.CopyToAsync(kept, cancellationToken);
+                return new BlockFile(name, kept, chain);
+            }
+            catch
+            {
+                await kept.DisposeAsync();
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Opens what somebody names: a file, a pipe, or <see cref="Stdin"/>.</summary>
+    /// <param name="stdin">What stdin is called in errors.</param>
+    public static (string Name, Stream Content) Open(string path, string stdin)
+    {
+        if (path == Stdin) return (stdin, Console.OpenStandardInput());
+        if (Directory.Exists(path)) throw new UsageException($"'{path}' is a directory, not a file.");
+        if (!File.Exists(path)) throw new UsageException($"There is no file '{path}'.");
+        return ($"'{path}'", new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, BufferSize));
+    }
+
+    /// <summary>Reads from the first block on. A former reader is of no use then.</summary>
+    public BlockReader Read()
+    {
+        // The first byte tells what it is.
+        const int GZip = 0x1f;
+        bool isPacked = Begin(isPacked: false).ReadByte() == GZip;
+        return ClientBlockReader.CanRead(Begin(isPacked))
+            ? new ClientBlockReader(Begin(isPacked), _chain, _payloads)
+            : ArchiveReader.Open(Begin(isPacked), _name, _chain, _payloads);
+    }
+
+    public void Dispose()
+    {
+        _unpacked?.Dispose();
+        _bytes.Dispose();
+    }
+
+    private Stream Begin(bool isPacked)
+    {
+        _unpacked?.Dispose();
+        _unpacked = null;
+        _bytes.Position = 0;
+        return isPacked ? _unpacked = new GZipStream(_bytes, CompressionMode.Decompress, leaveOpen: true) : _bytes;
+    }
+}

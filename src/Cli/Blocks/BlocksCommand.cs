@@ -1,0 +1,117 @@
+using System.CommandLine;
+using System.Text.Json;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Hosting.Configuration;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary><c>opsync blocks</c>: looks at and trims what is stored.</summary>
+internal static class BlocksCommand
+{
+    public static readonly BlockRange AllHeights = new(0, long.MaxValue);
+
+    public static Command Create()
+    {
+        StoreOptions stores = new();
+        Command count = new("count", "Number of stored blocks.");
+        count.SetAction(async (parsed, ct) =>
+        {
+            await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
+            long blocks = await store.Blocks.CountAsync(ct);
+            Print(parsed.GetValue(stores.Json), new StoreJson { ChainId = store.Blocks.ChainId, Blocks = blocks }, blocks.ToString(System.Globalization.CultureInfo.InvariantCulture));
+            return ExitCode.Done;
+        });
+
+        Command runs = new("runs", "Runs of stored blocks, each without a gap.") { Aliases = { "islands" } };
+        async Task<int> ListAsync(ParseResult parsed, CancellationToken ct)
+        {
+            await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
+            IReadOnlyList<BlockRun> found = await store.Blocks.GetIslandsAsync(AllHeights, TrustRank.Caller, ct);
+            StoreJson result = new()
+            {
+                ChainId = store.Blocks.ChainId,
+                Islands = [.. found.Select(i => new StoreJson.Span(i.Range.First, i.Range.Last, i.LastHash.ToString()))],
+            };
+            if (found.Count == 0 && !parsed.GetValue(stores.Json)) Terminal.WriteError("No block is stored.");
+            else Print(parsed.GetValue(stores.Json), result, string.Join('\n', found.Select(
+                static i => $"{i.Range.First}..{i.Range.Last}  {i.Range.Count} blocks, top {i.LastHash}")));
+            return ExitCode.Done;
+        }
+
+        runs.SetAction(ListAsync);
+
+        Argument<ulong> number = new("N") { Description = "Height", CustomParser = CommonOptions.ReadHeight };
+        Option<string?> ssz = new("--ssz") { Description = "Write the block's SSZ bytes here", HelpName = "FILE" };
+        Command show = new("show", "One block.") { number, ssz };
+        show.SetAction(async (parsed, ct) =>
+        {
+            await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
+            ChainSpec chain = store.Chain;
+            ulong height = parsed.GetValue(number);
+            StoredBlock? block = await store.Blocks.GetAsync(height, TrustRank.Caller, ct);
+            if (block is null) throw new IOException($"Height {height} is not stored. 'opsync blocks runs' lists what is.");
+            PayloadResponseReader reader = new(chain);
+            PayloadFault fault = reader.Read(block.Wire.Span, height, out BlockInfo facts);
+            if (fault != PayloadFault.None) throw new IOException($"Height {height} does not decode: {fault}.");
+            if (parsed.GetValue(ssz) is { } file) await File.WriteAllBytesAsync(file, reader.Ssz.ToArray(), ct);
+            CanonicalEntry? entry = await store.Blocks.GetCanonicalAsync(height, ct);
+            StoredBlockJson result = new()
+            {
+                Number = height,
+                Hash = facts.Hash.ToString(),
+                ParentHash = facts.ParentHash.ToString(),
+                Timestamp = facts.Timestamp,
+                Fork = chain.ForkAt(facts.Timestamp).ToString(),
+                PayloadVersion = (int)facts.Version,
+                Transactions = facts.TransactionCount,
+                SszBytes = facts.SszLength,
+                WireBytes = block.Wire.Length,
+                Rank = (entry?.Rank ?? TrustRank.None).ToString(),
+                L1Origin = OriginOf(reader.Ssz, facts.Version, chain),
+            };
+            if (parsed.GetValue(stores.Json))
+                Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.StoredBlockJson));
+            else
+            {
+                Console.Out.WriteLine($"number       {result.Number}\nhash         {result.Hash}\nparent       {result.ParentHash}\ntimestamp    {result.Timestamp}");
+                Console.Out.WriteLine($"fork         {result.Fork} (payload V{result.PayloadVersion})\ntransactions {result.Transactions}\nSSZ bytes    {result.SszBytes}");
+                Console.Out.WriteLine($"wire bytes   {result.WireBytes}\ntrust        {result.Rank}\nL1 origin    {result.L1Origin ?? "none"}");
+            }
+
+            return ExitCode.Done;
+        });
+
+        Option<string?> anchor = CommonOptions.Anchor("A block that must be stored under this hash");
+        Command verify = new("verify", "Recompute every hash and check every link.") { anchor };
+        verify.SetAction(async (parsed, ct) =>
+        {
+            BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
+            await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
+            ChainSpec chain = store.Chain;
+            (long verified, string? problem) = await StoreChecks.VerifyAsync(store.Blocks, chain, trusted, ct);
+            Print(
+                parsed.GetValue(stores.Json), new StoreJson { ChainId = chain.ChainId, Verified = verified, Problem = problem },
+                problem is null ? $"{verified} blocks verified" : $"{verified} blocks verified, then: {problem}");
+            return problem is null ? ExitCode.Done : ExitCode.Failed;
+        });
+
+        Command command = new("blocks", "Look at stored blocks, and fill the gaps between them.")
+        {
+            runs, count, GapCommands.Missing(stores), GapCommands.Fill(stores), show, verify, PruneCommand.Create(stores),
+        };
+        stores.AddTo(command);
+        command.SetAction(ListAsync);
+        return command;
+    }
+
+    private static string? OriginOf(ReadOnlySpan<byte> ssz, PayloadVersion version, ChainSpec chain) =>
+        ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView view) == PayloadFault.None
+        && L2BlockRef.TryRead(view, chain, out L2BlockRef reference) ? reference.L1Origin?.ToString() : null;
+
+    public static void Print(bool json, StoreJson result, string text) =>
+        Console.Out.WriteLine(json ? JsonSerializer.Serialize(result, CliJson.Default.StoreJson) : text);
+}

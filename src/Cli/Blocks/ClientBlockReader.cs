@@ -1,0 +1,61 @@
+using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Rlp;
+using OpSync.Devp2p.Eth;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary>Reads a file that an execution client wrote: see <see cref="BlockRlp"/>.</summary>
+internal sealed class ClientBlockReader(Stream stream, ChainSpec chain, PayloadResponseReader payloads)
+    : BlockReader(stream, payloads)
+{
+    /// <summary>A list of more than 55 bytes begins with 0xf7 and the bytes that its length has.</summary>
+    private const int LongList = 0xf7, LengthSizeMax = 4;
+
+    private bool _hasBegun;
+
+    /// <summary>Whether a stream begins with a block.</summary>
+    public static bool CanRead(Stream stream)
+    {
+        try
+        {
+            return stream.ReadByte() is > LongList and <= LongList + LengthSizeMax;
+        }
+        catch (InvalidDataException)
+        {
+            return false;   // it cannot even be unpacked
+        }
+    }
+
+    protected override bool TryReadNext(out ReadOnlySpan<byte> response, out bool isPlain)
+    {
+        isPlain = true;
+        response = default;
+        if (!TryTake(1, out ReadOnlySpan<byte> first)) return false;
+        int lengthSize = first[0] - LongList;
+        if (lengthSize is < 1 or > LengthSizeMax) throw Broken("no block follows");
+        if (!TryTake(lengthSize, out ReadOnlySpan<byte> length)) return false;
+        uint size = 0;
+        foreach (byte part in length) size = (size << 8) | part;
+        if (size > PayloadByNumber.SizeMax) throw Broken("it is larger than a block can be");
+        if (!TryTake((int)size, out ReadOnlySpan<byte> items)) return false;
+
+        RlpReader rest = new(items);
+        if (!rest.TryReadList(out _)) throw Broken("it has no header");
+        byte[] header = items[..^rest.Rest.Length].ToArray();
+        if (!HeaderInfo.TryRead(header, out HeaderInfo facts)) throw Broken("its header cannot be read");
+        if (!_hasBegun) Next = facts.Number;
+        _hasBegun = true;
+        if (facts.Number != Next) throw Broken($"the file has height {facts.Number} in its place");
+        if (Next < chain.Genesis.Number) throw Broken($"the blocks of chain {chain.ChainId} begin at {chain.Genesis.Number}");
+        if (facts.HasUnknownForkFields)
+            throw Broken("it is of an upgrade that this OpSync does not know, and needs a newer version of it");
+        if (!new BodyMatcher([header]).TryJoin(0, BlockRlp.BodyOf(rest.Rest), out JoinedBlock block))
+            throw Broken("it is no block of the OP Stack");
+        byte[] plain = new byte[PayloadByNumber.ResponseHeaderSize + block.SszSize];
+        PayloadResponse.WritePlainHead(block.Version, plain);
+        block.WriteSsz(plain.AsSpan(PayloadByNumber.ResponseHeaderSize));
+        response = plain;
+        return true;
+    }
+}

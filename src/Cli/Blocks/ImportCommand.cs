@@ -1,0 +1,126 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Codec.Primitives;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Storing;
+using OpSync.Storage;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary><c>opsync import</c>: verifies a file of blocks and stores them.</summary>
+internal static class ImportCommand
+{
+    private const int GroupBlocks = 256;
+
+    public static Command Create()
+    {
+        Option<string> dataDir = CommonOptions.DataDir();
+        Option<string?> network = CommonOptions.Network();
+        Option<string?> rollup = CommonOptions.Rollup();
+        Option<string?> anchor = CommonOptions.Anchor("Trusted block of the file; without it the file must link to a stored trusted block");
+        Argument<string> file = new("FILE")
+        {
+            Description = "File that 'opsync export' wrote, or geth or op-reth; plain or gzip; - for stdin",
+        };
+        Command command = new("import", "Verify a file of blocks from the first to the last byte, then store its blocks.")
+        {
+            dataDir, network, rollup, anchor, file,
+        };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
+
+            // Twice through the file: the anchor is at its upper end, and nothing is stored that does not link to it.
+            ChainLocation site = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            using BlockFile blocks =
+                await BlockFile.OpenAsync(parsed.GetValue(file)!, site.Chain, site.Directory, cancellationToken);
+            BlockReader reader = blocks.Read();
+            StoredBlock top = Check(reader, trusted, cancellationToken);
+            await using DataDirectory store = site.OpenWriter();
+            TrustRank rank = await RankAsync(store.Blocks, top, trusted, cancellationToken);
+            ulong last = trusted?.Number ?? top.Number;
+            (long inserted, long conflicts) = await StoreAsync(blocks.Read(), store.Blocks, rank, last, cancellationToken);
+            await Console.Out.WriteLineAsync($"{inserted} new blocks stored up to height {last}, trust {rank}");
+            if (reader.IsTruncated) Terminal.WriteError($"The file breaks off: its last whole block is {top.Id}.");
+            if (conflicts == 0) return reader.IsTruncated && trusted is null ? ExitCode.Incomplete : ExitCode.Done;
+            Terminal.WriteError($"{conflicts} heights stay with another hash of equal or higher trust.");
+            return ExitCode.Failed;
+        });
+        return command;
+    }
+
+    /// <summary>Reads all of it.</summary>
+    /// <returns>The last block.</returns>
+    private static StoredBlock Check(BlockReader reader, BlockId? trusted, CancellationToken cancellationToken)
+    {
+        BlockId? atAnchor = null;
+        StoredBlock? top = null;
+        while (reader.Read() is { } block)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (block.Number == trusted?.Number) atAnchor = block.Id;
+            top = block;
+        }
+
+        if (top is null) throw new IOException("The file has no whole block.");
+        if (trusted is not { } anchor || atAnchor == anchor) return top;
+        if (atAnchor is { } other)
+        {
+            throw new IOException(
+                $"Anchor mismatch at height {anchor.Number}: the anchor is {anchor.Hash}, the file has {other.Hash}. "
+                + "Nothing was stored.");
+        }
+
+        throw new IOException(reader.IsTruncated
+            ? $"The file breaks off before the anchor's height {anchor.Number}: its last whole block is {top.Id}. "
+                + $"If you trust that one, --anchor {top.Id} takes what is there."
+            : $"The anchor's height {anchor.Number} is not in the file: its last block is {top.Id}.");
+    }
+
+    /// <summary>The rank under which the blocks may be stored. Trust goes from child to parent: a trusted block below the file
+    /// proves nothing of it.</summary>
+    private static async Task<TrustRank> RankAsync(
+        IBlockStore store, StoredBlock top, BlockId? trusted, CancellationToken cancellationToken)
+    {
+        if (trusted is not null) return TrustRank.Configured;
+        if (await store.GetCanonicalAsync(top.Number, cancellationToken) is { } same && same.Hash == top.Hash && same.Rank >= TrustRank.Signed) return same.Rank;
+        if (await store.GetAsync(top.Number + 1, TrustRank.Signed, cancellationToken) is { } child && child.ParentHash == top.Hash)
+        {
+            return (await store.GetCanonicalAsync(child.Number, cancellationToken))!.Value.Rank;
+        }
+
+        throw new IOException($"Neither height {top.Number} nor {top.Number + 1} is stored and names the file's last block {top.Hash}: give --anchor NUMBER:HASH.");
+    }
+
+    private static async Task<(long Inserted, long Conflicts)> StoreAsync(
+        BlockReader reader, IBlockStore store, TrustRank rank, ulong last, CancellationToken cancellationToken)
+    {
+        List<AppendItem> group = new(GroupBlocks);
+        long inserted = 0, conflicts = 0;
+        BlockId? first = null, top = null;
+        while (reader.Read() is { } block && block.Number <= last)
+        {
+            (first, top) = (first ?? block.Id, block.Id);
+            group.Add(new AppendItem(block, rank));
+            if (group.Count == GroupBlocks) await FlushAsync();
+        }
+
+        if (group.Count > 0) await FlushAsync();
+        if (conflicts > 0 && await ImportedBlocks.SettleAsync(store, new Anchor(top!.Value, rank), first!.Value.Number))
+            conflicts = 0;
+        return (inserted, conflicts);
+
+        async Task FlushAsync()
+        {
+            foreach (AppendResult result in await store.AppendAsync(group, cancellationToken))
+            {
+                if (result.Inserted) inserted++;
+                if (result.Conflict is not null) conflicts++;
+            }
+
+            group.Clear();
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using System.Runtime.CompilerServices;
+using OpSync.Codec.OpStack;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary>Reads a range of stored blocks page by page. A service may change its branch between two pages.</summary>
+internal static class LinkedBlocks
+{
+    private const int PageBlocks = 256;
+    private const long PageBytes = 16 << 20;
+
+    /// <exception cref="IOException">A height is not stored, or the chain has left the blocks that were read.</exception>
+    public static async IAsyncEnumerable<StoredBlock> ReadAsync(
+        ChainSpec chain, IBlockStore store, BlockRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        StoredBlock? below = null;
+        for (ulong next = range.First; next <= range.Last;)
+        {
+            IReadOnlyList<StoredBlock> page = await store.ReadAsync(
+                new BlockRange(next, range.Last), TrustRank.Signed, PageBlocks, PageBytes, cancellationToken);
+            if (page.Count == 0) throw new IOException(next == chain.Genesis.Number
+                ? $"The genesis block is not stored yet. A running service fetches it: "
+                    + $"'opsync sync --first {next} --last {next} --anchor {chain.Genesis} --gateway URL'."
+                : $"Height {next} is not stored. 'opsync blocks runs' lists what is.");
+            if (below is not null && page[0].ParentHash != below.Hash)
+            {
+                throw new IOException(
+                    $"The chain has left block {below.Id} while it was read. "
+                    + "Start this again, or end it at a block that is safe.");
+            }
+
+            foreach (StoredBlock block in page) yield return block;
+            below = page[^1];
+            next += (ulong)page.Count;
+        }
+    }
+}

@@ -1,0 +1,162 @@
+using System.CommandLine;
+using System.Globalization;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Contracts.Storing;
+using OpSync.Gateway.Json;
+using OpSync.Hosting;
+using OpSync.Storage;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary><c>opsync blocks prune</c>: says what goes, asks if somebody is there, and deletes it.</summary>
+internal static class PruneCommand
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private const string DiskFullMessage =
+        "Its disk is full, and a prune writes a little before it frees anything. Delete or move another file there first; "
+        + "some megabytes will do.";
+
+    /// <summary>Looks at the chain until it must show what is gone.</summary>
+    private const int PollsMax = 20;
+
+    public static Command Create(StoreOptions stores)
+    {
+        Option<ulong> below = CommonOptions.Height("--below", "Blocks below this height are deleted");
+        Option<bool> force = new("--force")
+        {
+            Description = "Delete without a question, and in a running service also what is still needed",
+        };
+        Option<bool> yes = new("--yes", "-y") { Description = "Delete without a question, but nothing that is still needed" };
+        Option<bool> dryRun = new("--dry-run") { Description = "Say what would go, and delete nothing" };
+        RemoteOptions remote = new();
+        Command command = new("prune", "Delete old blocks, here or in a running service.") { below, yes, force, dryRun };
+        remote.AddTo(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            ulong end = parsed.GetValue(below);
+            bool isDry = parsed.GetValue(dryRun), isForced = parsed.GetValue(force), json = parsed.GetValue(stores.Json);
+            bool isConfirmed = isForced || parsed.GetValue(yes);
+            if (remote.IsGiven(parsed, stores.Local))
+            {
+                using GatewayClient client = remote.Connect(parsed);
+                string chain = await stores.FindChainAsync(parsed, client, cancellationToken);
+                return await PruneRemoteAsync(client, chain, end, isDry, isConfirmed, isForced, json, cancellationToken);
+            }
+
+            await using StoredBlocks store = await OpenAsync(stores, parsed, !isDry, cancellationToken);
+            BlockRange[] stored = await ListAsync(store, cancellationToken);
+            Terminal.WriteError(Describe(stored, end));
+            if (isDry) return ExitCode.Done;
+            if (!isConfirmed && !await Prompt.IsConfirmedAsync("Delete them?", cancellationToken))
+                throw new IOException("Nothing was deleted.");
+            try
+            {
+                Print(json, store.Blocks.ChainId, await store.Blocks.PruneBelowAsync(end, cancellationToken));
+                return ExitCode.Done;
+            }
+            catch (StoreFullException)
+            {
+                ulong left = CountBelow(await ListAsync(store, cancellationToken), end);
+                return End(json, store.Blocks.ChainId, CountBelow(stored, end), left, DiskFullMessage);
+            }
+        });
+        return command;
+    }
+
+    private static async Task<StoredBlocks> OpenAsync(
+        StoreOptions stores, ParseResult parsed, bool isWriter, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await stores.OpenAsync(parsed, cancellationToken, isWriter);
+        }
+        catch (DataDirectoryException e) when (e.Reason == DataDirectoryReason.InUse)
+        {
+            throw ChainLocation.InUseError(e);
+        }
+        catch (StoreFullException e)
+        {
+            throw new IOException($"Nothing was deleted. {DiskFullMessage}", e);
+        }
+    }
+
+    private static async Task<BlockRange[]> ListAsync(StoredBlocks store, CancellationToken cancellationToken) =>
+        [.. (await store.Blocks.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken))
+            .Select(static i => i.Range)];
+
+    /// <summary>What goes below a height, and what stays.</summary>
+    public static string Describe(IReadOnlyList<BlockRange> stored, ulong below)
+    {
+        ulong all = CountBelow(stored, ulong.MaxValue), deletedCount = CountBelow(stored, below);
+        return deletedCount == 0
+            ? $"No block below {below} is stored; all {all} stay."
+            : $"{deletedCount} blocks go, from {stored[0].First} to {Math.Min(stored.Last(r => r.First < below).Last, below - 1)}; "
+                + $"{all - deletedCount} stay.";
+    }
+
+    /// <summary>Has a running service delete, and waits until it has. A script must be sure of itself there: others use these
+    /// blocks.</summary>
+    private static async Task<int> PruneRemoteAsync(
+        GatewayClient client, string chain, ulong below, bool isDry, bool isConfirmed, bool isForced, bool json,
+        CancellationToken cancellationToken)
+    {
+        string path = $"/v1/chains/{Uri.EscapeDataString(chain)}";
+        ChainDetailJson detail = await client.GetAsync<ChainDetailJson>(path, cancellationToken);
+        BlockRange[] stored = [.. detail.Islands.Select(static i => new BlockRange(i.First, i.Last))];
+        Terminal.WriteError(Describe(stored, below));
+        if (isDry) return ExitCode.Done;
+        if (!isConfirmed)
+        {
+            if (!Prompt.CanAsk)
+            {
+                throw new UsageException(
+                    "Nobody can be asked here: give --yes to delete them, or --force to delete also what is still needed.");
+            }
+
+            if (!await Prompt.IsConfirmedAsync("Delete them?", cancellationToken)) throw new IOException("Nothing was deleted.");
+        }
+
+        PruneJson begun = await client.PostAsync<PruneJson>(
+            $"{path}/prune", new PrunePostJson { Below = below, Force = isForced }, cancellationToken);
+        using LiveLine live = new();
+        StoreReport store;
+        while ((store = await client.WatchAsync<StoreReport>($"{path}/store", live, cancellationToken)).Pruning is not null)
+            await Task.Delay(PollInterval, cancellationToken);
+
+        // A disk that is full to the last byte may have refused it. What the service shows of a chain is a few seconds old.
+        ulong left = begun.Blocks;
+        for (int poll = 0; left > 0 && poll < PollsMax; poll++)
+        {
+            if (poll > 0) await Task.Delay(PollInterval, cancellationToken);
+            detail = await client.GetAsync<ChainDetailJson>(path, cancellationToken);
+            left = CountBelow(detail.Islands.Select(static i => new BlockRange(i.First, i.Last)), below);
+        }
+
+        // Only of its own disk does it know how much is free.
+        string reason = store switch
+        {
+            { Problem: null } => "The log of the service says why.",
+            { Free: not null } => DiskFullMessage,
+            _ => store.Problem,
+        };
+        return End(json, detail.Chain.ChainId, begun.Blocks, left, reason);
+    }
+
+    private static ulong CountBelow(IEnumerable<BlockRange> stored, ulong below) =>
+        stored.Where(r => r.First < below).Aggregate(0ul, (sum, r) => sum + Math.Min(r.Last + 1, below) - r.First);
+
+    /// <summary>Says what is gone, and fails if some are not.</summary>
+    private static int End(bool json, ulong chainId, ulong all, ulong left, string reason)
+    {
+        Print(json, chainId, (long)(all - Math.Min(all, left)));
+        return left == 0 ? ExitCode.Done : throw new IOException($"{left} of these blocks are still there. {reason}");
+    }
+
+    private static void Print(bool json, ulong chainId, long pruned) => BlocksCommand.Print(
+        json, new StoreJson { ChainId = chainId, Pruned = pruned },
+        string.Create(CultureInfo.InvariantCulture, $"{pruned} blocks deleted"));
+}

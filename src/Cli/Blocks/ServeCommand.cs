@@ -1,0 +1,102 @@
+using System.CommandLine;
+using Microsoft.Extensions.Logging;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Devp2p.Eth;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Libp2p.Swarms;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Serving;
+using OpSync.Silo.StateSync;
+using OpSync.Storage;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary><c>opsync serve</c>: serves stored blocks until it is told to stop.</summary>
+internal static class ServeCommand
+{
+    public static Command Create()
+    {
+        Option<string?> network = CommonOptions.Network();
+        Option<string?> rollup = CommonOptions.Rollup();
+        Option<string> dataDir = CommonOptions.DataDir();
+        Option<string[]> listen = new("--listen") { Description = "Address to listen on; port 0 takes a free one", HelpName = "MULTIADDR", DefaultValueFactory = _ => ["/ip4/0.0.0.0/tcp/9223"] };
+        Option<string?> key = new("--key") { Description = "Identity of this server; without it the data directory's own, made on first use", HelpName = "FILE" };
+        Option<double?> rate = new("--serve-rate") { Description = "Blocks per second for one peer; all peers together get twenty times that", HelpName = "R" };
+        Option<string?> genesis = Flag.Of<string?>("--genesis", "FILE",
+            "genesis.json of any Ethereum chain: serves its execution clients from a file, and no data directory");
+        Option<string?> blocks = Flag.Of<string?>(
+            "--blocks", "FILE", "Blocks of that chain in RLP, as 'geth export' writes them");
+        Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
+        Command command = new(
+            "serve",
+            "Serve stored blocks to peers and execution clients until SIGTERM; may run beside a writer of the same directory.")
+        {
+            network, rollup, dataDir, listen, key, rate, genesis, blocks, verbose,
+        };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
+            List<Multiaddr> addresses = [.. ValueParser.Items(parsed.GetValue(listen)).Select(static t => ValueParser.ListenAddress(t))];
+            if (parsed.GetValue(genesis) is { } genesisFile)
+            {
+                await ServeFileAsync(
+                    genesisFile, parsed.GetValue(blocks), parsed.GetValue(key), addresses, parsed.GetValue(verbose),
+                    cancellationToken);
+                return ExitCode.Done;
+            }
+
+            ServeOptions options = RateSettings.ServeOptions(parsed.GetValue(rate));
+            ChainLocation site = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            await using DataDirectory store = site.OpenReader();
+            using PeerIdentity identity = parsed.GetValue(key) is { } file
+                ? IdentityFile.Load(file)
+                : IdentityFile.LoadOrCreate(Path.Combine(site.Directory, IdentityFile.DefaultName));
+            using StderrLoggerProvider logs = new(parsed.GetValue(verbose) ? LogLevel.Information : LogLevel.Error);
+            ChainRegistry chains = new([new ServedChain(site.Chain, store.Blocks) { Tries = StateTries.In(store) }]);
+            ServeNode node = await ServeNode.StartAsync(
+                chains, identity, addresses, options, new SwarmOptions(), TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);
+            await using (node)
+            {
+                foreach (Multiaddr address in node.Addresses) await Console.Out.WriteLineAsync(address.ToString());
+                if (node.Enode is { } enode) await Console.Out.WriteLineAsync(enode);
+                await Console.Out.FlushAsync(CancellationToken.None);
+                await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            Terminal.WriteError($"Stopped: {node.Served} blocks served, {node.Refused} requests refused.");
+            return ExitCode.Done;
+        });
+        return command;
+    }
+
+    /// <summary>Serves a chain out of a file, whose blocks need not be of the OP Stack.</summary>
+    private static async Task ServeFileAsync(
+        string genesisFile, string? blocksFile, string? key, List<Multiaddr> listen, bool isVerbose,
+        CancellationToken cancellationToken)
+    {
+        GenesisFile genesis;
+        ChainFile blocks;
+        try
+        {
+            genesis = GenesisFile.Read(genesisFile);
+            blocks = blocksFile is null
+                ? ChainFile.Read(default(ReadOnlyMemory<byte>), genesis) : ChainFile.Read(blocksFile, genesis);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new UsageException(e.Message);
+        }
+
+        using PeerIdentity identity = key is null ? PeerIdentity.Create(KeyType.Secp256k1) : IdentityFile.Load(key);
+        using StderrLoggerProvider logs = new(isVerbose ? LogLevel.Information : LogLevel.Error);
+        await using ChainFileNode node = await ChainFileNode.StartAsync(
+            genesis.Chain, blocks, identity, listen, TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);
+        await Console.Out.WriteLineAsync($"{node.Enode}\n{node.Record}");
+        await Console.Out.FlushAsync(CancellationToken.None);
+        await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

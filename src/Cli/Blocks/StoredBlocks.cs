@@ -1,0 +1,76 @@
+using OpSync.Cli.Arguments;
+using OpSync.Codec.OpStack;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
+using OpSync.Silo.StateSync;
+using OpSync.Storage;
+using OpSync.Storage.Postgres;
+using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Cli.Blocks;
+
+/// <summary>The blocks of one chain, in a data directory or in PostgreSQL, for commands that look at them or trim them.</summary>
+internal sealed class StoredBlocks : IAsyncDisposable
+{
+    private readonly IAsyncDisposable _owner;
+    private readonly Func<ChainSpec> _chain;
+    private readonly StateTries _states;
+
+    private StoredBlocks(IAsyncDisposable owner, IBlockStore blocks, Func<ChainSpec> chain, StateTries states) =>
+        (_owner, Blocks, _chain, _states) = (owner, blocks, chain, states);
+
+    public IBlockStore Blocks { get; }
+
+    /// <exception cref="UsageException">Nothing tells; what only counts blocks does without.</exception>
+    public ChainSpec Chain => _chain();
+
+    /// <summary>Opens the states of the chain, which are closed with the blocks. Null if none was ever stored.</summary>
+    public async Task<ITrieStore?> FindStatesAsync(CancellationToken cancellationToken) =>
+        await _states.FindAsync(create: false, cancellationToken);
+
+    /// <summary>Opens the states of the chain, and makes their place if it is missing.</summary>
+    public async Task<ITrieStore> OpenStatesAsync(CancellationToken cancellationToken) =>
+        (await _states.FindAsync(create: true, cancellationToken))!;
+
+    /// <summary>Opens one of the two. A database is used beside running processes and not migrated; a directory has one writer at a time.</summary>
+    /// <exception cref="UsageException">Neither is named, or both, or not the chain in the database.</exception>
+    public static async Task<StoredBlocks> OpenAsync(string? dataDir, string? postgres, ChainSpec? chain, bool isWriter, CancellationToken cancellationToken)
+    {
+        ChainIdentity? identity = chain is null ? null : ChainIdentity.Of(chain);
+        switch (dataDir, postgres)
+        {
+            case ({ } path, null):
+                string found = ChainDirectory.Find(path, identity?.ChainId);
+                if (isWriter) DiskBallast.ReleaseIfDiskFull(found);
+                DataDirectory directory = isWriter ? DataDirectory.OpenWriter(found, identity) : DataDirectory.OpenReader(found, identity);
+                return new StoredBlocks(directory, directory.Blocks, () => chain ?? Recall(found), StateTries.In(directory));
+            case (null, { } connection):
+                if (identity is null) throw new UsageException("A database may hold several chains: give --network NAME or --rollup FILE.");
+                PostgresOptions options = ValueParser.Database(connection) with { MigrateAtStart = false };
+                PostgresDatabase database = await PostgresDatabase.OpenAsync(options, null, cancellationToken);
+                try
+                {
+                    PostgresBlockStore blocks = await database.OpenBlocksAsync(identity.Value, cancellationToken);
+                    return new StoredBlocks(database, blocks, () => chain!, StateTries.In(database, identity.Value));
+                }
+                catch
+                {
+                    await database.DisposeAsync();
+                    throw;
+                }
+
+            default:
+                throw new UsageException($"Say where the blocks are: --data-dir DIR, or --postgres TEXT or {CommonOptions.PostgresVariable}.");
+        }
+    }
+
+    private static ChainSpec Recall(string directory)
+    {
+        (string? network, string? rollup) = ChainDirectory.NameOf(directory);
+        return ValueParser.Chain(network, rollup);
+    }
+
+    public ValueTask DisposeAsync() => _owner.DisposeAsync();
+}

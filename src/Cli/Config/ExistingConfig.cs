@@ -1,0 +1,273 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Reload;
+using OpSync.Storage;
+using OpSync.Storage.Postgres;
+
+namespace OpSync.Cli.Config;
+
+/// <summary>The configuration that stands where a command writes one: what the command does not speak of stays in it.</summary>
+internal static class ExistingConfig
+{
+    /// <summary>Pauses for which a command waits for others that change the same file.</summary>
+    private const int LockRetriesMax = 600;
+
+    private static readonly string[] s_lists = ["source", "peers", "endpoints"];
+
+    private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Where the former file lies once another one has taken its place.</summary>
+    public static string BackupOf(string file) => file + ".bak";
+
+    /// <summary>Puts what <c>opsync init</c> found into a configuration.</summary>
+    /// <param name="file">The former one. Chains are known by their ids, nodes by their URLs.</param>
+    /// <param name="made">What would stand in a new one.</param>
+    /// <param name="hasDataDir">True if the operator has named the directory.</param>
+    /// <param name="hasSource">True if he has said whom he trusts: then nobody else is.</param>
+    /// <exception cref="JsonException">The former one is no JSON.</exception>
+    public static string Merge(string file, string made, bool hasDataDir, bool hasSource)
+    {
+        if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error))
+            throw new IOException($"'{file}' {error}.");
+        if (JsonMerge.Parse(text.Span) is not JsonObject previous) throw new JsonException("It is no object.");
+        JsonObject wanted = JsonNode.Parse(made)!.AsObject();
+        if (!hasDataDir && previous.ContainsKey("dataDir")) wanted.Remove("dataDir");
+        if (previous["p2p"] is JsonObject network && network.ContainsKey("discovery")) wanted.Remove("p2p");
+        string directory = Path.GetDirectoryName(Path.GetFullPath(file))!;
+        JsonObject[] chains = Entries(previous, "chains"), nodes = Entries(previous, "nodes");
+        foreach (JsonObject chain in Entries(wanted, "chains"))
+        {
+            if (Array.Find(chains, c => IsSameChain(c, chain, directory)) is not { } known) continue;
+            string? name = Text(known, "name") ?? Text(known, "network")?.Replace('_', '-');
+            string? called = Text(chain, "name") ?? Text(chain, "network")?.Replace('_', '-');
+            foreach (JsonObject node in Entries(wanted, "nodes").Where(n => name is not null && Text(n, "chain") == called))
+            {
+                if (called is not null) node["chain"] = name;
+            }
+
+            // Its rules stay where they are said, and its name stays what others call it.
+            if (known.ContainsKey("network")) chain.Remove("rollup");
+            if (known.ContainsKey("rollup")) chain.Remove("network");
+            if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
+            foreach (string list in s_lists.Where(l => chain.ContainsKey(l) && !(l == "source" && hasSource)))
+            {
+                string[] all = [.. Texts(known[list]).Union(Texts(chain[list]))];
+                chain[list] = all is [var only] && list == "source" ? only
+                    : new JsonArray([.. all.Select(static t => JsonValue.Create(t))]);
+            }
+        }
+
+        HashSet<string> taken = [.. nodes.Select(static n => Text(n, "name")).OfType<string>()];
+        foreach (JsonObject node in Entries(wanted, "nodes"))
+        {
+            if (Array.Find(nodes, n => UrlOf(n) == UrlOf(node)) is { } known)
+            {
+                if (known.ContainsKey("name")) node["name"] = Text(known, "name");
+                else node.Remove("name");
+                continue;
+            }
+
+            string first = Text(node, "name")!, name = first;
+            for (int i = 2; !taken.Add(name); i++) name = $"{first}-{i}";
+            node["name"] = name;
+        }
+
+        return JsonMerge.Apply(text, wanted, (known, entry) => UrlOf(known) is { } url
+            ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
+    }
+
+    /// <summary>The names of the nodes and groups in a configuration, by their places; null for one without a name.</summary>
+    public static string?[] NodesOf(string file)
+    {
+        try
+        {
+            return TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out _) ? NodesOf(text) : [];
+        }
+        catch (JsonException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Puts a node into a configuration, or changes the one of its name.</summary>
+    /// <param name="node">Its settings. Those that it does not have stay as they are.</param>
+    /// <param name="dropped">Settings that go all the same.</param>
+    /// <exception cref="UsageException">The file stays as it was.</exception>
+    public static Task AddNodeAsync(
+        string file, JsonObject node, CancellationToken cancellationToken, params string[] dropped) => ChangeAsync(
+        file, text =>
+        {
+            int at = Array.IndexOf(NodesOf(text), Text(node, "name"));
+            foreach (string setting in dropped) text = Encoding.UTF8.GetBytes(JsonMerge.Remove(text, "nodes", at, setting));
+            return JsonMerge.Apply(text, new JsonObject { ["nodes"] = new JsonArray(node) },
+                static (known, entry) => Text(known, "name") == Text(entry, "name"));
+        }, cancellationToken);
+
+    /// <summary>Takes a node out of a configuration.</summary>
+    /// <exception cref="UsageException">The file stays as it was.</exception>
+    public static Task RemoveNodeAsync(string file, string name, CancellationToken cancellationToken) => ChangeAsync(
+        file, text =>
+        {
+            string?[] names = NodesOf(text);
+            int at = Array.IndexOf(names, name);
+            return at >= 0 && names[at..].Contains(null)
+                ? throw new IOException("a node behind this one has no name, and would be called otherwise. Give it one.")
+                : JsonMerge.Remove(text, "nodes", at);
+        }, cancellationToken);
+
+    private static string?[] NodesOf(ReadOnlyMemory<byte> text) =>
+        JsonMerge.Parse(text.Span) is JsonObject all && all["nodes"] is JsonArray nodes
+            ? [.. nodes.Select(static n => n is JsonObject node ? Text(node, "name") : null)] : [];
+
+    private static async Task ChangeAsync(
+        string file, Func<ReadOnlyMemory<byte>, string> change, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using FileStream lockFile = await AcquireLockAsync(file, cancellationToken);
+            if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) throw new IOException($"it {error}");
+            string changed = change(text);
+
+            // With a mistake the service would go on, and then refuse its next start. Entries may have moved in their list.
+            ConfigProblem[] added = [.. FindErrors(file, Encoding.UTF8.GetBytes(changed)).ExceptBy(
+                FindErrors(file, text).Select(KindOf), KindOf)];
+            if (added.Length > 0) throw new IOException($"it would have a mistake. {string.Join<ConfigProblem>(' ', added)}");
+            await ReplaceAsync(file, changed, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new UsageException($"The service has the node, but {file} stays as it was: {e.Message}");
+        }
+
+        static (string, string) KindOf(ConfigProblem problem) => (Setting.Generic(problem.Path), problem.Text);
+    }
+
+    /// <summary>Replaces a configuration, and leaves the former one beside it. The file itself stays: the user of the service may
+    /// read it, and a container may have it mounted.</summary>
+    public static async Task ReplaceAsync(string file, string text, CancellationToken cancellationToken)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(text);
+        if (File.Exists(file))
+        {
+            File.Copy(file, BackupOf(file), overwrite: true);
+            using (FileStream copy = File.OpenRead(BackupOf(file))) DiskSync.Flush(copy);
+            Overwrite(file, bytes);
+            return;
+        }
+
+        await OpSync.Cli.Output.NewFile.WriteAsync(
+            file, isForced: true, (stream, ct) => stream.WriteAsync(bytes, ct).AsTask(), cancellationToken,
+            isPrivate: true);   // URLs may have passwords
+    }
+
+    /// <summary>What becomes of a new configuration where a service runs with the former one; null where none does.</summary>
+    public static async Task<string?> DescribeReloadAsync(string file, CancellationToken cancellationToken)
+    {
+        if (!File.Exists(BackupOf(file)) || ParseConfig(file) is not { } now) return null;
+        bool isRunning = now.Postgres is { } database
+            ? await PostgresSchemaLock.IsTakenAsync(database, cancellationToken) : StateDirectory.IsInUse(now.DataDir);
+        if (!isRunning) return null;
+        IReadOnlyList<string> restart = ParseConfig(BackupOf(file)) is { } previous ? ConfigDiff.Find(previous, previous, now).Restart : [];
+        return "The service that runs here takes it over within seconds"
+            + (restart.Count == 0 ? "." : $", but for {string.Join(", ", restart)}: that counts after a restart.");
+    }
+
+    /// <summary>Scripts add many nodes at once, and each command has to read what the one before it wrote.</summary>
+    /// <remarks>A lock on the file itself would keep the service from reading it.</remarks>
+    private static async Task<FileStream> AcquireLockAsync(string file, CancellationToken cancellationToken)
+    {
+        for (int retries = 0; ; retries++)
+        {
+            try
+            {
+                return new FileStream(
+                    file + ".by-opsync.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, 1,
+                    FileOptions.DeleteOnClose);
+            }
+            catch (IOException e) when (IsLocked(e) && retries < LockRetriesMax)
+            {
+                await Task.Delay(LockRetryDelay, cancellationToken);
+            }
+        }
+
+        // EWOULDBLOCK of Linux and of macOS, and the sharing violation of Windows.
+        static bool IsLocked(IOException e) => e.HResult is 11 or 35 or unchecked((int)0x8007_0020);
+    }
+
+    /// <summary>What a file would be refused for with this text, and the nodes that would be left out.</summary>
+    private static List<ConfigProblem> FindErrors(string file, ReadOnlyMemory<byte> text) => TextFile.ReadWithOverrides(
+        new Dictionary<string, ReadOnlyMemory<byte>> { [file] = text }, List<ConfigProblem> () =>
+        {
+            SettingValues values = new();
+            values.AddFile(file);
+            new ServiceConfigParser(values, Role.Up).Parse();
+            return [.. values.Problems, .. values.Warnings.Where(static w => Setting.Generic(w.Path) == "nodes[]")];
+        });
+
+    /// <summary>Takes the room first, with spaces: a full disk leaves what the file said.</summary>
+    private static void Overwrite(string file, byte[] bytes)
+    {
+        using FileStream stream = new(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, 0);
+        long length = stream.Seek(0, SeekOrigin.End);
+        try
+        {
+            stream.Write(Encoding.UTF8.GetBytes(new string(' ', (int)Math.Max(0, bytes.Length - length))));
+        }
+        catch (IOException)
+        {
+            stream.SetLength(length);
+            throw;
+        }
+
+        stream.Position = 0;
+        stream.Write(bytes);
+        stream.SetLength(bytes.Length);
+        DiskSync.Flush(stream);
+    }
+
+    private static ServiceConfig? ParseConfig(string file)
+    {
+        SettingValues values = new();
+        values.AddFile(file);
+        return new ServiceConfigParser(values, Role.Up).Parse();
+    }
+
+    private static bool IsSameChain(JsonObject known, JsonObject chain, string directory)
+    {
+        return IdOf(known) is { } id && id == IdOf(chain);
+
+        ulong? IdOf(JsonObject json)
+        {
+            try
+            {
+                string? rollup = Text(json, "rollup");
+                return ValueParser.Chain(
+                    Text(json, "network"), rollup is null ? null : Path.GetFullPath(rollup, directory)).ChainId;
+            }
+            catch (UsageException)
+            {
+                return null;
+            }
+        }
+    }
+
+    private static string? UrlOf(JsonObject node) =>
+        (Text(node, "engine") ?? Text(node, "opNode")) is { } text && Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
+            ? url.AbsoluteUri : null;
+
+    private static JsonObject[] Entries(JsonObject json, string list) =>
+        json[list] is JsonArray all ? [.. all.OfType<JsonObject>()] : [];
+
+    private static string? Text(JsonObject json, string name) =>
+        json[name] is JsonValue value && value.TryGetValue(out string? text) ? text : null;
+
+    private static IEnumerable<string> Texts(JsonNode? value) => value switch
+    {
+        JsonArray list => list.OfType<JsonValue>().Select(static v => v.ToString()),
+        JsonValue text => ValueParser.Items([text.ToString()]),
+        _ => [],
+    };
+}

@@ -1,0 +1,84 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Codec.Primitives;
+using OpSync.Demo;
+using OpSync.Demo.Samples;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Demo;
+
+/// <summary>Hidden commands: the processes that a demo starts.</summary>
+internal static class DemoParts
+{
+    /// <summary><c>opsync demo-chain</c>: makes the chain that the peers serve. A process of its own, so that the memory of the
+    /// syncing process is its own too.</summary>
+    public static Command Chain()
+    {
+        Option<string> rollup = new("--rollup") { Description = "Where to write the rollup configuration", Required = true };
+        Option<string> dataDir = CommonOptions.DataDir();
+        Option<int> blocks = new("--blocks") { Required = true };
+        Option<SampleProfile> profile = new("--profile");
+        Command command = new("demo-chain", "Make the demo's chain.") { rollup, dataDir, blocks, profile };
+        command.Hidden = true;
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            (BlockId tip, long bytes) = await DemoChain.WriteAsync(
+                parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(blocks), parsed.GetValue(profile),
+                cancellationToken);
+            await Console.Out.WriteLineAsync($"{tip} {bytes}");
+            return ExitCode.Done;
+        });
+        return command;
+    }
+
+    /// <summary><c>opsync demo-peer</c>: one serving peer.</summary>
+    public static Command Peer()
+    {
+        Option<string> rollup = new("--rollup") { Required = true };
+        Option<string> dataDir = CommonOptions.DataDir();
+        Option<DemoRole> role = new("--role");
+        Command command = new("demo-peer", "One serving peer of the demo.") { rollup, dataDir, role };
+        command.Hidden = true;
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            await DemoPeer.RunAsync(
+                ValueParser.Chain(null, parsed.GetValue(rollup)), parsed.GetValue(dataDir)!, parsed.GetValue(role),
+                cancellationToken);
+            return ExitCode.Done;
+        });
+        return command;
+    }
+
+    /// <summary><c>opsync demo-sequencer</c>: makes blocks in their time and gossips them.</summary>
+    public static Command Sequencer()
+    {
+        Option<string> rollup = new("--rollup") { Required = true };
+        Option<string> dataDir = CommonOptions.DataDir();
+        Option<ulong> blocks = new("--blocks")
+        {
+            Description = "Blocks that are there at the start",
+            DefaultValueFactory = _ => 100,
+        };
+        Option<ulong> pause = new("--block-ms") { Description = "Milliseconds between blocks", DefaultValueFactory = _ => 2_000 };
+        Option<ulong> withhold = new("--withhold") { Description = "Blocks that are not gossiped, after the first eight" };
+        Option<SampleProfile> profile = new("--profile");
+        Option<ulong?> splitAt = new("--split-at")
+        {
+            Description = "First height that differs from the chain of an earlier sequencer, whose configuration is there",
+        };
+        Command command = new("demo-sequencer", "A sequencer for the demo.")
+        {
+            rollup, dataDir, blocks, pause, withhold, profile, splitAt,
+        };
+        command.Hidden = true;
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            await DemoSequencer.RunAsync(
+                parsed.GetValue(rollup)!, parsed.GetValue(dataDir)!, parsed.GetValue(profile), parsed.GetValue(blocks),
+                parsed.GetValue(withhold), parsed.GetValue(pause), parsed.GetValue(splitAt), cancellationToken);
+            return ExitCode.Done;
+        });
+        return command;
+    }
+}

@@ -1,0 +1,28 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.Http;
+using OpSync.Silo.Monitoring;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Posts a trial message to everybody who is to hear of incidents.</summary>
+internal static class AlertChecks
+{
+    public const string Advice = "Correct alerts.webhook, or nobody hears what is not well.";
+
+    public static async Task<IReadOnlyList<CheckResult>> RunAsync(
+        SiloSettings settings, TimeProvider time, CancellationToken cancellationToken) =>
+        await Task.WhenAll(settings.Webhooks.Urls.Select(u => SendAsync(u, settings, time, cancellationToken)));
+
+    private static async Task<CheckResult> SendAsync(
+        Uri url, SiloSettings settings, TimeProvider time, CancellationToken cancellationToken)
+    {
+        string about = $"webhook {url.Host}";
+        using HttpMessageInvoker http = new(new OutboundHttpHandler(time));
+        WebhookReceiver receiver = new(url, settings.Keys, NotificationKind.Incidents, http, time, NullLogger.Instance);
+        byte[][] note = IncidentPayload.CreateTest(settings.Webhooks, time.GetUtcNow()).Write();
+        return await receiver.TryAsync(note, cancellationToken) is { } problem
+            ? new CheckResult(about, Severity.Critical, $"It did not take a trial message: {problem}.", Advice)
+            : new CheckResult(about, null, "It took a trial message.");
+    }
+}

@@ -1,0 +1,29 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary><c>opsync alerts</c>: whoever is to hear of incidents.</summary>
+internal static class AlertsCommand
+{
+    public static Command Create()
+    {
+        Option<string?> config = Flag.Of<string?>(
+            "--config", "FILE", "Configuration that names the receivers; without it opsync.json of this directory");
+        Option<bool> json = new("--json") { Description = "Print JSON" };
+        Command attempt = new("try", "Post a trial message to each receiver of alerts.webhook.") { config, json };
+        attempt.SetAction(async (parsed, cancellationToken) =>
+        {
+            SettingValues values = AmbientConfig.Read(parsed.GetValue(config));
+            ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+            if (plan is null) throw new UsageException(string.Join("\n", values.FormatErrors()));
+            if (plan.Silo.Webhooks.Urls.Count == 0)
+                throw new UsageException("Nobody hears of incidents: name a receiver in alerts.webhook.");
+            IReadOnlyList<CheckResult> checks = await AlertChecks.RunAsync(plan.Silo, TimeProvider.System, cancellationToken);
+            return CheckPrinter.Print(checks, parsed.GetValue(json));
+        });
+        return new Command("alerts", "Whoever is to hear of incidents.") { attempt };
+    }
+}

@@ -1,0 +1,51 @@
+using System.Text.Json;
+using OpSync.Cli.Output;
+using OpSync.Contracts;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Prints what trials showed.</summary>
+internal static class CheckPrinter
+{
+    /// <summary>Prints all of them, and gives the exit code that follows.</summary>
+    /// <param name="healthyText">What is said where nothing is to be changed. Without it, it follows from the trials.</param>
+    public static int Print(IReadOnlyList<CheckResult> checks, bool json, string? healthyText = null)
+    {
+        int bad = checks.Count(static t => t.NeedsAction);
+        string text = bad switch
+        {
+            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "All is well." : "Nothing has to be changed."),
+            1 => "One thing is to be changed.",
+            _ => $"{bad} things are to be changed.",
+        };
+        if (json)
+        {
+            DoctorJson result = new()
+            {
+                Ok = bad == 0,
+                Text = text,
+                Trials = [.. checks.Select(static t => new CheckJson(t.About, Name(t), t.Text, t.Advice))],
+            };
+            Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.DoctorJson));
+        }
+        else
+        {
+            PrintTable(checks);
+            Console.Out.WriteLine();
+            Console.Out.WriteLine(Terminal.HasColors ? AnsiColors.Text(text, bad == 0 ? Tone.Good : Tone.Bad) : text);
+        }
+
+        return bad == 0 ? ExitCode.Done : ExitCode.Failed;
+    }
+
+    public static void PrintTable(IReadOnlyList<CheckResult> checks) => TextTable.Print(
+        checks,
+        new("", static t => t.Level switch { null => "ok", Severity.Notice => "note", _ => "WRONG" })
+        {
+            Tone = static t => AnsiColors.ToneOf(t.Level),
+        },
+        new("what", static t => t.About),
+        new("how it is", static t => t.FullText) { IsText = true });
+
+    private static string Name(CheckResult check) => check.Level is { } level ? EnumText<Severity>.Of(level) : "ok";
+}

@@ -1,0 +1,47 @@
+using System.Collections.Concurrent;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Compares this machine's clock with those of the servers that answer: each answer has a date.</summary>
+internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inner) : DelegatingHandler(inner)
+{
+    /// <summary>Blocks from further ahead are refused. Dates have whole seconds, and answers take a while.</summary>
+    private const double SkewSecondsMax = 5;
+
+    private readonly ConcurrentDictionary<string, double> _ahead = new();
+
+    /// <summary>What the clocks say; null if nobody told a time.</summary>
+    public CheckResult? Evaluate() => Evaluate(_ahead);
+
+    /// <param name="ahead">Seconds by which each server is ahead of this machine.</param>
+    public static CheckResult? Evaluate(IReadOnlyDictionary<string, double> ahead)
+    {
+        const string clock = "clock";
+        if (ahead.Count == 0) return null;
+
+        // Most of them are right, and if most differ in the same way, it is ours that is wrong.
+        double median = ahead.Values.Order().ElementAt(ahead.Count / 2);
+        if (Math.Abs(median) > SkewSecondsMax)
+        {
+            string way = median > 0 ? "behind" : "ahead of";
+            return new CheckResult(
+                clock, Severity.Critical,
+                $"This machine's clock is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(median))} {way} that of the nodes.",
+                "Set it, for instance with systemd-timesyncd or chrony: new blocks and tokens are refused.");
+        }
+
+        return ahead.FirstOrDefault(a => Math.Abs(a.Value) > SkewSecondsMax) is { Key: { } server, Value: var skew }
+            ? new CheckResult(
+                clock, Severity.Warning,
+                $"The clock of {server} is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(skew))} {(skew > 0 ? "ahead" : "behind")}.",
+                "Set it there.")
+            : new CheckResult(clock, null, "It agrees with those of the nodes.");
+    }
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
+        if (response.Headers.Date is { } date) _ahead[request.RequestUri!.Authority] = (date - time.GetUtcNow()).TotalSeconds;
+        return response;
+    }
+}

@@ -1,0 +1,275 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Gateway.Rpc;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Nodes;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Tries everything that a configuration names, as the service would meet it.</summary>
+/// <param name="recheckDelay">Time until a node with an old head is looked at again.</param>
+/// <param name="sendsAlert">True if receivers of incidents get a trial message.</param>
+internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
+{
+    private const long FreeMin = 1_000_000_000, FreeLow = 10_000_000_000;
+
+    /// <summary>The trials, in the order of the configuration.</summary>
+    public async Task<IReadOnlyList<CheckResult>> RunAsync(CancellationToken cancellationToken)
+    {
+        List<Task<CheckResult>> checks = [];
+        foreach ((string name, NodeSetup node) in plan.Nodes) checks.Add(CheckNodeAsync(name, node, cancellationToken));
+        foreach (NodeGroup group in plan.NodeGroups)
+        {
+            try
+            {
+                string[] names = [.. (await DnsNodeDiscovery.ResolveAsync(group.Host, cancellationToken)).Select(group.NameOf)];
+                checks.AddRange(names.Select(n => CheckNodeAsync(n, group.SetupOf(n), cancellationToken)));
+            }
+            catch (Exception e) when (e is SocketException or ArgumentException)
+            {
+                checks.Add(Task.FromResult(new CheckResult(
+                    $"nodes {group.Name}", Severity.Warning, $"{group.Host} has no address: {e.Message}.",
+                    "Correct the name, or start the first of them.")));
+            }
+        }
+
+        foreach (ChainConfig chain in plan.Chains) checks.AddRange(CheckChain(chain, cancellationToken));
+        if (plan.Gateway is not null) checks.Add(CheckPortsAsync(cancellationToken));
+        if (plan.Postgres is null) checks.AddRange(plan.Paths.All.Select(static d => Task.FromResult(CheckDisk(d))));
+        Task<IReadOnlyList<CheckResult>> alerts = sendsAlert
+            ? AlertChecks.RunAsync(plan.Silo, time, cancellationToken) : Task.FromResult<IReadOnlyList<CheckResult>>([]);
+        if (!sendsAlert)
+        {
+            checks.AddRange(plan.Silo.Webhooks.Urls.Select(
+                u => CheckReceiverAsync("webhook", u, AlertChecks.Advice, cancellationToken)));
+        }
+
+        if (plan.Silo.Webhooks.Heartbeat is { } heartbeat)
+            checks.Add(CheckReceiverAsync(
+                "heartbeat", heartbeat, "Correct alerts.heartbeat, or its service alarms for nothing.", cancellationToken));
+        if (plan.Silo.Network.Networks.Count > 0 && plan.Silo.Listen.Count > 0)
+        {
+            int? port = plan.Silo.Listen[0].TcpPort;
+            int? other = plan.Silo.Network.Networks.FirstOrDefault(static n => n.IsOfBase)?.PortBeside(port);
+            string ofBase = other is null ? "" : $", and for Base's execution clients UDP port {other}";
+            checks.Add(Task.FromResult(new CheckResult(
+                "firewall", Severity.Notice, string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Peers find this service if TCP and UDP port {port} are open from outside{ofBase}. ")
+                    + "That cannot be seen from here.")));
+        }
+
+        return
+        [
+            .. await Task.WhenAll(checks), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
+            .. await FindSupernodesAsync(cancellationToken),
+        ];
+    }
+
+    /// <summary>Clients that an op-supernode on their machine may drive: OpSync must not step in there.</summary>
+    private async Task<IEnumerable<CheckResult>> FindSupernodesAsync(CancellationToken cancellationToken)
+    {
+        var pairs = from chain in plan.Chains
+                    from source in chain.Gateway.Sources
+                    from node in plan.Nodes
+                    where node.Value is { Kind: NodeKind.Engine, HasSupernode: false } && node.Value.ChainId == chain.Spec.ChainId
+                        && new Uri(node.Value.Url).IdnHost == source.Url.IdnHost
+                    select (Name: node.Key, source.Url);
+        List<CheckResult> found = [];
+        foreach ((string name, Uri url) in pairs)
+        {
+            if (!await prober.IsSupernodeAsync(url, cancellationToken)) continue;
+            found.Add(new CheckResult(
+                $"node {name}", Severity.Notice, $"The op-supernode {url.Authority} runs on its machine.",
+                $"If that drives it, nobody else may: add \"driver\": \"{NodeSetup.Supernode}\" to the node."));
+        }
+
+        return found;
+    }
+
+    /// <summary>Nodes that are one client: it would be driven twice, and the one that was meant not at all.</summary>
+    private async Task<IEnumerable<CheckResult>> FindDuplicatesAsync(CancellationToken cancellationToken)
+    {
+        string[] names = [.. plan.Nodes.Keys];
+        string?[] originals = await DuplicateEndpoints.FindAsync(
+            names, n => new Uri(plan.Nodes[n].Url), n => plan.Nodes[n].Kind, cancellationToken);
+        return names.Zip(originals).Where(static n => n.Second is not null).Select(static n => new CheckResult(
+            $"node {n.First}", Severity.Warning, $"It is the same node as '{n.Second}'.",
+            "Correct the URL of one of them, or take it out."));
+    }
+
+    private Task<CheckResult> CheckNodeAsync(string name, NodeSetup node, CancellationToken cancellationToken) => CheckNodeAsync(
+        $"node {name}", new Uri(node.Url), node.JwtSecret is { } secret ? [new SecretFile("", new JwtSecret(secret))] : [],
+        node.ChainId, isDriven: true, cancellationToken);
+
+    private IEnumerable<Task<CheckResult>> CheckChain(ChainConfig chain, CancellationToken cancellationToken)
+    {
+        ulong id = chain.Spec.ChainId;
+        foreach (TrustedSourceSettings source in chain.Gateway.Sources)
+        {
+            string about = chain.Gateway.Sources.Count == 1
+                ? $"source of {chain.Name}" : $"source {source.Url.Authority} of {chain.Name}";
+            yield return CheckSourceAsync(about, source.Url, source.Kind, id, cancellationToken);
+        }
+
+        if (chain is { Gateway.Sources: [], Following: { Signer: null, L1: null } })
+        {
+            yield return Task.FromResult(new CheckResult(
+                chain.Name, Severity.Warning, "Nobody vouches for its newest blocks.",
+                "Name a trusted op-node as its source, or the address that signs its blocks."));
+        }
+
+        if (chain.Following.L1 is { } l1)
+            yield return CheckNodeAsync($"L1 of {chain.Name}", l1, [], null, isDriven: false, cancellationToken);
+        foreach (BlockEndpoint endpoint in chain.Endpoints)
+            yield return CheckNodeAsync($"endpoint {endpoint.Address}", endpoint.Url, [], id, isDriven: false, cancellationToken);
+        foreach (NamedPeer peer in chain.Peers) yield return CheckPeerAsync(peer, cancellationToken);
+    }
+
+    private static async Task<CheckResult> CheckPeerAsync(NamedPeer peer, CancellationToken cancellationToken)
+    {
+        string about = $"peer {ShortId.Within([peer.Id])(peer.Id)}";
+        return await PeerReachability.TryAsync(peer.Address, cancellationToken) is { } problem
+            ? new CheckResult(
+                about, Severity.Warning, $"Nobody can be reached at {peer.Address}: {problem}.",
+                "Start it, open its port, or take it out of the configuration.")
+            : new CheckResult(about, null, "No fault was found.");
+    }
+
+    private async Task<CheckResult> CheckSourceAsync(
+        string about, Uri url, SourceKind? kind, ulong chain, CancellationToken cancellationToken)
+    {
+        ProbedNode found = await prober.ProbeAsync(url, [], cancellationToken);
+        bool isAny = kind is null or SourceKind.Supernode;
+        if (found is { Kind: ProbedNodeKind.Nobody, Fault: not null } && isAny)
+        {
+            // An op-supernode answers for each chain below a path of its own.
+            ProbedNode below = await prober.ProbeAsync(
+                new Uri(url, chain.ToString(CultureInfo.InvariantCulture)), [], cancellationToken);
+            if (below.Fault is null || below.HidesChain) found = below;
+        }
+
+        // The service does not ask a source for its chain either.
+        if (found.HidesChain) found = found with { Fault = null, ChainId = chain };
+        ProbedNodeKind wanted = kind == SourceKind.OpNode ? ProbedNodeKind.OpNode : isAny ? found.Kind : ProbedNodeKind.Execution;
+        if (found.Fault is null && (found.Kind != wanted || found.Kind == ProbedNodeKind.Engine))
+        {
+            return new CheckResult(
+                about, Severity.Critical, $"{found.Software} answers, which is another kind of node.",
+                found.Kind == ProbedNodeKind.Engine
+                    ? "Name its JSON-RPC, not its Engine API." : "Leave sourceKind out: it is found out.");
+        }
+
+        CheckResult check = await EvaluateAsync(about, found, [], chain, isDriven: false, cancellationToken);
+        bool mayMiss = kind != SourceKind.Supernode && found.Fault is null && found.ChainId == chain
+            && Networks.HasInterop(chain, time.GetUtcNow());
+        return mayMiss && !await prober.IsSupernodeAsync(url, cancellationToken) ? check.NoSupernode() : check;
+    }
+
+    private async Task<CheckResult> CheckNodeAsync(
+        string about, Uri url, IReadOnlyList<SecretFile> secrets, ulong? chain, bool isDriven,
+        CancellationToken cancellationToken) =>
+        await EvaluateAsync(about, await prober.ProbeAsync(url, secrets, cancellationToken), secrets, chain, isDriven, cancellationToken);
+
+    private async Task<CheckResult> EvaluateAsync(
+        string about, ProbedNode found, IReadOnlyList<SecretFile> secrets, ulong? chain, bool isDriven,
+        CancellationToken cancellationToken)
+    {
+        ProbedNode? later = null;
+        if (found is { Fault: null, Head: { } head } && time.GetUtcNow() - head.Time > NodeChecks.AgeMax)
+        {
+            await Task.Delay(recheckDelay, time, cancellationToken);
+            later = await prober.ProbeAsync(found.Url, secrets, cancellationToken);
+        }
+
+        return NodeChecks.Evaluate(about, found, later, chain, isDriven, time.GetUtcNow());
+    }
+
+    /// <summary>Whether the service could listen, or listens already.</summary>
+    private async Task<CheckResult> CheckPortsAsync(CancellationToken cancellationToken)
+    {
+        const string about = "ports";
+        try
+        {
+            PortCheck.Check(plan);
+            return new CheckResult(about, null, "They are free for the service.");
+        }
+        catch (IOException e)
+        {
+            IPEndPoint listen = plan.Gateway!.Listen[0];
+            IPAddress address = listen.Address.Equals(IPAddress.Any) ? IPAddress.Loopback
+                : listen.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : listen.Address;
+            Uri url = new($"http://{new IPEndPoint(address, listen.Port)}");
+            return await IsOpSyncAsync(url, cancellationToken)
+                ? new CheckResult(about, null, $"OpSync runs at {url.Authority}: 'opsync doctor --gateway {url}' asks how it stands.")
+                : new CheckResult(about, Severity.Critical, e.Message);
+        }
+    }
+
+    private static async Task<bool> IsOpSyncAsync(Uri url, CancellationToken cancellationToken)
+    {
+        using GatewayClient client = new(url, token: null, seconds: 1);
+        try
+        {
+            await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
+            return true;
+        }
+        catch (Exception e) when (e is HttpRequestException or TimeoutException or DeadlineException or RemoteException)
+        {
+            return e is RemoteException { NeedsToken: true };
+        }
+    }
+
+    /// <summary>Whether somebody is there. Nothing is sent: that would be read as an incident, or as a sign of life.</summary>
+    private static async Task<CheckResult> CheckReceiverAsync(string what, Uri url, string advice, CancellationToken cancellationToken)
+    {
+        string about = $"{what} {url.Host}";   // what follows the host may be a secret
+        return await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem
+            ? new CheckResult(
+                about, Severity.Warning, $"Nobody can be reached at port {url.Port}: {problem}.", advice)
+            : new CheckResult(about, null, what == "webhook"
+                ? "It takes connections. With --send-alert it gets a trial message." : "It takes connections.");
+    }
+
+    /// <summary>Whether the service could write there, if it runs as the same user, and how much.</summary>
+    private static CheckResult CheckDisk(string directory)
+    {
+        string existingDirectory = Path.GetFullPath(directory);
+        while (!Directory.Exists(existingDirectory)) existingDirectory = Path.GetDirectoryName(existingDirectory)!;
+        if (WhyNotWritable(existingDirectory) is { } problem)
+        {
+            return new CheckResult(
+                "disk", Severity.Critical, $"User {Environment.UserName} cannot write to {existingDirectory}: {problem}",
+                "Let the user of the service write there, or try this as that user: sudo -u opsync opsync doctor ...");
+        }
+
+        long free = new DriveInfo(existingDirectory).AvailableFreeSpace;
+        string text = $"{DisplayFormat.Bytes(free)} are free for {directory}, and user {Environment.UserName} may write there.";
+        return free >= FreeLow ? new CheckResult("disk", null, text) : new CheckResult(
+            "disk", free < FreeMin ? Severity.Critical : Severity.Warning, text,
+            "Take a larger one with 'dataDir', or keep less with 'keep', for instance \"30d\".");
+    }
+
+    private static string? WhyNotWritable(string directory)
+    {
+        string file = Path.Combine(directory, $".opsync-doctor-{Environment.ProcessId}");
+        try
+        {
+            File.Create(file, 1, FileOptions.DeleteOnClose).Dispose();
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e.Message;
+        }
+    }
+}

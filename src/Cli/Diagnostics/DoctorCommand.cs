@@ -1,0 +1,86 @@
+using System.CommandLine;
+using System.Globalization;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Http;
+using OpSync.Silo.Monitoring;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary><c>opsync doctor</c>: tries each link of a service and says what to change.</summary>
+internal static class DoctorCommand
+{
+    /// <summary>Every chain has made a block by then.</summary>
+    private static readonly TimeSpan RecheckDelay = TimeSpan.FromSeconds(6);
+
+    public static Command Create()
+    {
+        RemoteOptions remote = new();
+        Option<string?> config = Flag.Of<string?>(
+            "--config", "FILE", "Configuration whose links are tried from here; without it opsync.json of this directory");
+        Option<bool> sendAlert = new("--send-alert") { Description = "Also post a trial message to each alerts.webhook" };
+        Command command = new("doctor", "Try each link of a service, and say what to change.") { config, sendAlert, remote.Json };
+        remote.AddTo(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            bool json = parsed.GetValue(remote.Json);
+            if (remote.IsGiven(parsed, config) || (parsed.GetValue(config) is null && !AmbientConfig.HasFile))
+            {
+                if (parsed.GetValue(sendAlert))
+                    throw new UsageException("--send-alert needs the configuration that names the receivers: --config FILE.");
+                using GatewayClient client = remote.Connect(parsed);
+                (IReadOnlyList<CheckResult> checks, string text) = await ServiceChecks.RunAsync(client, cancellationToken);
+                return CheckPrinter.Print(checks, json, text);
+            }
+
+            SettingValues values = AmbientConfig.Read(parsed.GetValue(config));
+            if (values.Note is { } note && !json) Terminal.WriteError(note);
+            return CheckPrinter.Print(await RunChecksAsync(
+                values, TimeProvider.System, RecheckDelay, parsed.GetValue(sendAlert), cancellationToken), json);
+        });
+        return command;
+    }
+
+    /// <summary>Tries what a configuration names.</summary>
+    /// <param name="recheckDelay">Time until a node with an old head is looked at again.</param>
+    /// <param name="sendsAlert">True if receivers of incidents get a trial message.</param>
+    internal static async Task<IReadOnlyList<CheckResult>> RunChecksAsync(
+        SettingValues values, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert, CancellationToken cancellationToken)
+    {
+        const string about = "configuration";
+        ServiceConfig? serviceConfig = new ServiceConfigParser(values, Role.Up).Parse();
+        List<CheckResult> checks =
+        [
+            .. values.FormatErrors().Select(static p => new CheckResult(about, Severity.Critical, p)),
+            .. values.Warnings.Select(static w => new CheckResult(about, Severity.Notice, w.ToString())),
+        ];
+        if (serviceConfig is null) return checks;
+        if (checks.Count == 0) checks.Add(new CheckResult(about, null, "It has no mistakes."));
+        CertificateExpiryTracker certificates = new(time);
+        using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time, certificates));
+        using JsonRpcClient rpc = new(time, Keys(serviceConfig), clock);
+        ConfigChecks configChecks = new(serviceConfig, new NodeProber(rpc, time), time, recheckDelay, sendsAlert);
+        checks.AddRange(await configChecks.RunAsync(cancellationToken));
+        checks.AddRange(certificates.Expiring.Select(static c => new CheckResult(
+            $"certificate of {c.Whose}", Severity.Warning, string.Create(
+                CultureInfo.InvariantCulture, $"It ends on {c.Ends.UtcDateTime:yyyy-MM-dd}."), "Renew it before.")));
+        if (clock.Evaluate() is { } clockCheck) checks.Add(clockCheck);
+        return checks;
+    }
+
+    /// <summary>All headers for all servers: those of a source stand in a file of its own.</summary>
+    private static ServerHeaders Keys(ServiceConfig serviceConfig)
+    {
+        IEnumerable<Uri> urls = serviceConfig.Chains.SelectMany(static c => c.Endpoints.Select(static e => e.Url).Append(c.Following.L1))
+            .Concat(serviceConfig.Nodes.Values.Select(static n => new Uri(n.Url))).OfType<Uri>();
+        var own = from chain in serviceConfig.Chains
+                  from source in chain.Gateway.Sources
+                  from header in source.Headers.Concat(serviceConfig.Silo.Keys.For(source.Url))
+                  select (source.Url, header.Name, header.Value);
+        return new ServerHeaders(own.Concat(
+            from url in urls from header in serviceConfig.Silo.Keys.For(url) select (url, header.Name, header.Value)));
+    }
+}

@@ -1,0 +1,222 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Devp2p.Records;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Silo.Heads;
+using OpSync.Silo.Http;
+using OpSync.Silo.Nodes;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Finds out who answers at a URL, where it stands, and how its own network reaches it.</summary>
+/// <param name="rpc">Asks. It is the one of the service, so that what works here works there.</param>
+/// <param name="time">Clock of tokens and time limits.</param>
+internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
+{
+    /// <summary>Peers of one node that are told.</summary>
+    private const int PeersMax = 16;
+
+    /// <summary>Characters of a version that are shown.</summary>
+    private const int VersionLengthMax = 40;
+
+    /// <summary>Looks at one URL.</summary>
+    /// <param name="secrets">Secrets to try if it wants one.</param>
+    public async Task<ProbedNode> ProbeAsync(Uri url, IReadOnlyList<SecretFile> secrets, CancellationToken cancellationToken)
+    {
+        ProbedNode found = await ProbeAsync(url, secret: null, cancellationToken);
+        foreach (SecretFile secret in found.RequiresSecret ? secrets : [])
+        {
+            found = await ProbeAsync(url, secret, cancellationToken);
+            if (found.Fault is null) return found;
+        }
+
+        return found;
+    }
+
+    /// <summary>Whether an op-supernode answers there. It knows which blocks other chains make invalid.</summary>
+    public async Task<bool> IsSupernodeAsync(Uri url, CancellationToken cancellationToken)
+    {
+        NodeRpc root = new(
+            rpc, new NodeAddress(0, NodeKind.OpNode, new Uri(url, "/"), JwtSecret: null), time, cancellationToken);
+        return (await root.CallAsync(TrustedSourceClient.SupernodeMethod, "[]")).Trouble is null;
+    }
+
+    private async Task<ProbedNode> ProbeAsync(Uri url, SecretFile? secret, CancellationToken cancellationToken)
+    {
+        NodeRpc node = new(rpc, new NodeAddress(0, NodeKind.Engine, url, secret?.Secret), time, cancellationToken);
+        (JsonElement config, NodeRpcResponse? problem) = await node.CallAsync("optimism_rollupConfig", "[]");
+        if (problem is null) return await ProbeOpNodeAsync(url, node, config, cancellationToken);
+
+        // Whoever answers with an error is there, and may be of the other kind. Each has its own error for an unknown method.
+        bool isClosed = problem.Status is NodeStatusCode.Unreachable or NodeStatusCode.Timeout or NodeStatusCode.Forbidden
+            or NodeStatusCode.HostRejected;
+        if (!isClosed)
+        {
+            (JsonElement id, NodeRpcResponse? failure) = await node.CallAsync("eth_chainId", "[]", JsonValueKind.String);
+            if (failure is null && id.Number() is { } chain)
+                return await ProbeClientAsync(url, node, chain, secret, cancellationToken);
+            return await ProbeBehindProxyAsync(url, node) ?? new ProbedNode(url, ProbedNodeKind.Nobody)
+            {
+                Fault = "Something answers there, but neither as op-node nor as execution client. Look at the port: "
+                    + "op-node usually has 9545, an execution client 8545, and its Engine API 8551.",
+            };
+        }
+
+        bool wantsSecret = problem.Status == NodeStatusCode.Forbidden;
+        return new ProbedNode(url, wantsSecret ? ProbedNodeKind.Engine : ProbedNodeKind.Nobody)
+        {
+            RequiresSecret = wantsSecret,
+            Fault = wantsSecret && secret is null
+                ? "It is an Engine API and wants a JWT secret: name its file with --jwt-secret."
+                : NodeErrorMessages.Explain(NodeKind.Engine, problem, null).Text,
+        };
+    }
+
+    /// <summary>An op-node whose proxy passes on the question for its heads only; null if none answers there.</summary>
+    private static async Task<ProbedNode?> ProbeBehindProxyAsync(Uri url, NodeRpc node)
+    {
+        (JsonElement status, NodeRpcResponse? failure) = await node.CallAsync("optimism_syncStatus", "[]");
+        if (failure is not null || SyncStatus.Read(status, out SyncStatus? heads) is not null) return null;
+        return new ProbedNode(url, ProbedNodeKind.OpNode)
+        {
+            Software = "op-node",
+            Head = HeadOf(heads),
+            HidesChain = true,
+            Fault = "It is an op-node, and does not say of which chain: let the proxy before it pass optimism_rollupConfig on.",
+        };
+    }
+
+    private async Task<ProbedNode> ProbeOpNodeAsync(
+        Uri url, NodeRpc node, JsonElement config, CancellationToken cancellationToken)
+    {
+        byte[] rollup = Encoding.UTF8.GetBytes(config.GetRawText());
+        bool isRead = RollupConfig.TryRead(rollup, out ChainSpec? chain, out string? error);
+        ulong id = chain?.ChainId ?? config.Member("l2_chain_id").Number() ?? 0;
+        (JsonElement status, NodeRpcResponse? failure) = await node.CallAsync("optimism_syncStatus", "[]");
+        SyncStatus? heads = null;
+        if (failure is null) SyncStatus.Read(status, out heads);
+        (JsonElement version, _) = await node.CallAsync("optimism_version", "[]", JsonValueKind.String);
+
+        // Without a block it complains of that (-32602), or says that it has no such method.
+        (_, NodeRpcResponse? closed) = await node.CallAsync("admin_postUnsafePayload", "[]", JsonValueKind.Null);
+        (JsonElement self, _) = await node.CallAsync("opp2p_self", "[]");
+        (string? reached, string? unreached) = await FindPeerAsync(url, self, cancellationToken);
+        return new ProbedNode(url, ProbedNodeKind.OpNode)
+        {
+            Software = $"{SoftwareOf(self)} {VersionOf(version)}".TrimEnd(),
+            ChainId = id,
+            Chain = chain,
+            Rollup = isRead ? RollupWarnings.NameUnplanned(rollup, chain!) : null,
+            SystemConfig = config.Member("l1_system_config_address").Text(),
+            Head = HeadOf(heads),
+            AcceptsPayloads = closed?.Status != NodeStatusCode.NoMethod,
+            IsSupernode = await IsSupernodeAsync(url, cancellationToken),
+            Peer = reached,
+            UnreachablePeer = unreached,
+            ConnectedPeers = await FindConnectedPeersAsync(node),
+            Fault = isRead ? null : $"Its rollup configuration cannot be used: {error}.",
+        };
+    }
+
+    private async Task<ProbedNode> ProbeClientAsync(
+        Uri url, NodeRpc node, ulong chain, SecretFile? secret, CancellationToken cancellationToken)
+    {
+        string name = await NodeSoftwareDetector.NameAsync(node);
+        (JsonElement block, NodeRpcResponse? problem) = await node.CallAsync("eth_getBlockByNumber", "[\"latest\",false]");
+        (JsonElement info, _) = await node.CallAsync("admin_nodeInfo", "[]");
+        string? enode = EnodeUrl.TryParse(info.Member("enode").Text(), out EnodeUrl? own) && own.TcpPort > 0
+            ? (own with { Host = url.IdnHost }).ToString() : null;
+
+        // The Engine API may want no secret.
+        bool isEngine = secret is not null || (
+            await node.CallAsync("engine_exchangeCapabilities", "[[]]", JsonValueKind.Array)).Trouble is null;
+        bool isReached = enode is not null && await PeerReachability.TryAsync(enode, cancellationToken) is null;
+        return new ProbedNode(url, isEngine ? ProbedNodeKind.Engine : ProbedNodeKind.Execution)
+        {
+            Software = name.Length > 0 ? name : "client",
+            ChainId = chain,
+            Head = problem is null && block.Member("number").Number() is { } number
+                && block.Member("timestamp").Number() is { } seconds ? HeadOf(number, seconds) : null,
+            AcceptsPayloads = isEngine,
+            SecretFile = secret?.Path,
+            Peer = isReached ? enode : null,
+            UnreachablePeer = isReached ? null : enode,
+        };
+    }
+
+    /// <summary>Its libp2p address. What it says of itself is often an address inside a container; the host that answers here is
+    /// tried first.</summary>
+    private static async Task<(string? Reached, string? Closed)> FindPeerAsync(
+        Uri url, JsonElement self, CancellationToken cancellationToken)
+    {
+        if (!TryReadPeer(self, out PeerId? id)) return (null, null);
+        Multiaddr[] advertised = [.. AddressesOf(self)];
+        string host = url.HostNameType switch { UriHostNameType.IPv4 => "ip4", UriHostNameType.IPv6 => "ip6", _ => "dns4" };
+        IEnumerable<string> here = advertised.Select(static a => a.TcpPort).OfType<int>().Distinct().Select(
+            port => string.Create(CultureInfo.InvariantCulture, $"/{host}/{url.IdnHost.Trim('[', ']')}/tcp/{port}/p2p/{id}"));
+        string[] all = [.. here.Concat(advertised.Select(a => a.WithPeerId(id).ToString())).Distinct()];
+        foreach (string address in all)
+        {
+            if (await PeerReachability.TryAsync(address, cancellationToken) is null) return (address, null);
+        }
+
+        return (null, all.FirstOrDefault());
+    }
+
+    private static async Task<IReadOnlyList<string>> FindConnectedPeersAsync(NodeRpc node)
+    {
+        (JsonElement response, NodeRpcResponse? problem) = await node.CallAsync("opp2p_peers", "[true]");
+        if (problem is not null || !response.TryGetProperty("peers", out JsonElement peers)
+            || peers.ValueKind != JsonValueKind.Object)
+            return [];
+        List<string> others = [];
+        foreach (JsonProperty peer in peers.EnumerateObject().Take(PeersMax))
+        {
+            if (peer.Value.ValueKind == JsonValueKind.Object && TryReadPeer(peer.Value, out PeerId? id)
+                && AddressesOf(peer.Value).FirstOrDefault() is { } address) others.Add(address.WithPeerId(id).ToString());
+        }
+
+        return others;
+    }
+
+    /// <summary>Its program, by the name that it has among peers.</summary>
+    private static string SoftwareOf(JsonElement self) => self.Member("userAgent").Text() switch
+    {
+        "base" => "base-consensus",
+        "kona" => "kona-node",
+        _ => "op-node",
+    };
+
+    private static string VersionOf(JsonElement text) =>
+        new([.. OpSync.Cli.Output.Terminal.Clean(text.Text() ?? "").Take(VersionLengthMax)]);
+
+    private static (ulong, DateTimeOffset)? HeadOf(SyncStatus? heads) =>
+        heads is not null && SyncStatus.IsKnown(heads.UnsafeL2)
+            ? HeadOf(heads.UnsafeL2.Id.Number, heads.UnsafeL2.Timestamp) : null;
+
+    private static (ulong, DateTimeOffset)? HeadOf(ulong number, ulong seconds) =>
+        seconds <= RollupConfig.TimeMax ? (number, DateTimeOffset.FromUnixTimeSeconds((long)seconds)) : null;
+
+    private static bool TryReadPeer(JsonElement json, [NotNullWhen(true)] out PeerId? id)
+    {
+        id = null;
+        return json.Member("peerID").Text() is { } text && PeerId.TryParse(text, out id);
+    }
+
+    private static IEnumerable<Multiaddr> AddressesOf(JsonElement json)
+    {
+        if (!json.TryGetProperty("addresses", out JsonElement list) || list.ValueKind != JsonValueKind.Array) yield break;
+        foreach (JsonElement item in list.EnumerateArray().Take(PeersMax))
+        {
+            if (item.Text() is { } text && Multiaddr.TryParse(text, out Multiaddr? address)
+                && address.TcpPort is not null) yield return address;
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using System.Globalization;
+using OpSync.Cli.Nodes;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary>Asks a running service how its links stand. It tries them all the time.</summary>
+internal static class ServiceChecks
+{
+    /// <returns>The trials, and how all stands in the words of the service.</returns>
+    public static async Task<(IReadOnlyList<CheckResult> Trials, string Text)> RunAsync(
+        GatewayClient client, CancellationToken cancellationToken)
+    {
+        StatusJson status = await client.GetAsync<StatusJson>("/v1/status", cancellationToken);
+        IReadOnlyList<NodeReport> nodes = status.Nodes ?? await NodesCommand.AllAsync(client, cancellationToken);
+        List<ChainDetailJson> chains = [];
+        foreach (ChainJson chain in status.Chains)
+        {
+            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/chains/{chain.ChainId}");
+            chains.Add(await client.GetAsync<ChainDetailJson>(path, cancellationToken));
+        }
+
+        return (Evaluate(status, nodes, chains), status.Verdict?.Text ?? "Whether all is well cannot be told now.");
+    }
+
+    /// <summary>What is not well in the words of the service, the worst first, and then what is.</summary>
+    public static IReadOnlyList<CheckResult> Evaluate(
+        StatusJson status, IReadOnlyList<NodeReport> nodes, IReadOnlyList<ChainDetailJson> chains)
+    {
+        Incident[] problems = status.Verdict?.Troubles ?? [];
+        List<CheckResult> checks =
+        [
+            .. Incidents.GroupByCause(problems).Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)),
+        ];
+        foreach (NodeReport node in nodes.Where(n => !problems.Any(t => t.Node == n.Name)))
+        {
+            string head = node.Head is { } block ? $", at block {block.Number}" : "";
+            string executionTime = node.BlockSeconds is { } seconds
+                ? string.Create(CultureInfo.InvariantCulture, $", and takes {1_000 * seconds:0} ms a block") : "";
+            string state = $"It is {DisplayFormat.Humanize(EnumText<NodeState>.Of(node.State))}{head}{executionTime}.";
+            Severity? level = node.State switch
+            {
+                NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => Severity.Critical,
+                NodeState.AtTip or NodeState.Ahead or NodeState.Standby => null,
+                _ => Severity.Notice,
+            };
+            checks.Add(new CheckResult($"node {node.Name}", level, state, node.Note));
+        }
+
+        foreach (ChainDetailJson detail in chains)
+        {
+            ChainJson chain = detail.Chain;
+            bool hasProblem = problems.Any(t => t.ChainId == chain.ChainId && t.Node is null);
+            foreach (SourceJson source in detail.Sources.Where(s => s.Problem is null || !hasProblem))
+            {
+                CheckResult check = source.Problem is { } problem
+                    ? new CheckResult($"source {source.Host}", Severity.Warning, $"It tells nothing: {problem}.")
+                    : new CheckResult($"source {source.Host}", null, $"It tells the safe and finalized heads of {chain.Name}.");
+                bool mayMiss = check.Level is null && Networks.HasInterop(chain.ChainId, status.Now)
+                    && source.Kind != EnumText<SourceKind>.Of(SourceKind.Supernode);
+                checks.Add(mayMiss ? check.NoSupernode() : check);
+            }
+
+            if (hasProblem) continue;
+            checks.Add(new CheckResult(
+                chain.Name,
+                chain.Problem is not null ? Severity.Critical
+                    : chain.State is "behind" or "waiting" ? Severity.Notice : null,
+                chain.Problem ?? $"It is {DisplayFormat.Humanize(chain.State ?? "off")}; "
+                    + $"{chain.UsablePeers} of {chain.Peers} peers can be asked.",
+                chain.Note));
+            if (chain.Store is { Problem: null, Bytes: > 0 } store)
+            {
+                string days = store.DaysLeft is { } left
+                    ? string.Create(CultureInfo.InvariantCulture, $", and the disk lasts {Math.Floor(left)} days") : "";
+                checks.Add(new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} are stored{days}."));
+            }
+        }
+
+        return checks;
+    }
+
+    private static string AboutOf(IReadOnlyList<Incident> group, StatusJson status) =>
+        Incidents.FormatNodes(group) is { } nodes ? $"{(group.Count == 1 ? "node" : "nodes")} {nodes}"
+        : group[0].ChainId is { } id
+            ? status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name
+                ?? string.Create(CultureInfo.InvariantCulture, $"chain {id}")
+        : "service";
+}

@@ -1,0 +1,90 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Storage;
+using OpSync.Storage.Postgres;
+
+namespace OpSync.Cli.Diagnostics;
+
+/// <summary><c>opsync upgrade-check</c>: what this version would make of data that another one has stored. Changes
+/// nothing.</summary>
+internal static class UpgradeCheckCommand
+{
+    /// <summary>Rows of an index that a slow machine reads in a second.</summary>
+    private const double RowsPerSecond = 300_000;
+
+    public static Command Create()
+    {
+        Option<string?> dataDir = CommonOptions.ServiceDir();
+        Option<string?> postgres = CommonOptions.Postgres();
+        Option<bool> json = CommonOptions.Json();
+        Command command = new(
+            "upgrade-check",
+            "Say whether this version opens what another one has stored, how long that takes, and whether there is a way back.")
+        {
+            dataDir, postgres, json,
+        };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            (string directory, string? database) = (parsed.GetValue(dataDir), parsed.GetValue(postgres)) switch
+            {
+                (null, null) => AmbientConfig.Stores(),
+                var (named, connection) => (named ?? "", connection),
+            };
+            List<CheckResult> checks = [];
+            if (database is not null) checks.Add(await CheckDatabaseAsync(ValueParser.Database(database), cancellationToken));
+            if (directory.Length > 0 && (database is null || Directory.Exists(directory)))
+                checks.AddRange(CheckDirectory(directory, isAll: database is null));
+            return CheckPrinter.Print(checks, parsed.GetValue(json));
+        });
+        return command;
+    }
+
+    private static IEnumerable<CheckResult> CheckDirectory(string directory, bool isAll)
+    {
+        IReadOnlyList<StoredFile> files;
+        try
+        {
+            files = Directory.Exists(directory) ? StoredFile.List(AmbientConfig.Paths(directory)) : [];
+        }
+        catch (DataDirectoryException e)
+        {
+            return [new CheckResult(directory, Severity.Critical, e.Message)];
+        }
+
+        return files.Count > 0 ? files.Select(Evaluate)
+            : !isAll ? []
+            : throw new UsageException($"'{directory}' holds no data of OpSync. Name its directory with --data-dir.");
+    }
+
+    private static CheckResult Evaluate(StoredFile file) => Evaluate(
+        file.Name, file.Newest - file.Schema, $"schema {file.Schema} becomes {file.Newest}", file.Blocks,
+        "Make a copy before: 'opsync backup DIR'.");
+
+    private static async Task<CheckResult> CheckDatabaseAsync(PostgresOptions options, CancellationToken cancellationToken)
+    {
+        const string about = "PostgreSQL";
+        try
+        {
+            (int applied, long blocks) = await PostgresDatabase.InspectAsync(options, cancellationToken);
+            int newest = PostgresMigration.All.Count;
+            return applied == 0 ? new CheckResult(about, null, "It is empty: the first start makes the tables.")
+                : Evaluate(about, newest - applied, $"schema {applied} becomes {newest}", blocks,
+                    "Make a backup before, for instance with pg_dump.");
+        }
+        catch (DatabaseRefusedException e)
+        {
+            return new CheckResult(about, Severity.Critical, e.Message);
+        }
+    }
+
+    private static CheckResult Evaluate(string about, int steps, string change, long blocks, string advice)
+    {
+        if (steps == 0) return new CheckResult(about, null, "It stays as it is, and the version that wrote it can open it again.");
+        string time = blocks == 0 ? "at once" : $"within about {DisplayFormat.Duration(Math.Max(1, blocks / RowsPerSecond))}";
+        return new CheckResult(about, Severity.Notice,
+            $"It opens: {change} at the first start, {time}. The older version cannot open it after that.", advice);
+    }
+}

@@ -1,0 +1,76 @@
+namespace OpSync.Cli.Help;
+
+/// <summary>Examples for the help of commands. They are written as they are typed; a test reads each of them.</summary>
+internal static class Examples
+{
+    private const string Block = "109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83";
+
+    /// <summary>All of them, by the words that call a command.</summary>
+    public static IReadOnlyDictionary<string, string[]> All { get; } = new Dictionary<string, string[]>
+    {
+        ["opsync"] =
+        [
+            "opsync demo", "opsync init http://10.0.0.7:9545 http://10.0.0.8:8551", "opsync up --config opsync.json",
+            "opsync status --watch",
+        ],
+        ["init"] =
+        [
+            "opsync init http://10.0.0.7:9545",
+            "opsync init http://10.0.0.7:9545 http://10.0.0.8:8551 --jwt-secret jwt.hex",
+        ],
+        ["doctor"] = ["opsync doctor", "opsync doctor --gateway http://127.0.0.1:8645"],
+        ["up"] =
+        [
+            "opsync up --config opsync.json",
+            "opsync up --network op-mainnet --source http://10.0.0.7:9545 --keep 30d",
+        ],
+        ["silo"] = ["opsync silo --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
+        ["gateway"] = ["opsync gateway --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
+        ["status"] = ["opsync status", "opsync status --watch", "opsync status --exit-code"],
+        ["incidents"] = ["opsync incidents", "opsync incidents --chain op-mainnet"],
+        ["alerts"] = ["opsync alerts try", "opsync alerts try --config opsync.json"],
+        ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],
+        ["health"] = ["opsync health --config opsync.json"],
+        ["demo"] = ["opsync demo", "opsync demo --tour"],
+        ["sync"] =
+        [
+            $"opsync sync --gateway http://127.0.0.1:8645 --first 109279674 --anchor {Block}",
+            $"opsync sync --network op-mainnet --endpoint http://10.0.0.7:8545 --first 109279674 --anchor {Block}",
+            "opsync sync --to safe --source http://10.0.0.7:9545 --first 109279674",
+        ],
+        ["serve"] = ["opsync serve --listen /ip4/0.0.0.0/tcp/9223"],
+        ["ranges"] = ["opsync ranges", "opsync ranges show 10-0192f0a1b2", "opsync ranges watch 10-0192f0a1b2"],
+        ["peers"] = ["opsync peers", "opsync peers show 16Uiu2HAm26wE", "opsync peers block 198.51.100.0/24"],
+        ["peers add"] = ["opsync peers add /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR"],
+        ["nodes"] =
+        [
+            "opsync nodes", "opsync nodes pause replica-1", "opsync nodes pause --all --for 1h --why 'The switch is replaced.'",
+            "opsync nodes turn --all -- ./upgrade.sh",
+        ],
+        ["nodes turn"] =
+        [
+            "opsync nodes turn --all -- ./upgrade.sh",
+            "opsync nodes turn replica-1 replica-2 --at-once 2 --settle 5m -- ssh admin@10.0.0.5 restart-client",
+        ],
+        ["nodes add"] =
+        [
+            "opsync nodes add replica-1 --engine http://10.0.0.21:8551 --jwt-secret jwt.hex",
+            "opsync nodes add replica-2 --op-node http://10.0.0.22:9545",
+        ],
+        ["blocks"] = ["opsync blocks", "opsync blocks missing", "opsync blocks fill --gateway http://127.0.0.1:8645"],
+        ["blocks prune"] = ["opsync blocks prune --below 109000000 --dry-run"],
+        ["export"] = ["opsync export --first 109279674 --last 109279679 blocks.opsync"],
+        ["import"] = [$"opsync import blocks.opsync --anchor {Block}"],
+        ["state"] = ["opsync state", "opsync state fetch --gateway http://127.0.0.1:8645 --block safe"],
+        ["backup"] = ["opsync backup /mnt/backup/opsync", "opsync backup - | ssh HOST opsync restore -"],
+        ["restore"] = ["opsync restore /mnt/backup/opsync"],
+        ["config"] = ["opsync config check --config opsync.json"],
+        ["key"] = ["opsync key new --out opsync.key"],
+        ["token"] = ["opsync token new --name grafana --scope read"],
+        ["migrate"] = ["opsync migrate --postgres 'Host=10.0.0.5;Database=opsync'"],
+        ["completion"] = ["source <(opsync completion bash)"],
+    };
+
+    /// <summary>Those of a command; none for a small one.</summary>
+    public static IReadOnlyList<string> Of(string command) => All.GetValueOrDefault(command) ?? [];
+}

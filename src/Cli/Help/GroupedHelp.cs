@@ -1,0 +1,126 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
+using OpSync.Cli.Output;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Help;
+
+/// <summary>The usual help with examples, and with what is too much for one list in groups.</summary>
+internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : SynchronousCommandLineAction
+{
+    private const int WidthMax = 140;
+
+    private static readonly (string Title, string[] Names)[] CommandGroups =
+    [
+        ("First steps", ["demo", "init", "up", "status", "doctor", "help", "version"]),
+        ("Ask a running service", ["nodes", "peers", "ranges", "incidents", "health"]),
+        ("Blocks on this machine",
+            ["sync", "serve", "blocks", "export", "import", "state", "backup", "restore", "upgrade-check"]),
+        ("Set up", ["config", "alerts", "key", "token", "completion"]),
+        ("Run a cluster", ["silo", "gateway", "migrate"]),
+    ];
+
+    /// <summary>Groups of settings by the first name of their path; those with a path of one name come first.</summary>
+    private static readonly (string Title, string[] Names)[] SettingGroups =
+    [
+        ("Chains and storage", [""]),
+        ("Peers", ["p2p", "fetch"]),
+        ("HTTP", ["http"]),
+        ("Cluster", ["cluster", "health"]),
+        ("Logs and metrics", ["log", "alerts", "pair", "otlp"]),
+    ];
+
+    /// <summary>Puts this help in the place of the usual one.</summary>
+    public static void AddTo(RootCommand root)
+    {
+        HelpOption help = root.Options.OfType<HelpOption>().Single();
+        help.Action = new GroupedHelp((SynchronousCommandLineAction)help.Action!);
+    }
+
+    /// <summary>Help is given whatever else is missing.</summary>
+    public override bool ClearsParseErrors => true;
+
+    public override int Invoke(ParseResult parseResult)
+    {
+        List<(string Title, List<(string Name, string Text)> Rows)> groups = [.. Take(parseResult.CommandResult.Command)];
+        parseResult.CommandResult.Command.Hidden = false;   // whoever asks for its help knows of it
+        int exitCode = InvokeUsual(parseResult);
+        foreach ((string title, List<(string Name, string Text)> rows) in groups) Print(parseResult.InvocationConfiguration.Output, title, rows, Math.Min(Terminal.Width ?? WidthMax, WidthMax));
+        string name = ParseErrorMessages.NameOf(parseResult.CommandResult);
+        if (Examples.Of(name.Replace("opsync ", "", StringComparison.Ordinal)) is { Count: > 0 } examples)
+        {
+            parseResult.InvocationConfiguration.Output.WriteLine("Examples:");
+            int width = Math.Min(Terminal.Width ?? WidthMax, WidthMax) - 8;
+            foreach (string example in examples)
+            {
+                string lines = string.Join(" \\\n      ", Terminal.Wrap(example, width));
+                parseResult.InvocationConfiguration.Output.WriteLine($"  {lines}");
+            }
+        }
+
+        return exitCode;
+    }
+
+    /// <summary>The commands are in groups of their own, so the usual help knows of none.</summary>
+    private int InvokeUsual(ParseResult parsed)
+    {
+        if (parsed.CommandResult.Command is not RootCommand) return usual.Invoke(parsed);
+        TextWriter output = parsed.InvocationConfiguration.Output;
+        using StringWriter text = new();
+        parsed.InvocationConfiguration.Output = text;
+        int exitCode = usual.Invoke(parsed);
+        parsed.InvocationConfiguration.Output = output;
+        output.Write(text.ToString().Replace(" [options]", " COMMAND [options]", StringComparison.Ordinal));
+        return exitCode;
+    }
+
+    /// <summary>Takes what has a group out of the usual help.</summary>
+    private static IEnumerable<(string, List<(string, string)>)> Take(Command command)
+    {
+        foreach ((string title, string[] names) in command is RootCommand ? CommandGroups : [])
+        {
+            List<(string, string)> rows = [];
+            foreach (Command one in names.Select(n => command.Subcommands.Single(c => c.Name == n)))
+            {
+                one.Hidden = true;
+                rows.Add((one.Name, one.Description ?? ""));
+            }
+
+            yield return (title, rows);
+        }
+
+        ILookup<string, Option> settings = command.Options.ToLookup(static o => SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == o.Name) is not { } setting ? "-"
+            : setting.Path.Contains('.', StringComparison.Ordinal) ? setting.Path.Split('.')[0] : "");
+        if (!settings.Contains("cluster")) yield break;   // a command with a flag or two of the same name has no groups
+        foreach ((string title, string[] names) in SettingGroups)
+        {
+            List<(string, string)> rows = [];
+            foreach (Option one in names.SelectMany(n => settings[n]))
+            {
+                one.Hidden = true;
+                rows.Add((one.HelpName is { } value ? $"{one.Name} <{value}>" : one.Name, one.Description ?? ""));
+            }
+
+            yield return (title, rows);
+        }
+    }
+
+    private static void Print(TextWriter output, string title, List<(string Name, string Text)> rows, int width)
+    {
+        const int margin = 2;
+        int names = rows.Max(static r => r.Name.Length) + margin;
+        output.WriteLine($"{title}:");
+        foreach ((string name, string text) in rows)
+        {
+            string start = name;
+            foreach (string line in Terminal.Wrap(text, Math.Max(20, width - names - margin - 1)))
+            {
+                output.WriteLine($"{"",margin}{start.PadRight(names)}{line}".TrimEnd());
+                start = "";
+            }
+        }
+
+        output.WriteLine();
+    }
+}

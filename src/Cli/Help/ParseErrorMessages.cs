@@ -1,0 +1,43 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Help;
+
+/// <summary>Says what is wrong with a command line, and what may have been meant.</summary>
+internal static class ParseErrorMessages
+{
+    /// <summary>A line for each mistake, and one that says where help is.</summary>
+    public static IEnumerable<string> Format(ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        string name = NameOf(parsed.CommandResult);
+        string? unknown = parsed.UnmatchedTokens.FirstOrDefault();
+        bool isOption = unknown?.StartsWith('-') == true;
+        string hint = unknown is null ? "" : NameSuggester.Hint(
+            unknown, isOption ? OptionsOf(parsed.CommandResult)
+                : command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name)));
+        if (unknown is not null && (hint.Length > 0 || command.Subcommands.Count > 0))
+        {
+            // What else is missing, such as a command, is missing because of this.
+            yield return $"'{unknown}' is no {(isOption ? "option" : "command")} of '{name}'.{hint}";
+        }
+        else
+        {
+            foreach (ParseError error in parsed.Errors) yield return error.Message;
+        }
+
+        yield return $"See '{name} --help'.";
+    }
+
+    /// <summary>The words that call a command.</summary>
+    public static string NameOf(CommandResult result) =>
+        result.Parent is CommandResult parent ? $"{NameOf(parent)} {result.Command.Name}" : "opsync";
+
+    private static IEnumerable<string> OptionsOf(CommandResult result)
+    {
+        IEnumerable<string> own = result.Command.Options.Where(static o => !o.Hidden).Select(static o => o.Name);
+        for (SymbolResult? above = result.Parent; above is CommandResult parent; above = parent.Parent) own = own.Concat(parent.Command.Options.Where(static o => o.Recursive).Select(static o => o.Name));
+        return own;
+    }
+}

@@ -1,0 +1,174 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Config;
+using OpSync.Cli.Diagnostics;
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Http;
+
+namespace OpSync.Cli.Init;
+
+/// <summary><c>opsync init</c>: makes a configuration of what the operator's own nodes say.</summary>
+internal static class InitCommand
+{
+    public static Command Create()
+    {
+        Argument<string[]> urls = new("URL")
+        {
+            Description = "Your nodes: an op-node (port 9545), an Engine API (8551), an execution client's JSON-RPC (8545)",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        Option<string[]> secrets = Flag.Of<string[]>(
+            "--jwt-secret", "FILE", "File with the secret of the Engine APIs; may be given several times");
+        Option<string?> source = Flag.Of<string?>(
+            "--source", "URL", "Which of the nodes is trusted to say what is safe and final, or none [all op-nodes]");
+        Option<string?> signer = Flag.Of<string?>(
+            "--signer", "ADDRESS", "Address that signs the new blocks; that of a known network is built in");
+        Option<string?> l1 = new("--l1") { Description = "L1 endpoint that names this address", HelpName = "URL" };
+        Option<string?> rollup = CommonOptions.Rollup();
+        rollup.Description = "Rollup configuration of a chain that no op-node tells the rules of";
+        Option<string?> dataDir = new("--data-dir") { Description = "Directory for the blocks [opsync-data]", HelpName = "DIR" };
+        Option<string> config = new("--config")
+        {
+            Description = "File to write",
+            HelpName = "FILE",
+            DefaultValueFactory = _ => AmbientConfig.DefaultFile,
+        };
+        Option<bool> force = new("--force") { Description = "Replace existing files without a question" };
+        Command command = new("init", "Set up a service: ask your own nodes, write opsync.json, and try each link.")
+        {
+            urls, secrets, source, signer, l1, rollup, dataDir, config, force,
+        };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            Func<string, Task<string?>>? ask = Prompt.CanAsk ? question => Prompt.AskAsync(question, cancellationToken) : null;
+            string[] named = ValueParser.Items(parsed.GetValue(urls));
+            if (named.Length == 0 && ask is not null)
+            {
+                string? answer = await ask("URLs of your nodes, such as http://10.0.0.7:9545:");
+                named = answer?.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries) ?? [];
+            }
+
+            if (named.Length == 0)
+                throw new UsageException("Name your nodes: opsync init http://10.0.0.7:9545 http://10.0.0.8:8551");
+            InitAnswers answers = new()
+            {
+                Urls = named,
+                JwtSecrets = ValueParser.Items(parsed.GetValue(secrets)),
+                Source = parsed.GetValue(source),
+                Signer = parsed.GetValue(signer),
+                L1 = parsed.GetValue(l1),
+                Rollup = parsed.GetValue(rollup),
+            };
+            string target = Path.GetFullPath(parsed.GetValue(config)!);
+            return await RunAsync(answers, target, parsed.GetValue(dataDir), parsed.GetValue(force), ask, cancellationToken);
+        });
+        return command;
+    }
+
+    /// <param name="target">Full path of the configuration.</param>
+    /// <param name="ask">Asks whoever sits at a terminal; null for a script.</param>
+    internal static async Task<int> RunAsync(
+        InitAnswers answers, string target, string? dataDir, bool isForced, Func<string, Task<string?>>? ask,
+        CancellationToken cancellationToken)
+    {
+        await ConfirmOverwriteAsync(target, isForced, ask);
+        TimeProvider time = TimeProvider.System;
+        using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time));
+        using JsonRpcClient rpc = new(time, null, clock);
+        InitDialog dialog = new(answers, new NodeProber(rpc, time), ask);
+        IReadOnlyList<ProbedNode> found = await dialog.ProbeAsync(cancellationToken);
+        List<CheckResult> checks = [.. found.SelectMany(n => Evaluate(n, time.GetUtcNow()))];
+        if (clock.Evaluate() is { NeedsAction: true } clockProblem) checks.Add(clockProblem);
+        CheckPrinter.PrintTable(checks);
+        ProbedNode[] usable = [.. found.Where(static n => n is { Fault: null, DuplicateOf: null })];
+        if (usable.Length == 0) throw new IOException("None of these nodes can be used, so nothing was written.");
+        if (ask is null && found.Any(static n => n.Fault is not null))
+            throw new IOException("Not all of these nodes can be used, so nothing was written. Mend or leave out the others.");
+
+        IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable);
+        string directory = Path.GetDirectoryName(target)!;
+        IEnumerable<string> peers = chains.SelectMany(c => InitConfigBuilder.PeersOf(c, [.. usable.Where(n => n.ChainId == c.Id)]));
+        string?[] reached = await Task.WhenAll(
+            peers.Select(async p => await PeerReachability.TryAsync(p, cancellationToken) is null ? p : null));
+        (string json, IReadOnlyList<string> sentences) = InitConfigBuilder.Build(
+            chains, usable, reached.OfType<string>().ToHashSet(), dataDir, directory);
+        foreach (InitChain chain in chains.Where(static c => c.Rollup is not null))
+        {
+            string file = Path.Combine(directory, InitConfigBuilder.RollupName(chain, chains.Count));
+            bool isSame = File.Exists(file)
+                && (await File.ReadAllBytesAsync(file, cancellationToken)).AsSpan().SequenceEqual(chain.Rollup);
+            if (!isSame) await ConfirmOverwriteAsync(file, isForced, ask);
+            await WriteAsync(file, chain.Rollup!, cancellationToken);
+        }
+
+        string? kept = File.Exists(target) ? MergeExisting(target, ref json, dataDir is not null, answers.Source is not null) : null;
+        await ExistingConfig.ReplaceAsync(target, json, cancellationToken);
+        string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
+        if (kept is not null) Terminal.WriteError(kept);
+        Console.Out.WriteLine($"\n{name} is written. With it, OpSync");
+        foreach (string sentence in sentences) Terminal.WriteOutput($"  - {sentence}.", indent: 4);
+        string flag = name == AmbientConfig.DefaultFile ? "" : $" --config {name}";
+        Console.Out.WriteLine(await ExistingConfig.DescribeReloadAsync(target, cancellationToken) is { } running
+            ? $"\n{running}\nNext:  opsync status --watch" : $"\nNext:  opsync up --config {name}\nThen:  opsync status --watch");
+        Console.Out.WriteLine($"If something is wrong:  opsync doctor{flag}");
+        return ExitCode.Done;
+    }
+
+    /// <summary>Has a new configuration keep what the former one says of other things.</summary>
+    /// <returns>What to know of the former one.</returns>
+    private static string MergeExisting(string target, ref string json, bool hasDataDir, bool hasSource)
+    {
+        string backup = Path.GetFileName(ExistingConfig.BackupOf(target));
+        try
+        {
+            json = ExistingConfig.Merge(target, json, hasDataDir, hasSource);
+            return $"What it said of other things stays, and the former file lies beside it: {backup}.";
+        }
+        catch (System.Text.Json.JsonException)
+        {
+            return $"The former file was no JSON, so nothing of it was kept. It lies beside the new one: {backup}.";
+        }
+    }
+
+    /// <summary>How a node stands, and what would make it of more use.</summary>
+    private static IEnumerable<CheckResult> Evaluate(ProbedNode node, DateTimeOffset now)
+    {
+        if (node.DuplicateOf is { } first)
+        {
+            yield return new CheckResult(
+                node.DisplayUrl, Severity.Notice, $"This is the same node as {first}, and counts once.",
+                "If a proxy leads to two nodes by their names, add this one with 'opsync nodes add'.");
+            yield break;
+        }
+
+        string chain = node.ChainId == 0 ? "" : $" It is of {ValueParser.NetworkOf(node.ChainId) ?? $"chain {node.ChainId}"}.";
+        CheckResult check = NodeChecks.Evaluate(node.DisplayUrl, node, later: null, chain: null, isDriven: false, now);
+        yield return check with { Text = check.Text + (node.Fault is null ? chain : "") };
+        if (node is { Kind: ProbedNodeKind.OpNode, AcceptsPayloads: false, Fault: null })
+        {
+            yield return new CheckResult(
+                node.DisplayUrl, Severity.Notice, "OpSync cannot hand it blocks.",
+                "To have it kept at the tip, start it with --rpc.enable-admin.");
+        }
+
+        if (node.UnreachablePeer is { } closed)
+        {
+            yield return new CheckResult(
+                node.DisplayUrl, Severity.Notice, $"Its own network cannot be reached from here: {closed}.",
+                "Open that port, to get blocks from it.");
+        }
+    }
+
+    private static async Task ConfirmOverwriteAsync(string file, bool isForced, Func<string, Task<string?>>? ask)
+    {
+        if (!Path.Exists(file) || isForced) return;
+        if (ask is null)
+            throw new UsageException($"'{file}' exists: give --force to replace it, or --config FILE for another one.");
+        if (!Prompt.IsYes(await ask($"'{file}' exists. Replace it? [y/N]"))) throw new IOException($"'{file}' stays as it was.");
+    }
+
+    private static Task WriteAsync(string file, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        NewFile.WriteAsync(file, isForced: true, (stream, ct) => stream.WriteAsync(content, ct).AsTask(), cancellationToken);
+}

@@ -1,0 +1,202 @@
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using OpSync.Cli.Diagnostics;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Silo.Peers;
+
+namespace OpSync.Cli.Init;
+
+/// <summary>A chain that a configuration is made for.</summary>
+/// <param name="Network">Its known name; null if a rollup file says its rules.</param>
+/// <param name="Name">What people call it.</param>
+/// <param name="Rollup">Its rules, to be written beside the configuration; null for a known network.</param>
+internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]? Rollup)
+{
+    /// <summary>Who is trusted to say what is safe and final; may be nobody.</summary>
+    public IReadOnlyList<ProbedNode> Sources { get; init; } = [];
+
+    /// <summary>Address that signs its newest blocks, if that has to be said.</summary>
+    public string? Signer { get; init; }
+
+    /// <summary>L1 endpoint that names this address.</summary>
+    public string? L1 { get; init; }
+}
+
+/// <summary>Makes a configuration of what was found, and says in sentences what it does.</summary>
+internal static class InitConfigBuilder
+{
+    private static readonly JsonSerializerOptions Indented = new()
+    {
+        WriteIndented = true,
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
+
+    /// <summary>Name of the file with the rules of a chain.</summary>
+    public static string RollupName(InitChain chain, int chains) =>
+        chains == 1 ? "rollup.json" : string.Create(CultureInfo.InvariantCulture, $"rollup-{chain.Id}.json");
+
+    /// <param name="reached">Those of <see cref="PeersOf"/> that take connections.</param>
+    /// <param name="dataDir">Where blocks are to be kept; null for the usual place.</param>
+    /// <param name="directory">Where the configuration will be: paths in it are relative to that.</param>
+    public static (string Json, IReadOnlyList<string> Sentences) Build(
+        IReadOnlyList<InitChain> chains, IReadOnlyList<ProbedNode> nodes, IReadOnlySet<string> reached, string? dataDir,
+        string directory)
+    {
+        List<string> summary = [];
+        JsonArray chainList = [], nodeList = [];
+        HashSet<string> names = [];
+        foreach (InitChain chain in chains)
+        {
+            ProbedNode[] own = [.. nodes.Where(n => n.ChainId == chain.Id)];
+            bool isDriver = false;
+            chainList.Add(Chain(chain, own, [.. PeersOf(chain, own).Where(reached.Contains)], chains.Count, summary));
+            foreach (ProbedNode node in own.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false }))
+            {
+                string name = NameOf(node, nodes, names);
+                bool hasSupernode = node.Kind == ProbedNodeKind.Engine && own.Any(n => n.IsSupernode && IsOnSameHost(n, node))
+                    && own.Count(n => n.Kind == ProbedNodeKind.Engine && IsOnSameHost(n, node)) == 1;
+                JsonObject json = Node(node, name, directory, summary, hasSupernode);
+                isDriver |= node.Kind == ProbedNodeKind.Engine && !hasSupernode;
+                if (chains.Count > 1) json.Insert(1, "chain", chain.Name);
+                if (FindRpc(node, own) is { } ordinary) json["rpc"] = ordinary.Url.OriginalString;
+                nodeList.Add(json);
+            }
+
+            if (!isDriver) continue;
+            summary.Add("looks on while an op-node drives a client, and steps in if that fails"
+                + (chain.Sources is [{ Kind: ProbedNodeKind.OpNode } source, ..]
+                    ? $". The op-node {source.DisplayUrl} goes on: it needs a client of its own" : ""));
+        }
+
+        string data = dataDir is null ? "opsync-data" : Within(dataDir, directory);
+        JsonObject root = new() { ["dataDir"] = data, ["chains"] = chainList };
+        if (nodeList.Count > 0) root["nodes"] = nodeList;
+
+        // Discovery is on by itself for networks that are named, and here a file stands in for one.
+        if (chains.Any(static c => c is { Network: not null, Rollup: not null }))
+            root["p2p"] = new JsonObject { ["discovery"] = true };
+        return (root.ToJsonString(Indented) + "\n", summary);
+    }
+
+    /// <summary>Peers that may be worth naming: the nodes themselves, and others of the operator's own. Strangers of the internet
+    /// come and go, and discovery finds them; a chain that is no known network has none.</summary>
+    public static IReadOnlyList<string> PeersOf(InitChain chain, IReadOnlyList<ProbedNode> nodes) =>
+    [
+        .. nodes.Select(static n => n.Peer).OfType<string>()
+            .Concat(nodes.SelectMany(static n => n.ConnectedPeers).Where(o => chain.Network is null || IsPrivate(o)))
+            .DistinctBy(static a => a[(a.LastIndexOf('/') + 1)..]),
+    ];
+
+    private static JsonObject Chain(InitChain chain, ProbedNode[] nodes, string[] peers, int chains, List<string> summary)
+    {
+        JsonObject json = [];
+        if (chain.Rollup is null) json["network"] = chain.Network;
+        else
+        {
+            json["rollup"] = RollupName(chain, chains);
+            json["name"] = chain.Name;
+        }
+
+        if (chain.Signer is { } signer) json["signer"] = signer;
+        if (chain.L1 is { } l1) json["l1"] = l1;
+        if (chain.Sources is [var source, ..])
+        {
+            json["source"] = chain.Sources.Count == 1 ? source.Url.OriginalString
+                : new JsonArray([.. chain.Sources.Select(static s => JsonValue.Create(s.Url.OriginalString))]);
+            string trusted = chain.Sources.Count == 1 ? source.DisplayUrl
+                : $"most of {string.Join(", ", chain.Sources.Select(static s => s.DisplayUrl))}";
+            summary.Add($"follows {chain.Name}, and trusts {trusted} to say what is safe and final");
+            if ((chain.Signer ?? chain.L1) is null && Networks.SignerOf(chain.Id) is null)
+                summary.Add("gets no new block while that is silent. With a signer, the sequencer's signature is enough");
+        }
+        else
+        {
+            summary.Add(Networks.SignerOf(chain.Id) is null && (chain.Signer ?? chain.L1) is null
+                ? $"knows {chain.Name}, but nobody who vouches for its newest blocks: name a source or a signer"
+                : $"follows {chain.Name}, and trusts the blocks that its sequencer signed");
+        }
+
+        if (peers.Length > 0)
+        {
+            json["peers"] = new JsonArray([.. peers.Select(static p => JsonValue.Create(p))]);
+            summary.Add($"gets new blocks and missing ones from {Count(peers.Length, "peer")} of your network"
+                + (chain.Network is null ? "" : ", and from others that it finds"));
+        }
+
+        ProbedNode[] endpoints = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution)];
+        if (endpoints.Length > 0)
+        {
+            json["endpoints"] = new JsonArray([.. endpoints.Select(static n => JsonValue.Create(n.Url.OriginalString))]);
+            summary.Add($"asks {string.Join(" and ", endpoints.Select(static n => n.DisplayUrl))} for missing blocks, too");
+        }
+
+        return json;
+    }
+
+    /// <summary>The host of a node, and what it is where another one is on that host. This machine has no name that says
+    /// more.</summary>
+    private static string NameOf(ProbedNode node, IReadOnlyList<ProbedNode> nodes, HashSet<string> taken)
+    {
+        string host = node.Url.IdnHost.Trim('[', ']').Replace(':', '-');
+        string kind = node.Kind == ProbedNodeKind.OpNode ? "op-node"
+            : node.Software.Length > 0 ? node.Software.ToLowerInvariant() : "engine";
+        string name = node.Url.IsLoopback ? kind
+            : nodes.Count(n => n.AcceptsPayloads && n.Url.IdnHost == node.Url.IdnHost) > 1 ? $"{host}-{kind}" : host;
+        string found = name;
+        for (int i = 2; !taken.Add(found); i++) found = string.Create(CultureInfo.InvariantCulture, $"{name}-{i}");
+        return found;
+    }
+
+    /// <summary>The ordinary RPC of a client, if there is no doubt whose it is.</summary>
+    private static ProbedNode? FindRpc(ProbedNode node, ProbedNode[] nodes)
+    {
+        ProbedNode[] here = [.. nodes.Where(n => n.Url.IdnHost == node.Url.IdnHost)];
+        return node.Kind == ProbedNodeKind.Engine && here.Count(static n => n.Kind == ProbedNodeKind.Engine) == 1
+            && here.Where(static n => n.Kind == ProbedNodeKind.Execution).ToArray() is [var only] ? only : null;
+    }
+
+    private static bool IsOnSameHost(ProbedNode one, ProbedNode other) => one.Url.IdnHost == other.Url.IdnHost;
+
+    /// <param name="hasSupernode">True if an op-supernode on its machine can have no other client of the chain.</param>
+    private static JsonObject Node(
+        ProbedNode node, string name, string directory, List<string> summary, bool hasSupernode)
+    {
+        JsonObject json = new() { ["name"] = name };
+        if (node.Kind == ProbedNodeKind.OpNode)
+        {
+            json["opNode"] = node.Url.OriginalString;
+            summary.Add($"keeps op-node {node.DisplayUrl} at the tip, as '{name}'");
+            return json;
+        }
+
+        json["engine"] = node.Url.OriginalString;
+        if (node.SecretFile is { } secret) json["jwtSecret"] = Within(secret, directory);
+        if (hasSupernode)
+        {
+            json["driver"] = NodeSetup.Supernode;
+            summary.Add($"looks after {node.Software} {node.DisplayUrl}, as '{name}', and never drives it: its op-supernode does");
+            return json;
+        }
+
+        summary.Add($"keeps {node.Software} {node.DisplayUrl} at the tip, as '{name}'");
+        return json;
+    }
+
+    /// <summary>A path as it is written in a directory: short for what lies in it, and else in full.</summary>
+    public static string Within(string path, string directory)
+    {
+        string full = Path.GetFullPath(path), relative = Path.GetRelativePath(directory, full);
+        return relative.StartsWith("..", StringComparison.Ordinal) ? full : relative;
+    }
+
+    private static bool IsPrivate(string peer) =>
+        Multiaddr.TryParse(peer, out Multiaddr? address)
+            && address.IpAddress is { } ip && !IPAddress.IsLoopback(ip) && !PublicAddress.IsPublic(ip);
+
+    private static string Count(int count, string thing) =>
+        string.Create(CultureInfo.InvariantCulture, $"{count} {thing}{(count == 1 ? "" : "s")}");
+}

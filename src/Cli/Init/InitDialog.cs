@@ -1,0 +1,200 @@
+using OpSync.Cli.Diagnostics;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Storage;
+
+namespace OpSync.Cli.Init;
+
+/// <summary>What a command line says of the questions that <c>opsync init</c> has.</summary>
+internal sealed record InitAnswers
+{
+    public required IReadOnlyList<string> Urls { get; init; }
+
+    /// <summary>Files with secrets of Engine APIs.</summary>
+    public IReadOnlyList<string> JwtSecrets { get; init; } = [];
+
+    /// <summary>The trusted source, or <c>none</c>.</summary>
+    public string? Source { get; init; }
+
+    /// <summary>Address that signs the blocks of a chain that is no known network.</summary>
+    public string? Signer { get; init; }
+
+    /// <summary>L1 endpoint that names that address.</summary>
+    public string? L1 { get; init; }
+
+    /// <summary>Rollup file of a chain that no op-node tells the rules of.</summary>
+    public string? Rollup { get; init; }
+}
+
+/// <summary>Asks the operator's nodes, and the operator what they cannot tell.</summary>
+/// <param name="ask">Asks a question; null where nobody sits at a terminal.</param>
+internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<string, Task<string?>>? ask)
+{
+    private const string NoSource = "none";
+
+    private readonly List<SecretFile> _secrets = [.. answers.JwtSecrets.Select(ReadSecret)];
+
+    /// <summary>Looks at every node, and asks for the secrets of those that want one.</summary>
+    public async Task<IReadOnlyList<ProbedNode>> ProbeAsync(CancellationToken cancellationToken)
+    {
+        Uri[] urls = [.. answers.Urls.Select(ReadUrl).Distinct()];
+        ProbedNode[] found = await Task.WhenAll(urls.Select(u => prober.ProbeAsync(u, _secrets, cancellationToken)));
+        for (int i = 0; i < found.Length; i++)
+        {
+            while (found[i].RequiresSecret && ask is not null)
+            {
+                string refused = _secrets.Count > 0 ? "takes another JWT secret" : "wants a JWT secret";
+                string? file = await ask($"{found[i].DisplayUrl} {refused}. Its file, or nothing to leave this node out:");
+                if (string.IsNullOrEmpty(file)) break;
+                try
+                {
+                    _secrets.Add(ReadSecret(file));
+                }
+                catch (UsageException e)
+                {
+                    OpSync.Cli.Output.Terminal.WriteError(e.Message);
+                    continue;
+                }
+
+                found[i] = await prober.ProbeAsync(urls[i], _secrets, cancellationToken);
+            }
+        }
+
+        // A script must get all of what it asked for, or nothing.
+        if (ask is null && found.FirstOrDefault(static n => n.RequiresSecret) is { } closed)
+        {
+            throw new UsageException(_secrets.Count == 0
+                ? $"{closed.DisplayUrl} is an Engine API and wants a JWT secret: give --jwt-secret FILE."
+                : $"{closed.DisplayUrl} takes none of the secrets that --jwt-secret names.");
+        }
+
+        return await DuplicateNodeDetector.MarkAsync(found, cancellationToken);
+    }
+
+    /// <summary>The chains of the nodes that can be used, each with its rules and whom to trust.</summary>
+    public async Task<IReadOnlyList<InitChain>> ChooseAsync(IReadOnlyList<ProbedNode> nodes)
+    {
+        List<InitChain> chains = [];
+        foreach (IGrouping<ulong, ProbedNode> group in nodes.GroupBy(static n => n.ChainId))
+        {
+            InitChain chain = await NameAsync(group.Key, [.. group]);
+            chain = chain with { Sources = await ChooseSourcesAsync(chain, [.. group]) };
+            (string? signer, string? l1) = IsForKnown(chain, nodes) || Networks.SignerOf(chain.Id) is null
+                ? await ChooseSignerAsync(chain, chain.Network is not null || group.Any(static n => n.SystemConfig is not null))
+                : default;
+            chains.Add(chain with { Signer = signer, L1 = l1 });
+        }
+
+        if (answers.Source is { } source and not NoSource && !chains.Exists(static c => c.Sources.Count > 0))
+            throw new UsageException($"--source '{source}' is none of the nodes that can be used.");
+        return chains;
+    }
+
+    private async Task<InitChain> NameAsync(ulong id, ProbedNode[] nodes)
+    {
+        string unnamed = $"chain-{id}";
+        if (Array.Find(nodes, static n => n.Rollup is not null) is { Chain: { } chain, Rollup: { } rollup })
+        {
+            string? network = ValueParser.NetworkOf(ChainIdentity.Of(chain));
+            if (network is null) return new InitChain(id, null, unnamed, rollup);
+
+            // A node may know of a fork that was planned after this program was made.
+            ChainSpec known = ValueParser.Chain(network, null);
+            bool isNewer = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f)
+                .Any(f => known.Forks[f] is null && chain.Forks[f] is not null);
+            return new InitChain(id, network, network.Replace('_', '-'), isNewer ? rollup : null);
+        }
+
+        if (answers.Rollup is null && ValueParser.NetworkOf(id) is { } name)
+            return new InitChain(id, name, name.Replace('_', '-'), null);
+        string? file = answers.Rollup ?? (ask is null ? null
+            : await ask($"Chain {id} is no known network, and no op-node tells its rules. Its rollup.json:"));
+        if (string.IsNullOrEmpty(file))
+            throw new UsageException($"Chain {id} is no known network: name its op-node too, or give --rollup FILE.");
+        RollupFile read = RollupFile.Read(file);
+        return read.Chain.ChainId == id
+            ? new InitChain(id, null, unnamed, read.Json.ToArray())
+            : throw new UsageException($"'{file}' is of chain {read.Chain.ChainId}, and the nodes are of chain {id}.");
+    }
+
+    /// <summary>The op-nodes that the operator runs are believed, all of them: one may be down or wrong. Of execution clients the
+    /// operator says which.</summary>
+    private async Task<IReadOnlyList<ProbedNode>> ChooseSourcesAsync(InitChain chain, ProbedNode[] nodes)
+    {
+        ProbedNode[] own = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.OpNode)];
+        ProbedNode[] candidates = own.Length > 0 ? own : [.. nodes.Where(static n => n.Kind == ProbedNodeKind.Execution)];
+        if (answers.Source == NoSource || candidates.Length == 0) return [];
+        if (answers.Source is { } named) return [.. nodes.Where(n => n.Url == ReadUrl(named) && n.Kind != ProbedNodeKind.Engine)];
+        if (own.Length > 0) return own;
+        if (ask is null)
+        {
+            throw new UsageException(
+                $"Say who is trusted to tell what is safe and final on {chain.Name}: --source URL, or --source {NoSource}. "
+                + $"It can be {string.Join(", ", candidates.Select(static n => n.DisplayUrl))}.");
+        }
+
+        for (int i = 0; i < candidates.Length; i++)
+            OpSync.Cli.Output.Terminal.WriteError($"  {i + 1}  {candidates[i].DisplayUrl}  {candidates[i].Software}");
+        while (true)
+        {
+            string? answer = await ask(
+                $"Whom do you trust to say what is safe and final on {chain.Name}? A number, or nothing for nobody:");
+            if (string.IsNullOrEmpty(answer)) return [];
+            if (int.TryParse(answer, out int number) && number >= 1 && number <= candidates.Length)
+                return [candidates[number - 1]];
+        }
+    }
+
+    /// <summary>True if the command line means a chain whose signer is built in: that key may have changed. One address is for
+    /// one chain, and an L1 endpoint is first of all for those that have no signer.</summary>
+    private bool IsForKnown(InitChain chain, IReadOnlyList<ProbedNode> nodes) => answers.Signer is not null
+        ? nodes.All(n => n.ChainId == chain.Id)
+        : answers.L1 is not null && nodes.All(static n => Networks.SignerOf(n.ChainId) is not null);
+
+    /// <summary>Who vouches for the newest blocks of a chain. With nobody, the sources do it, and all nodes stop with
+    /// them.</summary>
+    /// <param name="isOnL1">True if it is known where L1 keeps the signer.</param>
+    private async Task<(string? Signer, string? L1)> ChooseSignerAsync(InitChain chain, bool isOnL1)
+    {
+        if ((answers.Signer ?? answers.L1) is { } given) return Read(given);
+        while (ask is not null)
+        {
+            string l1 = isOnL1 ? ", or the URL of an L1 endpoint, which knows it" : "";
+            string sources = chain.Sources is [var first, ..] ? $"only {first.DisplayUrl} does" : "nobody does";
+            string? answer = await ask(
+                $"Who vouches for the newest blocks of {chain.Name}? The address that signs them{l1}. With nothing, {sources}:");
+            if (string.IsNullOrEmpty(answer)) break;
+            try
+            {
+                return Read(answer);
+            }
+            catch (UsageException e)
+            {
+                OpSync.Cli.Output.Terminal.WriteError(e.Message);
+            }
+        }
+
+        return default;
+
+        (string?, string?) Read(string text)
+        {
+            if (Address.TryParse(text, out _)) return (text, null);
+            if (isOnL1 && text.Contains("://", StringComparison.Ordinal)) return (null, ReadUrl(text).OriginalString);
+            throw new UsageException(
+                isOnL1 ? $"'{text}' is neither an address, 0x and 40 hex digits, nor a URL."
+                    : $"'{text}' is no address: 0x and 40 hex digits.");
+        }
+    }
+
+    private static Uri ReadUrl(string text) =>
+        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text, UriKind.Absolute, out Uri? url)
+            && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }
+            ? url
+            : throw new UsageException($"'{text}' is no URL of a node, for instance http://10.0.0.7:9545.");
+
+    private static SecretFile ReadSecret(string file) => TextFile.TryReadSecret(file, out JwtSecret? secret, out string? error)
+        ? new SecretFile(file, secret) : throw new UsageException($"The secret '{file}' {error}.");
+}

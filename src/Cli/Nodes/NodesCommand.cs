@@ -1,0 +1,163 @@
+using System.CommandLine;
+using System.Globalization;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Codec.Json;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Nodes;
+
+/// <summary><c>opsync nodes</c>: execution clients and op-nodes that a running service keeps at the tip.</summary>
+internal static class NodesCommand
+{
+    private static readonly TimeSpan FirstResponseTimeout = TimeSpan.FromSeconds(3);
+
+    public static Command Create()
+    {
+        RemoteOptions remote = new();
+        RemoteCommands<NodeReport> nodes = Of(remote);
+        return nodes.Group(
+            "nodes", "Execution clients and op-nodes that a running service keeps at the tip.",
+            nodes.List("List nodes with their heads and what they wait for."),
+            Add(remote, nodes),
+            nodes.Remove("Forget nodes. They keep what they have.", static async (client, name, cancellationToken) =>
+                await ConfigFileNodeEditor.FindAsync(client, cancellationToken) is { } saved
+                && await saved.RemoveAsync(name, cancellationToken)),
+            nodes.One("show", "Show a node.", HttpMethod.Get, ""),
+            Pause(remote, nodes),
+            Resume(remote, nodes),
+            RollingRestartCommand.Create(remote, nodes.Names()));
+    }
+
+    private static Command Pause(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
+    {
+        Option<TimeSpan?> length = Durations.Option("--for", "It ends by itself after this time");
+        Option<string?> reason = new("--why") { Description = "Why, for everybody to see; with --for", HelpName = "TEXT" };
+        return Switch(
+            remote, nodes, new Command("pause", "Hand a node no more blocks until it is resumed.") { length, reason }, parsed =>
+            {
+                if (parsed.GetValue(length) is not { } time)
+                    return parsed.GetValue(reason) is null ? "" : throw new UsageException("--why goes with --for TIME.");
+                return string.Create(CultureInfo.InvariantCulture, $"?seconds={time.TotalSeconds:F0}")
+                    + (parsed.GetValue(reason) is { } text ? "&why=" + Uri.EscapeDataString(text) : "");
+            }, length);
+    }
+
+    private static Command Resume(RemoteOptions remote, RemoteCommands<NodeReport> nodes) => Switch(
+        remote, nodes, new Command("resume", "Resume a node. A block that it called invalid is tried once more."),
+        static _ => "");
+
+    /// <summary>A command on one node, or on all of them.</summary>
+    /// <param name="needed">What has to be said for all of them, or null.</param>
+    private static Command Switch(
+        RemoteOptions remote, RemoteCommands<NodeReport> nodes, Command command, Func<ParseResult, string> query,
+        Option? needed = null)
+    {
+        Argument<string> id = nodes.Id();
+        id.Arity = ArgumentArity.ZeroOrOne;
+        Option<bool> all = new("--all")
+        {
+            Description = needed is null ? "All nodes, but none that was paused by name" : "All nodes",
+        };
+        command.Arguments.Add(id);
+        command.Options.Add(all);
+        return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
+        {
+            string? node = parsed.GetValue(id);
+            if (node is null != parsed.GetValue(all)) throw new UsageException("Give the name of a node, or --all.");
+            string suffix = $"/{command.Name}{query(parsed)}";
+            if (node is not null)
+            {
+                await nodes.SendAsync(
+                    client, HttpMethod.Post, $"/{Uri.EscapeDataString(node)}{suffix}", null, isJson, cancellationToken);
+                return;
+            }
+
+            if (needed is not null && parsed.GetResult(needed) is null)
+                throw new UsageException($"For all nodes, give {needed.Name} TIME: it ends by itself then.");
+            PageJson<NodeReport> page = await client.SendAsync<PageJson<NodeReport>>(
+                HttpMethod.Post, "/v1/fleet" + suffix, null, cancellationToken);
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page));
+            else Print(page.Items);
+        });
+    }
+
+    private static Command Add(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
+    {
+        SyncModeOptions mode = new();
+        Option<string?> driver = Flag.Of<string?>(
+            "--driver", "op-supernode", "If an op-supernode drives that client: it bears no second driver, and OpSync looks on");
+        Argument<string> name = new("name") { Description = "A name for it: letters, digits, dots, dashes and underscores" };
+        Option<string?> chain = RemoteChain.Option("its chain");
+        Option<string?> engine = Flag.Of<string?>(
+            "--engine", "URL", "Engine API of an execution client, for instance http://10.0.0.21:8551", "--l2");
+        Option<string?> secret = Flag.Of<string?>(
+            "--jwt-secret", "FILE", "File with the secret of the Engine API: 64 hex digits", "--l2.jwt-secret");
+        Option<string?> rpc = Flag.Of<string?>(
+            "--rpc", "URL", "Ordinary RPC of that client: it tells whether it knows the next upgrade");
+        Option<string?> opNode = Flag.Of<string?>(
+            "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for instance http://10.0.0.22:9545");
+        Option<bool> save = new("--save")
+        {
+            Description = "Fail unless the configuration file here takes it. That names the secret's own file then, not a copy",
+        };
+        Command command = new("add", "Keep a node at the tip from now on, or change how.")
+        {
+            name, chain, engine, secret, rpc, opNode, driver, save,
+        };
+        mode.AddTo(command);
+        return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
+        {
+            if (parsed.GetValue(engine) is null == parsed.GetValue(opNode) is null)
+                throw new UsageException("Give --engine URL of an execution client, or --op-node URL.");
+            string? config = !parsed.GetValue(save) ? null : client.ConfigFile ?? throw new UsageException(
+                "--save needs the configuration file of the service: run it where that lies, or name it by OPSYNC_CONFIG, and "
+                    + "leave out --gateway.");
+            JwtSecret? shared = null;
+            if (parsed.GetValue(secret) is { } file && !TextFile.TryReadSecret(file, out shared, out string? error))
+                throw new UsageException($"{file} {error}.");
+            NodePostJson post = new()
+            {
+                Name = parsed.GetValue(name)!,
+                Chain = await RemoteChain.FindAsync(client, parsed.GetValue(chain), null, cancellationToken, chain.Name),
+                Engine = parsed.GetValue(engine),
+                Rpc = parsed.GetValue(rpc),
+                OpNode = parsed.GetValue(opNode),
+                Driver = parsed.GetValue(driver),
+                JwtSecret = shared is null ? null : Convert.ToHexStringLower(shared.Bytes),
+                SyncMode = mode.Mode(parsed),
+                SkipSyncStartCheck = mode.Skips(parsed) ?? false,
+            };
+            ConfigFileNodeEditor? saved = config is null
+                ? await ConfigFileNodeEditor.FindAsync(client, cancellationToken) : new ConfigFileNodeEditor(client, config);
+            NodeReport added = saved is null
+                ? await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken)
+                : await saved.AddAsync(
+                    post, parsed.GetValue(chain), parsed.GetValue(secret), config is not null, cancellationToken);
+
+            // Whether its URL and its secret are right, its first answer shows.
+            for (int tries = 0; tries < 6 && added.State == NodeState.Starting; tries++)
+            {
+                await Task.Delay(FirstResponseTimeout / 6, cancellationToken);
+                added = await client.GetAsync<NodeReport>($"/v1/nodes/{post.Name}", cancellationToken);
+            }
+
+            if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
+            else Print([added]);
+        });
+    }
+
+    /// <summary>All nodes of a service.</summary>
+    public static Task<IReadOnlyList<NodeReport>> AllAsync(GatewayClient client, CancellationToken cancellationToken) =>
+        Of(new RemoteOptions()).AllAsync(client, null, cancellationToken);
+
+    private static RemoteCommands<NodeReport> Of(RemoteOptions remote) =>
+        new(remote, "node", "/v1/nodes", Print, nameOf: static n => n.Name);
+
+    private static void Print(IReadOnlyList<NodeReport> nodes) =>
+        TextTable.Print(NodeColumns.Sort(nodes, []), [.. NodeColumns.Of(static _ => null), NodeColumns.Note]);
+}

@@ -1,0 +1,157 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Globalization;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Cli.Nodes;
+
+/// <summary>Runs a script for each node whose turn it is, and tells the service all the time how the scripts are.</summary>
+internal sealed class RollingRestartRunner(GatewayClient client, string[] script) : IDisposable
+{
+    private const string Path = "/v1/fleet/turn";
+
+    /// <summary>What a shell says of a program that cannot be started.</summary>
+    private const int NotStarted = 127;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), AbortTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<string, Process?> _scripts = [];
+    private readonly Dictionary<string, RollingRestartStage> _reportedStages = [];
+    private readonly LiveLine _live = new();
+    private string? _note;
+
+    /// <summary>Runs until all nodes are back, one stays away, or somebody stops it.</summary>
+    /// <returns>How far it came.</returns>
+    public async Task<RollingRestartReport> RunAsync(RollingRestartPost post, CancellationToken cancellationToken)
+    {
+        RollingRestartReport report = await client.PostAsync<RollingRestartReport>(Path, post, cancellationToken);
+        try
+        {
+            while (true)
+            {
+                PrintProgress(report);
+                foreach (RollingRestartNodeReport node in report.Nodes)
+                {
+                    if (node.Stage != RollingRestartStage.Away) _scripts.Remove(node.Name);   // the service knows how it ended
+                    else if (!_scripts.ContainsKey(node.Name)) _scripts.Add(node.Name, Start(node));
+                }
+
+                if (report.IsOver) return report;
+                Task ended = Task.WhenAny(_scripts.Values.OfType<Process>().Where(static p => !p.HasExited)
+                    .Select(p => p.WaitForExitAsync(cancellationToken)).Append(Task.Delay(PollInterval, cancellationToken)));
+                await ended;
+                cancellationToken.ThrowIfCancellationRequested();
+                report = await StepAsync(post.Command, cancellationToken);
+            }
+        }
+        catch (Exception e) when (cancellationToken.IsCancellationRequested && e is OperationCanceledException or IOException)
+        {
+            await AbortAsync(post.Command);
+            return report with { IsOver = false };
+        }
+    }
+
+    public void Dispose()
+    {
+        _live.Dispose();
+        foreach (Process? process in _scripts.Values) process?.Dispose();
+    }
+
+    /// <summary>Asks until there is an answer: while OpSync is restarted, scripts go on.</summary>
+    private async Task<RollingRestartReport> StepAsync(string command, CancellationToken cancellationToken)
+    {
+        for (bool isReported = false; ; isReported = true)
+        {
+            try
+            {
+                RollingRestartReport report = await SendAsync(command, ends: false, cancellationToken);
+                if (isReported) _live.Note("The service answers again.");
+                return report;
+            }
+            catch (Exception e) when (e is RemoteException { IsTransient: true } or HttpRequestException or TimeoutException)
+            {
+                if (!isReported) _live.Note($"{e.Message.TrimEnd('.')}. It is asked until it answers.");
+                await Task.Delay(PollInterval, cancellationToken);
+            }
+        }
+    }
+
+    private Task<RollingRestartReport> SendAsync(string command, bool ends, CancellationToken cancellationToken)
+    {
+        RollingRestartStepPost update = new()
+        {
+            Command = command,
+            Scripts = _scripts.ToDictionary(static s => s.Key, static s => ExitCodeOf(s.Value)),
+            Ends = ends,
+        };
+        return client.PostAsync<RollingRestartReport>($"{Path}/step", update, cancellationToken);
+    }
+
+    /// <summary>Null while it runs.</summary>
+    private static int? ExitCodeOf(Process? script) => script is null ? NotStarted : script.HasExited ? script.ExitCode : null;
+
+    /// <summary>Has balancers take the nodes again. If the service does not hear it, they do so after a minute.</summary>
+    private async Task AbortAsync(string command)
+    {
+        string[] running = [.. _scripts.Where(static s => s.Value is { HasExited: false }).Select(static s => s.Key)];
+        string still = running.Length == 0 ? "" : $" The script of {string.Join(", ", running)} may still run.";
+        _live.Note($"Stopped.{still} The same command goes on from here.");
+        using CancellationTokenSource timeout = new(AbortTimeout);
+        try
+        {
+            await SendAsync(command, ends: true, timeout.Token);
+        }
+        catch (Exception e) when (!ExitCode.IsFault(e) || e is OperationCanceledException)
+        {
+            _live.Note("The service does not answer. Load balancers have the nodes again after a minute.");
+        }
+    }
+
+    private Process? Start(RollingRestartNodeReport node)
+    {
+        ProcessStartInfo start = new(script[0], script[1..]);
+        start.Environment["OPSYNC_NODE"] = node.Name;
+        start.Environment["OPSYNC_HEIGHT"] = node.Head?.Number.ToString(CultureInfo.InvariantCulture) ?? "";
+        start.Environment["OPSYNC_HASH"] = node.Head?.Hash.ToString() ?? "";
+        try
+        {
+            return Process.Start(start);
+        }
+        catch (Win32Exception e)
+        {
+            _live.Note($"{script[0]} cannot be started: {e.Message}");
+            return null;
+        }
+    }
+
+    private void PrintProgress(RollingRestartReport report)
+    {
+        int done = report.Nodes.Count(static n => n.Stage == RollingRestartStage.Done);
+        if (_reportedStages.Count == 0 && done > 0)
+        {
+            _live.Note($"It goes on where it stopped: {done} of {report.Nodes.Length} are done.");
+            foreach (RollingRestartNodeReport old in report.Nodes.Where(static n => n.Stage == RollingRestartStage.Done)) _reportedStages[old.Name] = old.Stage;
+        }
+
+        foreach (RollingRestartNodeReport node in report.Nodes)
+        {
+            if (_reportedStages.GetValueOrDefault(node.Name) == node.Stage) continue;
+            _reportedStages[node.Name] = node.Stage;
+            string? update = node.Stage switch
+            {
+                RollingRestartStage.Leaving => "load balancers leave it",
+                RollingRestartStage.Away => $"{script[0]} runs",
+                RollingRestartStage.Returning => "the script has ended; it has to be at the tip for a while",
+                RollingRestartStage.Done => $"is back, {done} of {report.Nodes.Length}",
+                _ => null,
+            };
+            if (update is not null) _live.Note($"{node.Name}: {update}");
+        }
+
+        string? note = report.Note is null ? null : DisplayFormat.WithoutDigits(report.Note);
+        if (note is not null && note != _note) _live.Note(report.Note!);
+        _note = note;
+    }
+}

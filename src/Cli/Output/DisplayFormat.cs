@@ -1,0 +1,58 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace OpSync.Cli.Output;
+
+/// <summary>Figures, times and states in the words of the page.</summary>
+internal static partial class DisplayFormat
+{
+    private static readonly string[] ByteUnits = ["B", "kB", "MB", "GB", "TB", "PB"];
+
+    /// <summary>A length of time in the units that matter.</summary>
+    public static string Duration(double seconds)
+    {
+        long s = Math.Max(0, (long)Math.Round(seconds));
+        return s < 60 ? $"{s} s"
+            : s < 3_600 ? $"{s / 60} min {s % 60} s"
+            : s < 172_800 ? $"{s / 3_600} h {s % 3_600 / 60} min"
+            : $"{s / 86_400} days";
+    }
+
+    /// <summary>Bytes in decimal units.</summary>
+    public static string Bytes(double bytes)
+    {
+        int unit = 0;
+        for (; bytes >= 999.5 && unit < ByteUnits.Length - 1; unit++) bytes /= 1_000;
+        string number = bytes.ToString(unit == 0 || bytes >= 99.95 ? "F0" : "F1", CultureInfo.InvariantCulture);
+        return $"{number} {ByteUnits[unit]}";
+    }
+
+    /// <summary>A code such as <c>anchorMismatch</c> in words.</summary>
+    public static string Humanize(string code) => code switch
+    {
+        "atTip" => "at the tip",
+        _ => CamelCaseBoundary().Replace(code, "$1 $2").ToLowerInvariant(),
+    };
+
+    /// <summary>A text without its figures, which change while it says the same.</summary>
+    public static string WithoutDigits(string text) => string.Concat(text.Where(static c => !char.IsAsciiDigit(c)));
+
+    /// <summary>What an entry of a peer's ledger says.</summary>
+    public static string Reason(string code) => code switch
+    {
+        "Good" => "good block",
+        "NotFound" => "does not have the block",
+        "RateLimited" => "was asked too fast",
+        "Timeout" => "no answer in time",
+        "Failed" => "gave no answer",
+        "Malformed" => "sent a malformed answer",
+        "HashMismatch" => "sent a wrong block",
+        "Unsupported" => "does not speak the protocol",
+        "OurFault" => "was not at fault",
+        "NotAsked" => "was not asked",
+        _ => Humanize(code),
+    };
+
+    [GeneratedRegex("([a-z])([A-Z])")]
+    private static partial Regex CamelCaseBoundary();
+}

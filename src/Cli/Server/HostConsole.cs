@@ -1,0 +1,36 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Console;
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Server;
+
+/// <summary>Formats a server's output for a terminal, a pipe, journald or a JSON log collector.</summary>
+internal sealed class HostConsole : IHostConsole
+{
+    public static HostConsole Instance { get; } = new();
+
+    public void AddLogging(ILoggingBuilder logging, bool json)
+    {
+        if (json) logging.AddJsonConsole(o => (o.UseUtcTimestamp, o.TimestampFormat) = (true, "yyyy-MM-ddTHH:mm:ss.fffZ"));
+        else if (Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}")
+            logging.AddSystemdConsole();   // with levels that its journal can select by
+        else if (Terminal.ErrorWidth is not null)
+        {
+            logging.Services.TryAddSingleton(TimeProvider.System);
+            logging.AddConsole(static o => o.FormatterName = PlainFormatter.FormatterName)
+                .AddConsoleFormatter<PlainFormatter, ConsoleFormatterOptions>();
+        }
+        else logging.AddSimpleConsole(o => (o.SingleLine, o.UseUtcTimestamp, o.TimestampFormat, o.ColorBehavior) =
+            (true, true, "yyyy-MM-dd HH:mm:ss.fff ",
+                Terminal.HasErrorColors ? LoggerColorBehavior.Enabled : LoggerColorBehavior.Disabled));
+        logging.Services.Configure<ConsoleLoggerOptions>(o => o.LogToStandardErrorThreshold = LogLevel.Trace);
+    }
+
+    public void WriteNotice(string message) => Terminal.WriteError(message);
+
+    public void WriteAddresses(List<(string Client, string Address)> addresses) => StartupBanner.Print(ServiceConfig.Version, addresses);
+}

@@ -1,0 +1,77 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Reload;
+using OpSync.Hosting.Stores;
+
+namespace OpSync.Cli.Server;
+
+/// <summary><c>opsync up</c>, <c>silo</c> and <c>gateway</c>: what one settings document describes, all of it or one role of a cluster,
+/// until it is told to stop.</summary>
+internal static class RoleCommand
+{
+    public static Command Create(Role role)
+    {
+        UpOptions options = new();
+        Command command = role switch
+        {
+            Role.Silo => new("silo", "Run a silo of a cluster: fetch, store and serve, until SIGTERM."),
+            Role.Gateway => new("gateway", "Run a gateway of a cluster: answer HTTP, until SIGTERM."),
+            _ => new("up", "Run the service in one process: fetch, store, serve, and answer HTTP, until SIGTERM."),
+        };
+        options.AddTo(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            SettingValues values = options.Read(parsed);
+            using StartLog log = new(values.Switch("log.json"));
+            if (values.Note is { } note) log.Note(note);
+            ConfigSource source = new(values, role);
+            bool hasTerminal = !Console.IsInputRedirected || !Console.IsErrorRedirected;   // it could be gone
+            if (!hasTerminal) StopSignals.HangUp = source.RequestReload;
+            try
+            {
+                if (role != Role.Gateway) await WaitForDisksAsync(values, log, cancellationToken);
+                ServiceConfig? plan = new ServiceConfigParser(values, role).Parse();
+                foreach (ConfigProblem warning in values.Warnings) log.Warn(warning.ToString());
+                if (plan is null) throw CreateConfigException(values);
+                await ServerHost.RunAsync(plan with { Source = source }, HostConsole.Instance, cancellationToken);
+            }
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+            {
+                // Told to stop before it had anything to stop: it did.
+            }
+            catch (Exception e) when (log.TryFail(e))
+            {
+                return ExitCode.Of(e);
+            }
+            finally
+            {
+                StopSignals.HangUp = null;
+            }
+
+            return ExitCode.Done;
+        });
+        return command;
+    }
+
+    /// <summary>Nothing runs without the state and the identity. A new one under a disk that comes later would be lost.</summary>
+    private static async Task WaitForDisksAsync(SettingValues values, StartLog log, CancellationToken cancellationToken)
+    {
+        if (values.Problems.Count > 0 || values.Has("p2p.keyDir")) return;
+        MountCheck disks = new();
+        await disks.WaitAsync(values.DataDir, log.Warn, cancellationToken);
+        if (values.Text("p2p.key") is { } key && Path.GetDirectoryName(Path.GetFullPath(key)) is { } directory)
+            await disks.WaitAsync(directory, log.Warn, cancellationToken);
+    }
+
+    /// <summary>A mistake does not mend itself, so nobody starts the service again after one. A file may come later: from
+    /// another program, or with a disk.</summary>
+    private static Exception CreateConfigException(SettingValues values)
+    {
+        string text = string.Join('\n', values.FormatErrors());
+        return values.HasUnreadFile || !values.Problems.TrueForAll(static p => p.IsTransient)
+            ? new UsageException(text) : new FileNotFoundException(text);
+    }
+}

@@ -1,0 +1,22 @@
+using OpSync.Cli.Output;
+
+namespace OpSync.Cli.Server;
+
+/// <summary>What a service that has started says to whoever started it.</summary>
+internal static class StartupBanner
+{
+    /// <summary>Its addresses, one a line for programs, and with what each is for in a window.</summary>
+    public static void Print(string version, IReadOnlyList<(string For, string Address)> addresses)
+    {
+        if (Terminal.Width is null)
+        {
+            foreach ((_, string address) in addresses) Console.Out.WriteLine(address);
+            return;
+        }
+
+        Console.Out.WriteLine($"\nOpSync {version} runs until ctrl-C. It can be reached at\n");
+        int margin = addresses.Max(static a => a.For.Length);
+        foreach ((string use, string address) in addresses) Console.Out.WriteLine($"  {use.PadRight(margin)}  {address}");
+        Console.Out.WriteLine("\n'opsync status --watch' in another window shows how everything stands.\n");
+    }
+}

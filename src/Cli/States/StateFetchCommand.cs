@@ -1,0 +1,93 @@
+using System.CommandLine;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Blocks;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Cli.Sync;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.StateSync;
+using OpSync.Gateway.Json;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Identity;
+using OpSync.Storage;
+
+namespace OpSync.Cli.States;
+
+/// <summary><c>opsync state fetch</c>: gets the state of a block from others, and proves it by its root.</summary>
+internal static class StateFetchCommand
+{
+    private const string Safe = "safe";
+
+    public static Command Create(StoreOptions stores)
+    {
+        Option<string> block = new("--block")
+        {
+            Description = "Block whose state it is, which must be stored; with --gateway also safe",
+            HelpName = "NUMBER:HASH",
+            Required = true,
+        };
+        Option<string[]> peers = Flag.Of<string[]>(
+            "--peer", "MULTIADDR", "OpSync service to ask, with its peer id; those that were asked before are known");
+        RpcEndpointOptions endpoints = new("Execution client that keeps its state by hash and answers debug_dbGet");
+        Option<double> timeout = Flag.Of<double>(
+            "--timeout", "S", "Seconds until it stops with exit code 3; without it, once nothing has come for a minute");
+        RemoteOptions remote = new();
+        Command command = new("fetch", "Fetch the state of a block from other services, verified by its state root.")
+        {
+            block, peers, timeout,
+        };
+        endpoints.AddTo(command);
+        remote.AddTo(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
+            string text = parsed.GetValue(block)!;
+            BlockId? wanted = text == Safe ? null : ValueParser.Block(block.Name, text);
+            string[] addresses = ValueParser.Items(parsed.GetValue(peers));
+            bool json = parsed.GetValue(stores.Json);
+            if (remote.IsGiven(parsed, [.. stores.Local, .. endpoints.All]))
+            {
+                if (endpoints.AnyIn(parsed)) throw new UsageException("Name the endpoints of a service in its configuration.");
+                double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
+                using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
+                string chain = await stores.FindChainAsync(parsed, client, cancellationToken);
+                await RemoteSync.AddPeersAsync(client, chain, addresses, cancellationToken);
+                return await WatchAsync(client, chain, wanted?.ToString() ?? Safe, timeoutSeconds, json, cancellationToken);
+            }
+
+            if (wanted is null)
+                throw new UsageException($"--block {Safe} needs --gateway URL: a running service knows the safe block.");
+            SyncPlan plan = endpoints.Complete(SyncCommand.MakePlan(
+                0, null, wanted, [.. addresses.Select(static p => NamedPeer.Read("--peer", p))],
+                peerRate: null, parsed.GetValue(timeout)), parsed);
+            ChainLocation site = stores.FindSite(parsed);
+            await using DataDirectory store = site.OpenWriter();
+            using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(site.Directory, IdentityFile.DefaultName));
+            using LiveLine live = new();
+            StateReport report = await new SyncSession(site.Chain, store, identity, plan).FetchStateAsync(
+                wanted.Value, r => live.Show(StatePrinter.Describe(r)), cancellationToken);
+            live.Clear();
+            return StatePrinter.Print(report, json);
+        });
+        return command;
+    }
+
+    /// <summary>Has a running service fetch it, and waits until that has ended, or for as long as wanted.</summary>
+    private static async Task<int> WatchAsync(
+        GatewayClient client, string chain, string block, double timeout, bool json, CancellationToken cancellationToken)
+    {
+        string path = $"/v1/chains/{Uri.EscapeDataString(chain)}/states";
+        StateReport state = await client.PostAsync<StateReport>(path, new StatePostJson { Block = block }, cancellationToken);
+        state = await RemoteSync.WaitAsync(
+            client, $"{path}/{state.Hash}", state, static s => s.State == StateSyncState.Running,
+            static (s, live) => live.Show(StatePrinter.Describe(s)), timeout, cancellationToken);
+        if (state.State == StateSyncState.Running)
+        {
+            Terminal.WriteError(
+                $"The fetch goes on at {client.Address}: the same command watches it again, and 'opsync status' shows it.");
+        }
+
+        return StatePrinter.Print(state, json);
+    }
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using OpSync.Cli.Blocks;
+using OpSync.Cli.Output;
+using OpSync.Codec.Primitives;
+using OpSync.Hosting;
+using OpSync.Sync.StateSync;
+
+namespace OpSync.Cli.States;
+
+/// <summary><c>opsync state prune</c>: forgets states, and deletes what no other state needs.</summary>
+internal static class StatePruneCommand
+{
+    public static Command Create(StoreOptions stores)
+    {
+        Option<string?> block = StateCommand.Block("Forget the state of this block, complete or not");
+        Option<int?> keep = new("--keep") { Description = "Forget all complete states but the highest N", HelpName = "N" };
+        Option<bool> force = new("--force") { Description = "Delete without a question" };
+        Option<bool> dryRun = new("--dry-run") { Description = "Say what would go, and delete nothing" };
+        Command command = new("prune", "Forget states, and delete what no other one needs.") { block, keep, force, dryRun };
+        command.SetAction(async (parsed, ct) =>
+        {
+            BlockId? named = StateCommand.ReadBlock(parsed, block);
+            int? kept = parsed.GetValue(keep);
+            if ((named is null) == (kept is null)) throw new UsageException("Give either --block NUMBER:HASH or --keep N.");
+            if (kept < 0) throw new UsageException($"--keep {kept} is below 0.");
+            bool isDry = parsed.GetValue(dryRun);
+            await using StoredBlocks store = await stores.OpenAsync(parsed, ct, isWriter: !isDry);
+            ITrieStore? states = await store.FindStatesAsync(ct);
+            IReadOnlyList<StateRoot> complete = states is null ? [] : await states.GetRootsAsync(ct);
+            IReadOnlyList<StateRoot> unfinished = states is null ? [] : await states.GetWantedRootsAsync(ct);
+            StateRoot[] removed = named is { } one
+                ? [.. complete.Concat(unfinished).Where(r => r.Block == one)]
+                : [.. complete.SkipLast(kept!.Value)];
+            if (named is not null && removed.Length == 0)
+                throw new IOException($"No state of block {named} is stored. 'opsync state list' shows what is.");
+
+            Terminal.WriteError(removed.Length == 0
+                ? $"No state goes; {complete.Count} stay."
+                : $"The states of these blocks go, and {complete.Except(removed).Count()} stay: {Names(removed)}");
+            if (isDry || states is null) return ExitCode.Done;
+            if (removed.Length > 0 && !parsed.GetValue(force) && !await Prompt.IsConfirmedAsync("Delete them?", ct))
+                throw new IOException("Nothing was deleted.");
+
+            // Also where none goes: an earlier run may have been broken off.
+            long deleted = await PruneAsync(states, removed, ct);
+            StateRoot[] open = [.. unfinished.Except(removed)];
+            string note = open.Length == 0
+                ? ""
+                : $". The rest goes once no state is incomplete: finish or forget {Names(open)}";
+            StatesJson result = new()
+            {
+                ChainId = store.Blocks.ChainId,
+                States = [.. removed.Select(r => StatesJson.State.Of(r, complete.Contains(r)))],
+                Deleted = deleted,
+            };
+            StateCommand.Print(
+                parsed.GetValue(stores.Json), result,
+                $"{removed.Length} states forgotten, {deleted} trie nodes, codes and keys deleted{note}");
+            return ExitCode.Done;
+        });
+        return command;
+    }
+
+    private static async Task<long> PruneAsync(ITrieStore states, StateRoot[] removed, CancellationToken cancellationToken)
+    {
+        using StateLine line = new("looked at");
+        try
+        {
+            return await states.PruneAsync([.. removed.Select(static r => r.Root)], line.Show, cancellationToken);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new IOException("A state that stays is damaged: 'opsync state verify' says which. Forget it too.", e);
+        }
+    }
+
+    private static string Names(IEnumerable<StateRoot> states) => string.Join(", ", states.Select(static r => r.Block));
+}

@@ -1,0 +1,40 @@
+using OpSync.Cli.Blocks;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Cli.States;
+
+/// <summary>Finds what the state of a block must hash to.</summary>
+internal static class StateRoots
+{
+    /// <summary>The state root of a stored block. The block's hash binds it: whoever trusts the hash can trust it.</summary>
+    /// <exception cref="IOException">The block is not stored; the text says how to get it.</exception>
+    public static async Task<StateRoot> FindAsync(StoredBlocks store, BlockId block, CancellationToken cancellationToken)
+    {
+        if (await store.Blocks.GetAsync(block.Hash, cancellationToken) is not { } stored)
+        {
+            CanonicalEntry? other = await store.Blocks.GetCanonicalAsync(block.Number, cancellationToken);
+            throw new IOException(other is { } there
+                ? $"Height {block.Number} is stored as {there.Hash}, not as {block.Hash}."
+                : $"Block {block} is not stored, and its header says what the state must hash to. Get it first: "
+                    + $"'opsync sync --first {block.Number} --last {block.Number} --anchor {block}'.");
+        }
+
+        if (stored.Number != block.Number)
+            throw new IOException($"Block {block.Hash} has the height {stored.Number}, not {block.Number}.");
+        return ReadRoot(store.Chain, stored) is { } root
+            ? new StateRoot(block, root)
+            : throw new IOException($"The stored block {block} is damaged: 'opsync blocks verify' says more.");
+    }
+
+    private static Hash32? ReadRoot(ChainSpec chain, StoredBlock block)
+    {
+        PayloadResponseReader reader = new(chain);
+        return reader.Read(block.Wire.Span, block.Number, out BlockInfo facts) == PayloadFault.None && facts.Hash == block.Hash
+            && ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload) == PayloadFault.None
+            ? payload.StateRoot
+            : null;
+    }
+}

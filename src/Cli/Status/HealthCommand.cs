@@ -1,0 +1,98 @@
+using System.CommandLine;
+using System.Net;
+using System.Net.NetworkInformation;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Hosting.Configuration;
+
+namespace OpSync.Cli.Status;
+
+/// <summary><c>opsync health</c>: whether the service of this machine is ready, for whoever can run a command but has no HTTP
+/// client, such as the health check of a container.</summary>
+internal static class HealthCommand
+{
+    /// <summary>The service gives itself 3 s to look at a chain and its store.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
+
+    public static Command Create()
+    {
+        Option<string?> config = Flag.Of<string?>(
+            "--config", "FILE", "Configuration file of the service, which says where it listens");
+        Option<bool> reads = new("--reads") { Description = "Be content if it answers, also if a store is full or read-only" };
+        Option<Role?> role = new("--role")
+        {
+            Description = "Which one, if there are several on this machine: up, silo or gateway",
+            HelpName = "ROLE",
+        };
+        Command command = new("health", "Say whether the service of this machine is ready: exit code 0 if it is.")
+        {
+            config, reads, role,
+        };
+        command.SetAction((parsed, cancellationToken) => RunAsync(
+            AmbientConfig.Read(parsed.GetValue(config)), parsed.GetValue(role),
+            parsed.GetValue(reads) ? "/readyz/reads" : "/readyz", cancellationToken));
+        return command;
+    }
+
+    /// <summary>Of a configuration that is missing or has mistakes, what can be read counts: to explain it is the service's
+    /// affair.</summary>
+    /// <param name="role">Whom to ask; null for whoever listens.</param>
+    private static async Task<int> RunAsync(SettingValues values, Role? role, string path, CancellationToken cancellationToken)
+    {
+        IPEndPoint[] siloEndpoints = role is null or Role.Silo ? [LocalService.Reachable(new ClusterConfigParser(values).HealthListen())] : [];
+        IReadOnlyList<IPEndPoint> gatewayEndpoints = role == Role.Silo ? [] : LocalService.ListenEndpoints(values);
+        Answer? silo = await ProbeAsync(siloEndpoints, path, cancellationToken);
+
+        // What is wrong on another machine, or with another program, must not have a silo restarted.
+        if (silo is not null) gatewayEndpoints = [.. gatewayEndpoints.Where(IsLocalAddress)];
+        Answer? gateway = await ProbeAsync(gatewayEndpoints, path, cancellationToken);
+        Answer?[] responses = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
+        Answer worst = responses.OfType<Answer>().OrderBy(static a => a.IsHealthy).FirstOrDefault()
+            ?? throw new IOException($"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}.");
+        await Console.Out.WriteLineAsync(Terminal.Clean(worst.Text));
+
+        // All roles share one configuration, so it does not tell whether a gateway belongs on the machine of a silo.
+        if (role is null && responses is [not null, null] && gatewayEndpoints.Count > 0)
+        {
+            await Console.Error.WriteLineAsync(
+                $"This is the answer of a silo. No gateway listens on {string.Join(" or ", gatewayEndpoints)}: "
+                    + "if one should, ask with --role gateway.");
+        }
+
+        return worst.IsHealthy ? ExitCode.Done : ExitCode.Failed;
+    }
+
+    /// <summary>Asks the first that listens; null if none does.</summary>
+    private static async Task<Answer?> ProbeAsync(IReadOnlyList<IPEndPoint> endpoints, string path, CancellationToken cancellationToken)
+    {
+        using HttpClient http = new() { Timeout = Timeout, MaxResponseContentBufferSize = 1 << 20 };
+        foreach (IPEndPoint endpoint in endpoints)
+        {
+            try
+            {
+                using HttpResponseMessage response = await http.GetAsync(new Uri($"http://{endpoint}{path}"), cancellationToken);
+                return new Answer(response.StatusCode, await response.Content.ReadAsStringAsync(cancellationToken));
+            }
+            catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
+            {
+                // Nobody listens there: the service has another role.
+            }
+            catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
+            {
+                throw new TimeoutException($"What listens on {endpoint} did not answer within {Timeout.TotalSeconds:0} s.", e);
+            }
+        }
+
+        return null;
+    }
+
+    private static bool IsLocalAddress(IPEndPoint endpoint) => IPAddress.IsLoopback(endpoint.Address) || NetworkInterface
+        .GetAllNetworkInterfaces().SelectMany(static n => n.GetIPProperties().UnicastAddresses)
+        .Any(a => a.Address.Equals(endpoint.Address));
+
+    private sealed record Answer(HttpStatusCode Status, string Text)
+    {
+        public bool IsHealthy => (int)Status is >= 200 and < 300;
+    }
+}

@@ -1,0 +1,149 @@
+using System.Globalization;
+using OpSync.Cli.Nodes;
+using OpSync.Cli.Output;
+using OpSync.Cli.States;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Storing;
+using OpSync.Gateway.Json;
+
+namespace OpSync.Cli.Status;
+
+/// <summary>A running service in a screenful: its nodes, its chains, and at the end whether all is well.</summary>
+/// <param name="width">Characters in a line; null for any number.</param>
+internal sealed class StatusView(int? width, bool isColored)
+{
+    /// <summary>A disk that lasts for less is worth a thought.</summary>
+    private const int LowDiskDays = 90;
+
+    private readonly List<string> _lines = [];
+
+    public static IReadOnlyList<string> Draw(StatusJson status, IReadOnlyList<NodeReport> nodes, int? width, bool isColored)
+    {
+        StatusView view = new(width, isColored);
+        view.Add($"OpSync {status.Version}, up for {DisplayFormat.Duration(Math.Floor(status.UptimeSeconds))}", Tone.Quiet);
+        Incident[] problems = status.Verdict?.Troubles ?? [];
+        if (nodes.Count > 0)
+        {
+            view.AddTable(NodeColumns.Sort(nodes, problems), NodeColumns.Of(n => Array.Find(problems, t => t.Node == n.Name)));
+            view.AddNotes(nodes, problems);
+        }
+
+        view.AddTable(status.Chains, Columns(c => Array.Find(problems, t => t.ChainId == c.ChainId && t.Node is null)));
+        string[] reported = [.. problems.Select(static t => t.Text), status.Verdict?.Text ?? ""];
+        foreach (ChainJson chain in status.Chains) view.AddNotes(chain, reported);
+        if (status.Verdict?.Pair is { Problem: null, Verdict: { } pairStatus } pair)
+            view.Add($"The second service at {pair.Address} says: {pairStatus}");
+        if (status.Verdict is { } health) view.AddHealth(health, status);
+        else view.Add("Whether all is well cannot be told now.", Tone.Warn);
+        return view._lines;
+    }
+
+    private static IReadOnlyList<TableColumn<ChainJson>> Columns(Func<ChainJson, Incident?> problemOf) =>
+    [
+        new("chain", static c => c.Name),
+        new("state", c => StateOf(c, problemOf(c)), 1) { Tone = c => AnsiColors.ToneOf(problemOf(c), ToneOf(c)) },
+        new("lag", static c => c.Lag is { } lag ? DisplayFormat.Duration(lag) : "-", 2),
+        new("highest", static c => Height(c.Stored)),
+        new("missing", static c => c.From is null ? "-" : $"{c.Missing}", 3),
+        new("peers", static c => $"{c.UsablePeers} of {c.Peers}", 2),
+        new("open ranges", static c => $"{c.OpenRanges}", 4),
+        new("blocks", static c => $"{c.Blocks}", 5),
+        new("unsafe", static c => c.Unsafe is { } head ? head.Number.ToString(CultureInfo.InvariantCulture) : "-", 6),
+        new("safe", static c => Height(c.Safe), 6),
+        new("finalized", static c => Height(c.Finalized), 6),
+        new("id", static c => $"{c.ChainId}", 7),
+    ];
+
+    private void AddTable<T>(IReadOnlyList<T> rows, IReadOnlyList<TableColumn<T>> columns)
+    {
+        _lines.Add("");
+        _lines.AddRange(TextTable.Format(rows, columns, width, isColored).Lines);
+    }
+
+    /// <summary>What nodes say and the verdict does not, once for all that say the same.</summary>
+    private void AddNotes(IReadOnlyList<NodeReport> nodes, Incident[] problems)
+    {
+        IEnumerable<NodeReport> unreported = nodes.Where(n => n.Note is not null && !problems.Any(t => t.Node == n.Name));
+        foreach (IGrouping<string, NodeReport> same in unreported.GroupBy(static n => DisplayFormat.WithoutDigits(n.Note!)))
+        {
+            Add($"{Incidents.FormatNames(same.Select(static n => n.Name))}: {same.First().Note}");
+        }
+    }
+
+    /// <summary>What a table has no room for, and the verdict does not say.</summary>
+    private void AddNotes(ChainJson chain, string[] reported)
+    {
+        string? note = chain.Problem ?? chain.Note;
+        bool isReported = note is not null
+            && reported.Any(t => DisplayFormat.WithoutDigits(t).Contains(DisplayFormat.WithoutDigits(note), StringComparison.Ordinal));
+        if (note is not null && !isReported) Add($"{chain.Name}: {note}");
+        if (chain.Store is { } store && (store.Bytes > 0 || store.Problem is not null)) Add($"{chain.Name}: {Describe(store)}");
+        if (chain.Sources is { Length: > 1 } sources)
+        {
+            string[] good = [.. sources.Where(static s => s.Problem is null).Select(static s => s.Host)];
+            string which = good.Length > 0 ? $": {string.Join(", ", good)}" : "";
+            Add($"{chain.Name}: {good.Length} of {sources.Length} trusted sources count{which}.");
+        }
+
+        if (chain is { Safe: { } safe, LocalSafe: { } derived } && derived.Number > safe.Number)
+            Add($"{chain.Name}: L1 has blocks up to {derived.Number}; those above {safe.Number} wait for other chains.");
+        if (chain.StateSync is { } state) Add($"{chain.Name}: {StatePrinter.Describe(state)}");
+    }
+
+    /// <summary>What is not well, the worst first. What is worth knowing and needs nobody stands before a good end.</summary>
+    private void AddHealth(HealthSummary health, StatusJson status)
+    {
+        _lines.Add("");
+        if (!health.Ok) Add(health.Text, Tone.Bad);
+        foreach (IReadOnlyList<Incident> group in Incidents.GroupByCause(health.Troubles))
+        {
+            Incident problem = group[0];
+            string since = DisplayFormat.Duration((status.Now - problem.Began).TotalSeconds);
+            string text = $"{NameOf(group, status)}{problem.Text} {problem.Advice}".TrimEnd();
+            Add($"{text} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
+        }
+
+        if (health.Ok) Add(health.Text, health.State == HealthState.Well ? Tone.Good : Tone.Busy);
+    }
+
+    /// <summary>What troubles with one cause are about, to stand before their text.</summary>
+    private static string NameOf(IReadOnlyList<Incident> group, StatusJson status) =>
+        Incidents.FormatNodes(group) is { } nodes ? $"{nodes}: "
+        : group[0].ChainId is { } id && status.Chains.Length > 1
+            ? $"{status.Chains.FirstOrDefault(c => c.ChainId == id)?.Name ?? $"chain {id}"}: "
+        : "";
+
+    private void Add(string text, Tone tone = Tone.Plain, int indent = 0)
+    {
+        string margin = new(' ', indent), next = margin + (indent > 0 ? "  " : "");
+        text = Terminal.Clean(text);
+        IEnumerable<string> lines = width is { } available ? Terminal.Wrap(text, Math.Max(20, available - next.Length)) : [text];
+        foreach ((int i, string line) in lines.Index())
+            _lines.Add((i == 0 ? margin : next) + (isColored ? AnsiColors.Text(line, tone) : line));
+    }
+
+    private static string Describe(StoreReport store)
+    {
+        string stored = $"{DisplayFormat.Bytes(store.Bytes)} stored";
+        if (store.Problem is { } problem) return $"{stored}. {problem}";
+        if (store.DaysLeft is not { } days) return stored;
+        string bound = days < LowDiskDays ? ". --keep bounds what is kept" : "";
+        return string.Create(
+            CultureInfo.InvariantCulture, $"{stored}; the disk lasts {Math.Floor(days)} days at the chain's pace{bound}");
+    }
+
+    private static string StateOf(ChainJson chain, Incident? problem) =>
+        problem?.Code == "chainSilent" ? "stands still"
+        : chain.State switch { null => "-", "off" => "not followed", var state => DisplayFormat.Humanize(state) };
+
+    private static Tone ToneOf(ChainJson chain) => chain.State switch
+    {
+        "live" => Tone.Good,
+        "behind" or "waiting" or "caughtUp" => Tone.Busy,
+        _ => Tone.Plain,
+    };
+
+    private static string Height(BlockId? block) => block?.Number.ToString(CultureInfo.InvariantCulture) ?? "-";
+}

@@ -1,0 +1,104 @@
+using System.CommandLine;
+using System.Globalization;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Contracts.Ranges;
+
+namespace OpSync.Cli.Sync;
+
+/// <summary><c>opsync ranges</c>: the ranges of a running service.</summary>
+internal static class RangesCommand
+{
+    public static Command Create()
+    {
+        RemoteOptions remote = new();
+        RemoteCommands<RangeReport> ranges = new(
+            remote, "range", "/v1/ranges", Print, static r => r.Id)
+        {
+            Others = (
+                new Option<bool>("--own") { Description = "Those that the service ordered for itself, to fill gaps" },
+                "&own=true"),
+        };
+        return ranges.Group(
+            "ranges", "The ranges of a running service.",
+            ranges.List("List the ranges that people ordered, newest first: the open ones and those that ended lately."),
+            ranges.One("show", "Show a range: what is left, why it waits, and who gave what.", HttpMethod.Get, "", PrintMore),
+            ranges.One("cancel", "End a range; what is stored stays.", HttpMethod.Delete, ""),
+            ranges.One("pause", "Pause a range.", HttpMethod.Post, "/pause"),
+            ranges.One("resume", "Resume a paused range.", HttpMethod.Post, "/resume"),
+            Watch(remote, ranges));
+    }
+
+    private static Command Watch(RemoteOptions remote, RemoteCommands<RangeReport> ranges)
+    {
+        Argument<string> id = ranges.Id();
+        Option<double> timeout = Flag.Of<double>("--timeout", "S", "Seconds to wait; without it until the range ends");
+        Command command = new("watch", "Watch a range until it ends.") { id, timeout, remote.Json };
+        remote.AddTo(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            double seconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
+            using GatewayClient client = remote.Connect(parsed, seconds);
+            RangeReport range = await ranges.FindAsync(client, parsed.GetValue(id)!, found => client.GetAsync<RangeReport>(
+                $"/v1/ranges/{Uri.EscapeDataString(found)}", cancellationToken),
+                cancellationToken);
+            return await RemoteSync.WatchAsync(client, range, seconds, parsed.GetValue(remote.Json), cancellationToken);
+        });
+        return command;
+    }
+
+    private static void PrintMore(RangeReport range)
+    {
+        Line("stored", $"{range.Stored} of {range.Total} blocks");
+        if (range.State < RangeState.Complete)
+            Line("speed", string.Create(
+                CultureInfo.InvariantCulture, $"{range.BlocksPerSecond:F1} blocks/s, {range.BytesPerSecond / 1e6:F1} MB/s"));
+        if (range.State == RangeState.Running)
+            Line("time left", RemoteSync.TimeLeft(range.TimeLeft) ?? range.TimeLeft.Unknown ?? "unknown");
+        Line("priority", range.Priority.ToString(CultureInfo.InvariantCulture));
+        Time("began", range.Began);
+        Time("ended", range.Ended);
+        Time("deadline", range.Deadline);
+
+        // The same heights are in the way of a range that stands still, and next for one that moves.
+        if (range.Missing.Length > 0) Line(range.IsStalled ? "waits for" : "next", string.Join(", ", range.Missing));
+        foreach (HashConflict c in range.Contradictions)
+            Line("contradiction", $"block {c.Number} must be {c.Expected}, {c.Source} has {c.Found}");
+        foreach (PeerContribution share in range.Shares)
+            Line("from", string.Create(
+                CultureInfo.InvariantCulture, $"{share.Peer}  {share.Blocks} blocks, {share.Bytes / 1e6:F1} MB"));
+
+        static void Time(string name, DateTimeOffset? time)
+        {
+            if (time is { } known)
+                Line(name, known.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture));
+        }
+
+        static void Line(string name, string value) => Terminal.WriteOutput($"{name,-13} {Terminal.Clean(value)}", indent: 14);
+    }
+
+    private static void Print(IReadOnlyList<RangeReport> ranges)
+    {
+        Func<string, string> shorten = ShortId.For(ranges.Select(static r => r.Id));
+        TextTable.Print(
+            ranges,
+            new("id", r => shorten(r.Id)),
+            new("first", static r => $"{r.First}", 2),
+            new("last", static r => $"{r.Last}", 2),
+            new("state", static r => DisplayFormat.Humanize(r.StatusLabel)) { Tone = ToneOf },
+            new("stored", static r => string.Create(
+                CultureInfo.InvariantCulture, $"{Math.Floor(1_000.0 * r.Stored / r.Total) / 10:F1} %"), 1),
+            new("blocks/s", static r => r.State < RangeState.Complete
+                ? r.BlocksPerSecond.ToString("F0", CultureInfo.InvariantCulture) : "-", 3),
+            new("why it waits", static r => r.StallText) { IsText = true });
+    }
+
+    private static Tone ToneOf(RangeReport range) => range.State switch
+    {
+        RangeState.Complete => range.IsProven ? Tone.Good : Tone.Warn,
+        RangeState.Running => range.IsStalled ? Tone.Warn : Tone.Busy,
+        RangeState.AnchorMismatch or RangeState.DoesNotAttach or RangeState.DeadlinePassed => Tone.Bad,
+        _ => Tone.Quiet,
+    };
+}

@@ -1,0 +1,137 @@
+using System.Globalization;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Json;
+using OpSync.Hosting;
+
+namespace OpSync.Cli.Sync;
+
+/// <summary><c>opsync sync --gateway</c>: a running service fetches, and this waits for it.</summary>
+internal static class RemoteSync
+{
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Makes peers known to the service.</summary>
+    public static async Task AddPeersAsync(
+        GatewayClient client, string chain, IReadOnlyList<string> peers, CancellationToken cancellationToken)
+    {
+        foreach (string peer in peers)
+        {
+            PeerPostJson post = new() { Chain = chain, Address = peer };
+            await client.PostAsync<PeerReport>("/v1/peers", post, cancellationToken);
+        }
+    }
+
+    /// <summary>Asks the service for a range; without a last block for one up to the newest.</summary>
+    public static Task<RangeReport> PostAsync(
+        GatewayClient client, string chain, ulong first, ulong? last, BlockId? anchor, CancellationToken cancellationToken)
+    {
+        RangePostJson post = new()
+        {
+            Chain = chain,
+            First = first,
+            Last = last,
+            Anchor = anchor is { } block ? new BlockIdJson { Number = block.Number, Hash = block.Hash.ToString() } : null,
+        };
+        return client.PostAsync<RangeReport>("/v1/ranges", post, cancellationToken);
+    }
+
+    /// <summary>Waits until a range ends or the time is over, and prints how it stands then.</summary>
+    /// <param name="range">As it stands now.</param>
+    public static async Task<int> WatchAsync(
+        GatewayClient client, RangeReport range, double timeout, bool json, CancellationToken cancellationToken)
+    {
+        range = await WaitAsync(
+            client, $"/v1/ranges/{range.Id}", range, static r => r.State < RangeState.Complete,
+            static (r, live) =>
+            {
+                live.Explain(r.IsStalled ? Terminal.Clean(r.StallText) : null);
+                live.Show(Describe(r, isShort: true));
+            }, timeout, cancellationToken);
+        if (range.State < RangeState.Complete)
+        {
+            Terminal.WriteError(
+                $"The range goes on at {client.Address}: 'opsync ranges watch {range.Id}' shows it again, "
+                + $"'opsync ranges cancel {range.Id}' ends it.");
+        }
+
+        if (json) await Console.Out.WriteLineAsync(GatewayClient.ToJson(range));
+        else Terminal.WriteOutput($"{range.Id} {Terminal.Clean(Describe(range))}");
+        return ExitCode.Of(range);
+    }
+
+    /// <summary>Has the service sync to a block, and waits until that has ended.</summary>
+    /// <param name="to">A hash or the name of a head.</param>
+    /// <param name="first">Lowest block that must be there, or null.</param>
+    /// <param name="timeout">Seconds after which the service gives up, or 0.</param>
+    public static async Task<int> SyncToTargetAsync(
+        GatewayClient client, string chain, string to, ulong? first, double timeout, bool json,
+        CancellationToken cancellationToken)
+    {
+        DateTimeOffset? deadline = timeout > 0 ? TimeProvider.System.GetUtcNow().AddSeconds(timeout) : null;
+        TargetPostJson post = new() { To = to, First = first, Deadline = deadline };
+        string path = $"/v1/chains/{Uri.EscapeDataString(chain)}/targets";
+        TargetJson target = await client.PostAsync<TargetJson>(path, post, cancellationToken);
+        target = await WaitAsync(
+            client, $"{path}/{target.Hash}", target, static t => t.State == "running",
+            static (t, live) => live.Show(TargetPrinter.Describe(t)), timeout: 0, cancellationToken);
+        return TargetPrinter.Print(target, json);
+    }
+
+    /// <summary>Looks at something that the service does until it has ended, the time is over, or somebody says stop. The service
+    /// goes on all the same.</summary>
+    /// <param name="timeout">Seconds to wait, or 0 for as long as it takes; checked by <see cref="CheckTimeout"/>.</param>
+    public static async Task<T> WaitAsync<T>(
+        GatewayClient client, string path, T now, Func<T, bool> isOpen, Action<T, LiveLine> show,
+        double timeout, CancellationToken cancellationToken)
+    {
+        using LiveLine live = new();
+        using CancellationTokenSource timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        if (timeout > 0) timeoutSource.CancelAfter(TimeSpan.FromSeconds(timeout));
+        try
+        {
+            while (isOpen(now))
+            {
+                show(now, live);
+                await Task.Delay(PollPeriod, timeoutSource.Token);
+                now = await client.WatchAsync<T>(path, live, timeoutSource.Token);
+            }
+        }
+        catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested)
+        {
+            // What is known so far is told.
+        }
+
+        return now;
+    }
+
+    /// <summary>A time to wait, in seconds, as all commands take it.</summary>
+    public static double CheckTimeout(double seconds) =>
+        seconds is >= 0 and <= 1e6 ? seconds : throw new UsageException($"--timeout {seconds} must be from 0 to 1000000 seconds.");
+
+    /// <summary>The time left in one unit, as the page has it; null if nothing can be said.</summary>
+    public static string? TimeLeft(TimeLeftReport timeLeft)
+    {
+        if (timeLeft is not { LowSeconds: { } low, HighSeconds: { } high }) return null;
+        (int size, string unit) = high < 100 ? (1, "s") : high < 6_000 ? (60, "min") : high < 172_800 ? (3_600, "h") : (86_400, "days");
+        double from = Math.Round(low / size), to = Math.Ceiling(high / size);
+        return FormattableString.Invariant($"{(from == to ? "" : from == 0 ? "up to " : $"{from:F0} to ")}{to:F0} {unit}");
+    }
+
+    /// <summary>How the range stands, in a line.</summary>
+    /// <param name="isShort">True to leave out why it waits.</param>
+    public static string Describe(RangeReport range, bool isShort = false)
+    {
+        bool hasEnded = range.State >= RangeState.Complete;
+        string left = range.State == RangeState.Running && TimeLeft(range.TimeLeft) is { } time ? $", {time} left" : "";
+        string took = range is { Began: { } began, Ended: { } ended } ? $" in {DisplayFormat.Duration((ended - began).TotalSeconds)}" : "";
+        string speed = hasEnded
+            ? took : string.Create(CultureInfo.InvariantCulture, $", {range.BlocksPerSecond:F0} blocks/s{left}");
+        string stall = range.StallText.Length > 0 && !isShort ? $": {range.StallText}" : "";
+        return $"{DisplayFormat.Humanize(range.StatusLabel)}: {range.Stored} of {range.Total} blocks{speed}{stall}";
+    }
+}

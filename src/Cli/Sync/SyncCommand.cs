@@ -1,0 +1,179 @@
+using System.CommandLine;
+using Microsoft.Extensions.Logging;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Json;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Identity;
+using OpSync.Storage;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Ranges;
+
+namespace OpSync.Cli.Sync;
+
+/// <summary><c>opsync sync</c>: fills one range and exits.</summary>
+internal static class SyncCommand
+{
+    public static Command Create()
+    {
+        Option<string?> network = CommonOptions.Network();
+        Option<string?> rollup = CommonOptions.Rollup();
+        Option<string[]> peers = CommonOptions.Peers("Peer to ask");
+        RpcEndpointOptions endpoints = new("Execution client or provider to ask for blocks too; may be given several times");
+        Option<string?> to = Flag.Of<string?>("--to", "BLOCK",
+            "Sync to one block instead of a range: safe, finalized, unsafe, or the hash of a block that you trust");
+        Option<string?> source = Flag.Of<string?>(
+            "--source", "URL", "Trusted op-node or execution client that names the heads for --to");
+        Option<string?> sourceKind = Flag.Of<string?>(
+            "--source-kind", "KIND", "What --source is: opNode or execution [found out]");
+        Option<ulong?> first = CommonOptions.HeightOrNone(
+            "--first", "Lowest block, included; with --to it may be left out if blocks are stored already");
+        Option<ulong?> last = CommonOptions.HeightOrNone("--last", "Highest block, included; without it the newest trusted one");
+        Option<string?> anchor = CommonOptions.Anchor(
+            "Trusted block: --last, or up to 8192 above it; without it the newest block that the sequencer signed");
+        Option<string?> signer = Flag.Of<string?>("--signer", "ADDRESS", "Address that signs the chain's new blocks");
+        Option<string> dataDir = CommonOptions.DataDir();
+        RemoteOptions remote = new();
+        Option<double?> peerRate = CommonOptions.PeerRate();
+        Option<double> timeout = new("--timeout") { Description = "Seconds until it gives up with exit code 3; without it, once nothing has moved for a minute", HelpName = "S" };
+        Option<bool> json = CommonOptions.Json();
+        Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
+
+        Command command = new("sync", "Fill a block range from peers and RPC endpoints, verified by hash chain to an anchor.")
+        {
+            network, rollup, peers, to, source, sourceKind, first, last, anchor, signer, dataDir, peerRate, timeout,
+            json, verbose,
+        };
+        endpoints.AddTo(command);
+        remote.AddTo(command);
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(first) is null && result.GetResult(to) is null) result.AddError("Option '--first' is required.");
+        });
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
+            if (remote.IsGiven(parsed, [dataDir, source, sourceKind, signer, peerRate, .. endpoints.All]))
+            {
+                if (endpoints.AnyIn(parsed))
+                    throw new UsageException(
+                        "--endpoint is for a sync of this command alone: name the endpoints of a service in its configuration.");
+                double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
+                BlockId? trusted = parsed.GetValue(anchor) is { } given ? ValueParser.Block("--anchor", given) : null;
+                using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
+                string chain = await RemoteChain.FindAsync(client, parsed.GetValue(network), parsed.GetValue(rollup), cancellationToken);
+                await RemoteSync.AddPeersAsync(client, chain, ValueParser.Items(parsed.GetValue(peers)), cancellationToken);
+                if (parsed.GetValue(to) is { } goal)
+                    return await RemoteSync.SyncToTargetAsync(
+                        client, chain, goal, parsed.GetValue(first), timeoutSeconds, parsed.GetValue(json), cancellationToken);
+                RangeReport range = await RemoteSync.PostAsync(
+                    client, chain, parsed.GetValue(first)!.Value, parsed.GetValue(last), trusted, cancellationToken);
+                return await RemoteSync.WatchAsync(client, range, timeoutSeconds, parsed.GetValue(json), cancellationToken);
+            }
+
+            string[] addresses = ValueParser.Items(parsed.GetValue(peers));
+            if (addresses.Length == 0 && !endpoints.AnyIn(parsed))
+                throw new UsageException(
+                    "Give --peer PEER or --endpoint URL, or --gateway URL to let a running service do it.");
+            ChainLocation location = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            SyncPlan plan = endpoints.Complete(MakePlan(
+                parsed.GetValue(first) ?? 0, parsed.GetValue(last),
+                parsed.GetValue(anchor) is { } anchorText ? ValueParser.Block("--anchor", anchorText) : null,
+                [.. addresses.Select(p => NamedPeer.Read("--peer", p))],
+                parsed.GetValue(peerRate), parsed.GetValue(timeout)) with
+            {
+                LogLevel = parsed.GetValue(verbose) ? LogLevel.Debug : LogLevel.Error,
+                Signer = SignerOf(parsed.GetValue(signer), location.Chain.ChainId),
+            }, parsed);
+            if (parsed.GetValue(to) is { } block)
+            {
+                if (parsed.GetValue(first) is { } lowest) location.CheckHeight("--first", lowest);
+                plan = plan with { Source = SourceOf(parsed.GetValue(source), parsed.GetValue(sourceKind)) };
+                return await SyncToTargetAsync(location, plan, block, parsed.GetValue(first), parsed.GetValue(json), cancellationToken);
+            }
+
+            if (plan.Anchor is null && plan.Signer is null)
+                throw new UsageException("Give --anchor NUMBER:HASH, or --signer ADDRESS: nothing is believed without one.");
+            location.CheckHeight("--first", plan.First);
+            await using DataDirectory store = location.OpenWriter();
+            using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
+            using ProgressLine progress = new();
+            SyncOutcome outcome = await new SyncSession(location.Chain, store, identity, plan).RunAsync(progress.Show, cancellationToken);
+            progress.Clear();
+            SyncPrinter.Print(location.Chain, plan, outcome, parsed.GetValue(json));
+            return outcome.ExitCode;
+        });
+        return command;
+    }
+
+    /// <summary>Syncs to one block with a silo of its own in this process.</summary>
+    private static async Task<int> SyncToTargetAsync(
+        ChainLocation location, SyncPlan plan, string to, ulong? first, bool json, CancellationToken cancellationToken)
+    {
+        bool isHash = Hash32.TryParse(to, out _);
+        if (!isHash && to is not ("safe" or "finalized" or "unsafe"))
+            throw new UsageException($"--to '{to}' is not safe, finalized, unsafe, or a block hash: 0x and 64 hex digits.");
+        if (!isHash && plan.Source is null && (to != "unsafe" || plan.Signer is null))
+            throw new UsageException(
+                $"Nobody names the {to} head: give --source URL or the hash of a block; for unsafe also --signer ADDRESS.");
+        await using DataDirectory store = location.OpenWriter();
+        using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
+        using ProgressLine progress = new();
+        TargetReport target = await new SyncSession(location.Chain, store, identity, plan).SyncToTargetAsync(
+            to, first, progress.Show, cancellationToken);
+        progress.Clear();
+        return TargetPrinter.Print(JsonMapper.Target(location.Chain.ChainId, target), json);
+    }
+
+    /// <summary>Checks what the values must fulfil together.</summary>
+    public static SyncPlan MakePlan(
+        ulong first, ulong? highest, BlockId? trusted, IReadOnlyList<NamedPeer> peers, double? peerRate, double timeout)
+    {
+        ulong last = highest ?? trusted?.Number ?? RangePost.ToHead;
+        if (trusted is { } anchor) CheckAnchor(last, anchor);
+        if (first > last) throw new UsageException($"--first {first} is above --last {last}.");
+        if (last >= long.MaxValue && last != RangePost.ToHead) throw new UsageException($"--last {last} is beyond every chain.");
+        if (peerRate is not (null or (> 0 and <= 1e9))) throw new UsageException($"--peer-rate {peerRate} must be above 0 and at most 1000000000.");
+        if (timeout is not (>= 0 and <= 1e8)) throw new UsageException($"--timeout {timeout} must be from 0 to 100000000 seconds.");
+        return new SyncPlan
+        {
+            First = first,
+            Last = last,
+            Anchor = trusted,
+            Addresses = peers,
+            Timeout = timeout > 0 ? TimeSpan.FromSeconds(timeout) : null,
+            Peers = RateSettings.PeerOptions(peerRate),
+        };
+    }
+
+    private static void CheckAnchor(ulong last, BlockId anchor)
+    {
+        if (anchor.Number < last)
+            throw new UsageException(
+                $"--anchor {anchor.Number} is below --last {last}: an anchor proves the blocks below it only.");
+        if (anchor.Number - last > RangeTarget.AnchorDistanceMax)
+        {
+            throw new UsageException(
+                $"--anchor {anchor.Number} is more than {RangeTarget.AnchorDistanceMax} blocks above --last {last}: "
+                + "raise --last or take a nearer anchor.");
+        }
+    }
+
+    private static SourceEndpoint? SourceOf(string? url, string? kind) => url is null ? null : new SourceEndpoint(
+        RpcEndpointConfigParser.Url(url),
+        kind is null ? null : SourceConfigParser.KindOf(kind, "--source-kind "),
+        []);
+
+    private static Address? SignerOf(string? text, ulong chainId)
+    {
+        if (text is null) return Networks.SignerOf(chainId);
+        return Address.TryParse(text, out Address address)
+            ? address
+            : throw new UsageException($"--signer '{text}' is no address: 0x and 40 hex digits.");
+    }
+}

@@ -1,0 +1,262 @@
+using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Cli.Output;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Identity;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.StateSync;
+using OpSync.Silo.Storing;
+using OpSync.Storage;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Cli.Sync;
+
+/// <summary>Fills one range, or syncs to one block, with a silo of its own in this process.</summary>
+internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIdentity identity, SyncPlan plan)
+{
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>A range that stores nothing for this long, for a reason that waiting does not cure, is given up.</summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>Longest wait for a head of the chain, if the plan has no shorter time.</summary>
+    private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Runs until the range ends, the deadline passes, or <paramref name="cancellationToken"/> says stop.</summary>
+    public Task<SyncOutcome> RunAsync(Action<RangeReport, TimeSpan> progress, CancellationToken cancellationToken) =>
+        WithSiloAsync(async host =>
+    {
+        SyncOutcome outcome = await FillAsync(host.Services.GetRequiredService<IGrainFactory>(), progress, cancellationToken);
+        StoreWriterStats stats = host.Services.GetRequiredService<StoreWriterStats>();
+        using Process self = Process.GetCurrentProcess();
+        return outcome with
+        {
+            Commits = stats.Commits,
+            SecondsToFirstBlock = stats.FirstCommitAt is { } at ? (at - self.StartTime.ToUniversalTime()).TotalSeconds : 0,
+            Quarantined = host.Services.GetRequiredService<VerifierStats>().Quarantined,
+        };
+    }, cancellationToken);
+
+    /// <summary>Runs until the chain is complete up to a block, or nobody has it.</summary>
+    /// <param name="to">A hash, or <c>safe</c>, <c>finalized</c> or <c>unsafe</c>.</param>
+    /// <param name="first">Lowest block that must be there, or null.</param>
+    /// <param name="progress">Hears how the range stands that fetches many blocks.</param>
+    public Task<TargetReport> SyncToTargetAsync(
+        string to, ulong? first, Action<RangeReport, TimeSpan> progress, CancellationToken cancellationToken) =>
+        WithSiloAsync(async host =>
+        {
+            IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
+            Stopwatch watch = Stopwatch.StartNew();
+            await AddPeersAsync(grains);
+            TargetPost post = Hash32.TryParse(to, out Hash32 hash)
+                ? new TargetPost(hash, null, TrustRank.Configured, first)
+                : await FindHeadAsync(grains, to, cancellationToken) with { First = first };
+            ISyncManagerGrain manager = grains.GetSyncManager(chain.ChainId);
+            DateTimeOffset? deadline = TimeProvider.System.GetUtcNow() + plan.Timeout - watch.Elapsed;
+            TargetPostResult posted = await manager.Post(post with { Deadline = deadline });
+            if (posted.Report is null) throw new IOException(posted.Refusal);
+            TargetReport target = posted.Report;
+            await WatchAsync(watch, async () =>
+            {
+                target = (await manager.List()).First(t => t.Hash == post.Hash);
+                RangeReport? range = target.RangeId is { } id ? await grains.GetRange(chain.ChainId, id).GetReport() : null;
+                if (range is not null) progress(range, watch.Elapsed);
+                return (target.State != TargetState.Running, (range?.Stored, range?.Cursor));
+            }, cancellationToken, endsInTime: true);
+            return target;
+        }, cancellationToken);
+
+    /// <summary>Runs until the state of a stored block is here, or cannot be had.</summary>
+    /// <param name="progress">Hears how it stands.</param>
+    /// <param name="cancellationToken">Ends the wait. The same call goes on later.</param>
+    public Task<StateReport> FetchStateAsync(BlockId block, Action<StateReport> progress, CancellationToken cancellationToken) =>
+        WithSiloAsync(async host =>
+        {
+            IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
+            Stopwatch watch = Stopwatch.StartNew();
+            await AddPeersAsync(grains);
+            IStateSyncGrain states = grains.GetStateSync(chain.ChainId);
+            StateSyncPostResult posted = await states.Post(block);
+            StateReport report = posted.Report ?? throw new IOException(posted.Refusal);
+            await WatchAsync(watch, async () =>
+            {
+                report = (await states.List()).First(s => s.Block == block);
+                progress(report);
+                return (report.State != StateSyncState.Running, report.Stored);
+            }, cancellationToken);
+            return report;
+        }, cancellationToken);
+
+    private async Task<T> WithSiloAsync<T>(Func<IHost, Task<T>> work, CancellationToken cancellationToken)
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Logging.SetLevels(plan.LogLevel).AddProvider(new StderrLoggerProvider(plan.LogLevel));
+        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(8));
+        builder.AddOpSyncSilo(new SiloSettings
+        {
+            Chains =
+            [
+                new ServedChain(chain, store.Blocks)
+                {
+                    Tries = StateTries.In(store),
+                    Following = new FollowOptions
+                    {
+                        IsOn = plan.Anchor is null,
+                        Signer = plan.Signer,
+                        Sources = plan.Source is { } source ? [source] : [],
+                    },
+                    Endpoints = plan.Endpoints,
+                },
+            ],
+            State = store.State,
+            Identity = identity,
+            Keys = plan.Keys,
+            Peers = plan.Peers,
+            Links = plan.Links,
+            MemoryBudget = plan.MemoryBudget,
+        });
+        using IHost host = builder.Build();
+        await host.StartAsync(cancellationToken);
+        Task<T> done = work(host);
+        await Task.WhenAny(done);
+
+        // What failed first says more.
+        await host.StopAsync(CancellationToken.None).ConfigureAwait(
+            done.IsCompletedSuccessfully ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.SuppressThrowing);
+        return await done;
+    }
+
+    /// <summary>Looks until something has ended, the time is over, nothing moves any more, or the user says stop.</summary>
+    /// <param name="poll">Says whether it has, and what changes while it moves.</param>
+    /// <param name="endsInTime">True if it knows its deadline, and says so itself.</param>
+    private async Task WatchAsync(
+        Stopwatch watch, Func<Task<(bool HasEnded, object Mark)>> poll, CancellationToken cancellationToken,
+        bool endsInTime = false)
+    {
+        (object? last, TimeSpan movedAt) = (null, default);
+        while (await poll() is (false, var mark) && !cancellationToken.IsCancellationRequested)
+        {
+            if (!mark.Equals(last)) (last, movedAt) = (mark, watch.Elapsed);
+            bool isOver = plan.Timeout is null
+                ? watch.Elapsed - movedAt >= StallTimeout
+                : !endsInTime && watch.Elapsed >= plan.Timeout;
+            if (isOver) return;
+            await Task.Delay(PollPeriod, CancellationToken.None);
+        }
+    }
+
+    private async Task<TargetPost> FindHeadAsync(IGrainFactory grains, string name, CancellationToken cancellationToken)
+    {
+        (Func<HeadsReport, Head?> which, TrustRank rank) = name switch
+        {
+            "safe" => ((Func<HeadsReport, Head?>)(static h => h.Safe), TrustRank.Safe),
+            "finalized" => (static h => h.Finalized, TrustRank.Finalized),
+            _ => (static h => h.Unsafe, TrustRank.Signed),
+        };
+        BlockId head = await HeadAsync(
+            grains, which, h => $"The chain has no {name} head yet: {h.Source?.Problem ?? h.Text}", cancellationToken);
+        return new TargetPost(head.Hash, head.Number, rank);
+    }
+
+    /// <summary>Waits for a head of the chain.</summary>
+    /// <param name="explain">Says why there is none, once it was waited for long enough.</param>
+    private async Task<BlockId> HeadAsync(
+        IGrainFactory grains, Func<HeadsReport, Head?> which, Func<HeadsReport, string> explain,
+        CancellationToken cancellationToken)
+    {
+        bool hasShortDeadline = plan.Timeout < HeadTimeout;
+        TimeSpan timeout = hasShortDeadline ? plan.Timeout!.Value : HeadTimeout;
+        for (Stopwatch watch = Stopwatch.StartNew(); ;)
+        {
+            HeadsReport heads = await grains.GetHeads(chain.ChainId).GetReport();
+            if (which(heads) is { } head) return head.Id;
+            if (watch.Elapsed > timeout)
+                throw hasShortDeadline ? new DeadlineException(explain(heads)) : new IOException(explain(heads));
+            await Task.Delay(PollPeriod, cancellationToken);
+        }
+    }
+
+    /// <summary>Makes the peers and endpoints of the plan known.</summary>
+    /// <returns>How each stands, and the chain.</returns>
+    private async Task<(Dictionary<string, PeerReport> Peers, ChainReport Chain)> AddPeersAsync(IGrainFactory grains)
+    {
+        Dictionary<string, PeerReport> before = [];
+        IChainGrain grain = grains.GetChain(chain.ChainId);
+        foreach (IGrouping<string, NamedPeer> peer in plan.Addresses.GroupBy(static p => p.Id))
+            before[peer.Key] = await grain.AddPeer(peer.Key, [.. peer.Select(static p => p.Address)], configured: true);
+
+        foreach (BlockEndpoint endpoint in plan.Endpoints)
+            before[endpoint.Key.Value] = await grain.AddPeer(endpoint.Key.Value, [endpoint.Address], configured: true);
+
+        // Peers of earlier runs on this directory are asked too, and are named with the others.
+        ChainReport known = await grain.GetReport();
+        foreach (string id in known.PeerIds) before.TryAdd(id, await grains.GetPeer(id).GetReport());
+        if (before.Count == 0) throw new UsageException("No peer is known here yet: give --peer PEER or --endpoint URL.");
+        return (before, known);
+    }
+
+    private async Task<SyncOutcome> FillAsync(
+        IGrainFactory grains, Action<RangeReport, TimeSpan> progress, CancellationToken cancellationToken)
+    {
+        Stopwatch watch = Stopwatch.StartNew();
+        (Dictionary<string, PeerReport> before, ChainReport known) = await AddPeersAsync(grains);
+        if (plan.Anchor is null)
+        {
+            // A block that the sequencer signed is the anchor.
+            await HeadAsync(
+                grains, static h => h.Unsafe,
+                h => $"No signed block came within {watch.Elapsed.TotalSeconds:0} s: give --anchor NUMBER:HASH, "
+                    + $"or a peer that takes part in gossip. {h.Text}",
+                cancellationToken);
+        }
+
+        RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(
+            new RangePost(plan.First, plan.Last, plan.Anchor, plan.AnchorRank, null, 0));
+        if (posted.RangeId is null) throw new IOException(posted.Refusal ?? "The range was refused.");
+
+        // One range at a time here: one that an earlier run left open would keep heights for itself.
+        foreach (string id in known.RangeIds)
+        {
+            if (id != posted.RangeId) await grains.GetChain(chain.ChainId).CancelRange(id);
+        }
+
+        ISyncRangeGrain range = grains.GetRange(chain.ChainId, posted.RangeId);
+        RangeReport report = await range.GetReport();
+        ulong storedBefore = report.Stored;
+        await WatchAsync(watch, async () =>
+        {
+            report = await range.GetReport();
+            progress(report, watch.Elapsed);
+            return (report.State >= RangeState.Complete, (report.Stored, report.Cursor));
+        }, cancellationToken);
+        TimeSpan total = watch.Elapsed;
+        List<PeerReport> peers = [];
+        foreach ((string id, PeerReport earlier) in before) peers.Add(Since(earlier, await grains.GetPeer(id).GetReport()));
+        return new SyncOutcome(report, peers, total, storedBefore) { Interrupted = cancellationToken.IsCancellationRequested };
+    }
+
+    /// <summary>Counters outlive a run; what is printed is this run's.</summary>
+    private static PeerReport Since(PeerReport earlier, PeerReport now) => now with
+    {
+        Requests = now.Requests - earlier.Requests,
+        Ok = now.Ok - earlier.Ok,
+        NotFound = now.NotFound - earlier.NotFound,
+        RateLimited = now.RateLimited - earlier.RateLimited,
+        Timeouts = now.Timeouts - earlier.Timeouts,
+        Failed = now.Failed - earlier.Failed,
+        Malformed = now.Malformed - earlier.Malformed,
+        Rejected = now.Rejected - earlier.Rejected,
+    };
+}

@@ -1,0 +1,38 @@
+using System.Globalization;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Gateway.Json;
+
+namespace OpSync.Cli.Sync;
+
+internal static class TargetPrinter
+{
+    /// <summary>Prints it, and gives the exit code that follows.</summary>
+    public static int Print(TargetJson target, bool json)
+    {
+        Console.Out.WriteLine(
+            json ? GatewayClient.ToJson(target) : Terminal.Clean(Describe(target)));
+        return target.State switch
+        {
+            "complete" => ExitCode.Done,
+            "contradicted" => ExitCode.Failed,
+            _ => ExitCode.Incomplete,
+        };
+    }
+
+    public static string Describe(TargetJson target)
+    {
+        string block = string.Create(
+            CultureInfo.InvariantCulture, $"block {target.Number?.ToString(CultureInfo.InvariantCulture) ?? "?"} {target.Hash}");
+        string asked = target.Asked.Length == 0 ? "nobody had to be asked" : $"asked {string.Join(", ", target.Asked)}";
+        return target.State switch
+        {
+            "complete" => $"complete up to {block}; {asked}",
+            "sourcesFailed" when target.Note is { } note => $"{block} was not fetched: {note}",
+            "sourcesFailed" => $"no source gave {block}; {asked}",
+            "contradicted" => $"{block} is stored, but the chain has another block there: a safe or a higher one",
+            "deadlinePassed" => $"the time is over for {block}; {asked}",
+            _ => $"{target.State}: {block}; {asked}",
+        };
+    }
+}

@@ -1,4 +1,0 @@
-namespace OpSync.Cli;
-
-/// <summary>A flag or setting is invalid: exit code 2, and nothing was written.</summary>
-internal sealed class UsageException(string message) : Exception(message);

@@ -1,0 +1,4 @@
+namespace OpSync.Codec.Bulk;
+
+/// <summary>A run of heights that a peer holds.</summary>
+public readonly record struct AvailableSpan(ulong First, ulong Last);

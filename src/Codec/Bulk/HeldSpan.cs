@@ -1,4 +1,0 @@
-namespace OpSync.Codec.Bulk;
-
-/// <summary>A run of heights that a peer holds.</summary>
-public readonly record struct HeldSpan(ulong First, ulong Last);

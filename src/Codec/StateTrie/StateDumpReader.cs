@@ -1,0 +1,80 @@
+using System.Text.Json;
+
+namespace OpSync.Codec.StateTrie;
+
+/// <summary>Reads the dump of a state as it comes in, piece by piece.</summary>
+/// <remarks>
+/// These forms are known: the lines of <c>geth dump --iterative</c> and of <c>geth snapshot dump</c>, also in one list, the one
+/// object of <c>geth dump</c>, what anvil writes, and the tables of op-reth (<see cref="TableRowParser"/>). A contract may have a
+/// line of gigabytes, so that nothing is held longer than one value. One thread at a time.
+/// </remarks>
+public sealed class StateDumpReader
+{
+    /// <summary>Longest value in a dump, bytes: half a megabyte of code in hex. Far more than chains allow.</summary>
+    public const int ValueSizeMax = 1 << 20;
+
+    private readonly StateDumpParser _parser = new();
+    private JsonReaderState _state = new(new JsonReaderOptions { AllowMultipleValues = true, AllowTrailingCommas = true });
+    private byte[] _rest = [];
+    private int _restSize;
+    private bool _isFormatKnown;
+
+    /// <summary>Reads on.</summary>
+    /// <param name="bytes">What follows in the dump.</param>
+    /// <param name="isLast">True if nothing comes after it.</param>
+    /// <param name="items">Receives what it says; at most one item for every few bytes.</param>
+    /// <returns>Null, or what is wrong with the dump. Then there is no going on.</returns>
+    public string? Read(ReadOnlySpan<byte> bytes, bool isLast, ICollection<StateDumpItem> items)
+    {
+        if (_restSize > 0)
+        {
+            if (_restSize + bytes.Length > _rest.Length)
+                Array.Resize(ref _rest, Math.Max(2 * _rest.Length, _restSize + bytes.Length));
+            bytes.CopyTo(_rest.AsSpan(_restSize));
+            bytes = _rest.AsSpan(0, _restSize + bytes.Length);
+        }
+
+        if (!_isFormatKnown)
+        {
+            // A snapshot has no addresses, and its slots by their hashes, but says so behind the first storage only.
+            bool hasAddress = bytes.IndexOf("\"address\""u8) >= 0, hasKey = bytes.IndexOf("\"key\""u8) >= 0;
+            _isFormatKnown = hasAddress || hasKey || isLast || bytes.Length > ValueSizeMax;
+            _parser.IsSnapshot = hasKey && !hasAddress;
+            if (!_isFormatKnown)
+            {
+                SaveRemainder(bytes);
+                return null;
+            }
+        }
+
+        long line = 0;
+        try
+        {
+            Utf8JsonReader reader = new(bytes, isLast, _state);
+            while (reader.Read())
+            {
+                if (_parser.Take(ref reader, items) is { } fault) return fault;
+            }
+
+            _state = reader.CurrentState;
+            ReadOnlySpan<byte> rest = bytes[(int)reader.BytesConsumed..];
+            if (rest.Length > ValueSizeMax)
+                return $"The dump has a value of more than {ValueSizeMax >> 20} MB{_parser.Position}.";
+            SaveRemainder(rest);
+        }
+        catch (JsonException fault)
+        {
+            line = (fault.LineNumber ?? 0) + 1;
+        }
+
+        if (line > 0) return $"The dump is no JSON in line {line}{_parser.Position}: it may be cut off.";
+        return isLast && !_parser.HasAccounts ? "The dump has no accounts." : null;
+    }
+
+    private void SaveRemainder(ReadOnlySpan<byte> rest)
+    {
+        if (rest.Length > _rest.Length) _rest = new byte[Math.Max(rest.Length, 4_096)];
+        rest.CopyTo(_rest);   // may be a part of itself, further on
+        _restSize = rest.Length;
+    }
+}

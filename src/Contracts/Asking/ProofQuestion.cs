@@ -1,8 +1,0 @@
-using OpSync.Contracts.Accounts;
-
-namespace OpSync.Contracts.Asking;
-
-/// <summary>Asks an RPC endpoint to prove an account. The answer is a list of byte arrays, trie nodes and code, that whoever asks
-/// has to check.</summary>
-[GenerateSerializer, Immutable, Alias("opsync.proof-question")]
-public sealed record ProofQuestion([property: Id(0)] ProofQuery Query) : Question;

@@ -1,0 +1,178 @@
+// The page: loads a whole picture, follows the live events, and shows what changed.
+
+import { actions } from './actions.js';
+import { byId, attribute, text } from './dom.js';
+import { clock, span } from './format.js';
+import { forms } from './forms.js';
+import { Live, token } from './gateway.js';
+import { lists } from './lists.js';
+import { Refresher, loadHistories, loadPicture, loadRest } from './loading.js';
+import { Model } from './model.js';
+import { Seats } from './tab-connections.js';
+import { verdictView } from './health.js';
+
+const restPeriod = 15, historyPeriod = 60;   // seconds; the first hour of a service is drawn more often
+const seatPeriod = 5;
+const seats = new Seats(globalThis.BroadcastChannel ? new BroadcastChannel('opsync') : null);
+
+let model = new Model();
+let live = null;
+let link = 'connecting';
+let lostAt = null;
+let retryAt = 0;
+let drawing = false;
+let seconds = 0;
+
+const reload = async () => {
+  await loadRest(model);
+  draw();
+};
+const refresher = new Refresher(detail => {
+  model.setDetail(detail);
+  draw();
+});
+const open = forms({
+  chains: () => model.chains.map(c => c.name),
+  status: () => model.status,
+  async done(wish, answer, values) {
+    const set = { node: 'setNode', pause: 'setNode', range: 'setRange', peer: 'setPeer' }[wish];
+    if (set) await model.answer(answer, thing => model[set](thing));
+    else await answer;
+    if (values.chain) refresher.ask(values.chain);
+    await reload();
+  },
+  tokenChanged() {
+    start();
+    byId('main').focus();
+  },
+});
+const act = actions({ model: () => model, draw, open, reload });
+const showLists = lists(act, () => model, draw);
+const showVerdict = verdictView((remedy, incident) => {
+  const node = model.nodes.find(n => n.name === incident.node), chain = model.details.get(incident.chainId)?.chain;
+  if (remedy === 'resume') act.node('resume', node);
+  else open(remedy, chain ? { chain: chain.name } : {});
+}, draw);
+
+// --- What is shown -------------------------------------------------------------------------------------------------
+
+function draw() {
+  if (drawing) return;
+  drawing = true;
+  requestAnimationFrame(() => {
+    drawing = false;
+    if (document.body.dataset.state === 'ready') showLists();
+    showHead();
+  });
+}
+
+function showHead() {
+  const state = document.body.dataset.state;
+  attribute(byId('link'), 'data-link', link);
+  document.body.classList.toggle('stale', link === 'lost');
+  text(byId('link-text'), { connecting: 'connecting', live: 'connected', lost: 'no connection', locked: 'not signed in' }[link]);
+  byId('retry').hidden = link !== 'lost';
+  byId('verdict').hidden = state === 'locked';
+  text(byId('version'), model.status?.version ?? '');
+  if (link === 'lost' || state === 'ready') {
+    showVerdict(model, { state: link, since: lostAt && clock(new Date(lostAt)), wait: Math.ceil((retryAt - Date.now()) / 1000) });
+  }
+
+  const uptime = link === 'live' ? model.status.uptimeSeconds + (model.now() - Date.parse(model.status.now)) / 1000 : null;
+  text(byId('clock'), uptime === null ? '' : `${clock(new Date(model.now()))}, up ${span(uptime)}`);
+}
+
+function setState(state) {
+  document.body.dataset.state = state;
+  byId('locked').hidden = state !== 'locked';
+  byId('content').hidden = state === 'locked';
+  for (const button of document.querySelectorAll('#open-add, [data-add]')) button.disabled = state !== 'ready';
+}
+
+// --- What is heard -------------------------------------------------------------------------------------------------
+
+const namesOf = verdict => `${verdict?.state} ${verdict?.troubles.map(t => t.id).join()}`;
+
+function take(type, data) {
+  const isNews = type === 'verdict' && namesOf(data) !== namesOf(model.verdict);   // figures in it change all the time
+  if (type === 'chain' || type === 'reorganisation') refresher.ask(data.name ?? data.chain);
+  else model.hear(type, data);
+  if (type === 'range') refresher.ask(model.nameOfChain(data.chainId));   // its blocks are on the picture of the chain
+  if (isNews) {
+    text(byId('announcer'), data.text);
+    reload();
+  }
+
+  draw();
+}
+
+function start() {
+  live?.close();
+  refresher.stop();
+  const own = model = new Model();
+  link = 'connecting';
+  lostAt = null;
+  setState('loading');
+  text(byId('verdict-title'), 'Looking …');
+  text(byId('verdict-more'), '');
+  attribute(byId('verdict'), 'data-tone', 'plain');
+  draw();
+  const mine = live = new Live({
+    async begin() {
+      own.load(await loadPicture());
+      await Promise.all([loadRest(own), loadHistories(own)]);
+      if (live !== mine) return;
+      setState('ready');
+      draw();
+    },
+    open() {
+      link = 'live';
+      lostAt = null;
+      text(byId('alarm'), '');
+      draw();
+    },
+    event: take,
+    lost(error, delay) {
+      if (link !== 'lost') {
+        lostAt = link === 'live' ? model.now() : null;
+        text(byId('alarm'), 'The connection to the service is lost.');
+      }
+
+      link = 'lost';
+      retryAt = Date.now() + delay;
+      draw();
+    },
+    refused(error) {
+      link = 'locked';
+      model = new Model();
+      setState('locked');
+      text(byId('locked-why'), token.get() || error.code !== 'unauthorized' ? error.message : 'Nothing is shown without one.');
+      draw();
+      byId('locked-token').focus();
+    },
+  }, seats);
+  mine.rest(document.hidden);
+  mine.run();
+}
+
+byId('retry').addEventListener('click', () => live.hurry());
+addEventListener('online', () => live.hurry());
+document.addEventListener('visibilitychange', () => {
+  seats.show(!document.hidden);
+  live.rest(document.hidden);
+  if (!document.hidden && link === 'lost') live.hurry();
+});
+addEventListener('pagehide', () => seats.show(false));
+addEventListener('pageshow', () => seats.show(!document.hidden));
+setInterval(() => {
+  seconds++;
+  if (seconds % seatPeriod === 0) seats.tell();
+  if (link === 'live' && !document.hidden) {
+    if (seconds % restPeriod === 0) reload();
+    if (seconds % (model.hours === 1 ? restPeriod : historyPeriod) === 0) loadHistories(model).then(draw);
+  }
+
+  if (link === 'live' || link === 'lost') draw();
+}, 1_000);
+seats.show(!document.hidden);
+start();

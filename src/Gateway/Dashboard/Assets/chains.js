@@ -1,0 +1,205 @@
+// A panel for each chain: where its tip is, how fast it grows, and what of it is stored.
+
+import { summary } from './curve.js';
+import { attribute, make, text } from './dom.js';
+import { about, bytes, count, plural, rate } from './format.js';
+import { lagPicture, speedPicture } from './charts.js';
+import { chip, showFacts, unfold } from './row.js';
+import { gapsOf, lacks, pieces, stretches } from './scale.js';
+import { chainState, isEnded, sourcesTold } from './labels.js';
+
+const gapsListed = 20;
+const onlyMissing = /^(\S+ )?blocks? (is|are) missing up to block [0-9]+\.$/i;   // the strip of pieces says more
+const kinds = { stored: 'stored', missing: 'missing', running: 'being fetched', stalled: 'stalled', paused: 'paused' };
+
+const fates = {
+  running: 'being fetched',
+  stalled: 'of a range that stalls',
+  paused: 'of a paused range',
+  missing: 'wanted by no range',
+};
+
+/** What the strip of pieces means, in a sentence; with a tone. */
+function wholeness(lack) {
+  if (lack.total === 0) return [null, 'Nothing is stored yet.'];
+  if (lack.blocks === 0) return [null, `${plural(lack.total, 'block')} without a gap.`];
+  const parts = Object.keys(fates).filter(kind => lack[kind] > 0), [only] = parts;
+  const how =
+    parts.length > 1
+      ? `: ${parts.map(kind => `${count(lack[kind])} ${fates[kind]}`).join(', ')}`
+      : only === 'missing'
+        ? ''
+        : `, ${fates[only]}`;
+  return [
+    lack.stalled > 0 ? 'warn' : null,
+    `${count(lack.blocks)} of ${plural(lack.total, 'block')} ${lack.blocks === 1 ? 'is' : 'are'} missing${how}.`,
+  ];
+}
+
+/** The present value, and the greatest of the last hours where that is much above it. Before it is known, the last one counts. */
+function nowAndMost(present, values, words) {
+  const { last, most } = summary(values) ?? { last: null, most: 0 }, now = present ?? last;
+  return now === null ? 'not known yet' : `${words(now)} now${most > now * 2 + 1 ? `, ${words(most)} at most` : ''}`;
+}
+
+/** The safe and the finalized head, each at its true place below the newest one. */
+function headsView() {
+  const names = [['finalized', 'Finalized'], ['safe', 'Safe'], ['unsafe', 'Newest']];
+  const marks = names.map(([key]) => make(`i.${key}`)), line = make('div.ruler', { 'aria-hidden': 'true' }, ...marks);
+  const values = names.map(() => make('span')), list = make('dl.heads', {}, ...names.slice(0, 2).map(([key, name], i) =>
+    make(`div.${key}`, {}, make('dt', {}, name), make('dd', {}, values[i]))));
+  const who = make('p.hint'), none = make('p.hint');
+  return {
+    root: make('div', {}, line, list, who, none),
+    update({ chain, sources }) {
+      const heads = names.map(([key]) => chain[key]), top = chain.unsafe?.number ?? chain.stored?.number ?? 0;
+      const foot = Math.min(top, ...heads.filter(Boolean).map(h => h.number));
+      line.hidden = list.hidden = !heads[0] && !heads[1];
+      heads.forEach((head, i) => {
+        marks[i].hidden = !head;
+        if (head) marks[i].style.insetInlineStart = `${top > foot ? (head.number - foot) / (top - foot) * 100 : 100}%`;
+        text(values[i], head ? count(head.number) : 'not known');
+        attribute(
+          values[i],
+          'title',
+          head && `${plural(Math.max(0, top - head.number), 'block')} below the newest one. ${head.hash}`,
+        );
+      });
+      const [counted, silent] = sourcesTold(sources);
+      text(who, counted);
+      const waiting = chain.safe && chain.localSafe ? chain.localSafe.number - chain.safe.number : 0;
+      text(
+        none,
+        silent
+          || (waiting > 0
+            ? `${plural(waiting, 'block')} above the safe one wait for other chains.`
+            : sources.length === 0 && line.hidden && chain.state !== 'off'
+              ? 'No trusted source is configured that tells safe and finalized heads.'
+              : ''),
+      );
+      attribute(none, 'data-tone', silent ? 'warn' : null);
+    },
+  };
+}
+
+/** act(verb, chain, gap) carries out fetch, prune and anchor. */
+export function chainView(act, model) {
+  let detail = null, drawn = null;
+  const word = chip(), name = make('h3'), tip = make('b.tip'), age = make('span.quiet'), note = make('p.why');
+  const heads = headsView(), speed = speedPicture(), lag = lagPicture();
+  const begin = make('span'), speedNow = make('span.quiet'), lagNow = make('span.quiet');
+  const strip = make('div.strip', { role: 'img' }), low = make('span'), high = make('span'), legend = make('p.legend');
+  const whole = make('p.whole'), gaps = make('ol.gaps'), facts = make('dl.facts');
+  const prune = make('button.small', { type: 'button' }, 'Delete old blocks'),
+    anchor = make('button.small', { type: 'button' }, 'Trust a block');
+  const box = make('div.fold', {}, gaps, facts, make('p.buttons', {}, anchor, prune));
+  const more = unfold(box, () => { drawn = null; }, 'Gaps and store');
+  prune.addEventListener('click', () => act('prune', detail.chain));
+  anchor.addEventListener('click', () => act('anchor', detail.chain));
+
+  function showGaps(all) {
+    gaps.replaceChildren(...all.slice(0, gapsListed).map(gap => {
+      const place = gap.first === gap.last ? count(gap.first) : `${count(gap.first)} – ${count(gap.last)}`,
+        size = plural(gap.last - gap.first + 1, 'block');
+      const item = make(
+        'li',
+        {},
+        make('span', {}, place),
+        make('span.quiet', {}, gap.isLowest ? `${size} below the first stored one` : size),
+      );
+      if (!gap.isBelowStored) return item;
+      const button = make(
+        'button.small',
+        { type: 'button', ariaLabel: `Fetch blocks ${place}` },
+        gap.isLowest ? 'Fetch …' : 'Fetch',
+      );
+      button.addEventListener('click', () => act('fetch', detail.chain, gap));
+      item.append(button);
+      return item;
+    }));
+    if (all.length > gapsListed) gaps.append(make('li.quiet', {}, `and ${plural(all.length - gapsListed, 'gap')} more below`));
+  }
+
+  function showStrip(ranges) {
+    const open = ranges.filter(r => r.chainId === detail.chain.chainId && !isEnded(r));
+    const all = stretches(detail, open), state = JSON.stringify([all, detail.chain.state, box.hidden]);
+    if (state === drawn) return;
+    drawn = state;
+    const parts = pieces(all), lack = lacks(all), [tone, sentence] = wholeness(lack);
+    strip.replaceChildren(...parts.map(part => {
+      const what =
+        part.isMixed || (part.isBreak && part.lacking > 0)
+          ? `${plural(part.lacking, 'block')} missing in ${plural(part.gaps, 'gap')}`
+          : kinds[part.kind];
+      const piece = make(`i.${part.kind}`, { title: `${count(part.first)} – ${count(part.last)}: ${what}` });
+      piece.classList.toggle('break', part.isBreak);
+      piece.classList.toggle('mixed', part.isMixed);
+      if (!part.isBreak) piece.style.flexGrow = part.share * 1000;
+      return piece;
+    }));
+    strip.hidden = parts.length === 0;
+    attribute(strip, 'aria-label', sentence);
+    text(low, parts.length > 0 ? count(parts[0].first) : '');
+    text(high, parts.length > 0 ? count(parts.at(-1).last) : '');
+    text(whole, sentence);
+    attribute(whole, 'data-tone', tone);
+    const used = Object.keys(kinds).filter(kind => all.some(one => one.kind === kind));
+    legend.hidden = used.length < 2;
+    legend.replaceChildren(...used.map(kind => make('span', {}, make(`i.${kind}`), kinds[kind])));
+    if (!box.hidden) showGaps(detail.islands.length > 0 ? gapsOf(detail, open) : []);
+  }
+
+  function showStore({ store, blocks, signer, usablePeers, peers }) {
+    const free = store?.freeBytes != null && `${bytes(store.freeBytes)} free`;
+    const lasts = store?.daysLeft != null && `for about ${plural(Math.floor(store.daysLeft), 'day')}`;
+    showFacts(facts, [
+      ['Stored', `${plural(blocks, 'block')}${store ? `, ${bytes(store.bytes)}` : ''}`],
+      ['Kept', store?.keep ? `the newest ${store.keep}` : 'all'],
+      ['Room', store?.problem ?? [free, lasts].filter(Boolean).join(', ')],
+      ['Deleting', store?.pruning ? `blocks below ${count(store.pruning)}` : null],
+      ['Peers', `${count(usablePeers)} of ${count(peers)} can be asked`],
+      [
+        'Signer',
+        signer && `${signer.address}${signer.from === 'L1' ? ', as L1 says' : signer.from ? ` from the ${signer.from}` : ''}`,
+      ],
+    ]);
+  }
+
+  const titled = (name, value) => make('p', {}, make('span', {}, name), value);
+  const stock = make('div.stock', {}, whole, strip, make('p.axis', {}, low, high), legend);
+  const days = make('div.days', {}, titled('Blocks a second', speedNow), speed.svg, titled('Lag', lagNow), lag.svg,
+    make('p.axis', {}, begin, make('span', {}, 'now')));
+  const newest = make('p.newest', {}, tip, age), parts = make('div.parts', {}, make('div', {}, heads.root, stock), days);
+  const root = make('article.panel.chain', {}, make('header', {}, name, word, make('span.grow'), newest), note, parts, more, box);
+
+  return {
+    root,
+    update(next) {
+      detail = next;
+      const known = model(), now = known.now(), { chain } = detail;
+      const [tone, label] = chainState(chain, known.troubleOf(chain, false));
+      attribute(root, 'id', `chain-${chain.chainId}`);
+      attribute(root, 'data-chain', chain.name);
+      text(name, chain.name);
+      word.show(tone, label);
+      text(tip, chain.unsafe || chain.stored ? count(known.tipOf(chain)) : 'no block yet');
+      text(age, chain.unsafe ? `${about(now / 1000 - chain.unsafe.timestamp)} old` : chain.stored ? 'the highest stored' : '');
+      age.hidden = !age.textContent;
+      text(note, chain.problem ?? chain.note ?? '');
+      note.hidden = !note.textContent || onlyMissing.test(note.textContent) || known.isTold(note.textContent);
+      newest.hidden = parts.hidden = more.hidden = Boolean(chain.problem);
+      if (chain.problem) return;
+      heads.update(detail);
+      const history = known.histories.get(chain.chainId),
+        own = known.incidents.filter(i => i.chainId === chain.chainId && !i.node);
+      if (history) speed.show(history, chain.name);
+      lag.show(history, history?.lag, own, chain.name);
+      text(begin, known.hours === 1 ? 'an hour ago' : `${known.hours} hours ago`);
+      text(speedNow, nowAndMost(known.speedOf(chain), history?.blocksPerSecond ?? [], rate));
+      text(lagNow, nowAndMost(chain.storedAt ? Math.max(0, now - Date.parse(chain.storedAt)) / 1000 : null, history?.lag ?? [],
+        about));
+      showStrip(known.ranges);
+      showStore(chain);
+    },
+  };
+}

@@ -1,0 +1,74 @@
+// Pictures of the last hours: lag, and blocks a second.
+
+import { curve, lagHeight, periodOf, place, stepAt, summary } from './curve.js';
+import { attribute, makeSvg } from './dom.js';
+import { about, hour, rate } from './format.js';
+import { readout } from './hover.js';
+import { isTrouble, levelTone } from './labels.js';
+
+const width = 288, height = 28;
+
+function canvas() {
+  const area = makeSvg('path', { class: 'area' }), line = makeSvg('path', { class: 'line' });
+  const svg = makeSvg('svg', { class: 'day', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img' });
+  svg.append(area, line);
+  return {
+    svg,
+    drawLine(values, heightOf) {
+      const path = curve(values, heightOf, width, height - 1);
+      attribute(line, 'd', path.line || null);
+      attribute(area, 'd', path.area || null);
+    },
+  };
+}
+
+/** The lag of a day, with the incidents of that time behind it. */
+export function lagPicture() {
+  const { svg, drawLine } = canvas(), bands = makeSvg('g');
+  svg.prepend(bands);
+  let drawn = null;
+  readout(svg, share => {
+    if (!drawn?.[1]) return null;
+    const { when, value } = stepAt(drawn[0], drawn[1], share);
+    return value === null ? `${hour(when)}: not known` : `${hour(when)}: ${about(value)}`;
+  });
+  return {
+    svg,
+    show(history, values, incidents, who) {
+      const state = [history, values, incidents.map(i => i.id + (i.ended ?? '')).join()];
+      if (drawn?.every((part, i) => part === state[i])) return;
+      drawn = state;
+      const period = history ? periodOf(history) : { from: 0, to: 1 }, at = place(period.from, period.to);
+      bands.replaceChildren(...incidents.filter(i => isTrouble(i) && !(Date.parse(i.ended) < period.from)).map(one => {
+        const from = at(Date.parse(one.began)) * width, to = one.ended ? at(Date.parse(one.ended)) * width : width;
+        const box = { x: from.toFixed(1), y: 0, width: Math.max(2, to - from).toFixed(1), height };
+        return makeSvg('rect', { class: levelTone[one.level], ...box });
+      }));
+      drawLine(values ?? [], lagHeight);
+      const sum = summary(values ?? []);
+      const told = sum && `Lag of ${who} over the last hours: ${about(sum.last)} now, ${about(sum.most)} at most.`;
+      attribute(svg, 'aria-label', told ?? `No lag of ${who} is known yet.`);
+    },
+  };
+}
+
+/** Blocks a second over the last day. */
+export function speedPicture() {
+  const { svg, drawLine } = canvas();
+  let drawn = null;
+  readout(svg, share => {
+    const { when, value } = drawn ? stepAt(drawn, drawn.blocksPerSecond, share) : { value: null };
+    return value === null ? null : `${hour(when)}: ${rate(value)} blocks/s`;
+  });
+  return {
+    svg,
+    show(history, name) {
+      if (drawn === history) return;
+      drawn = history;
+      const { last, most } = summary(history.blocksPerSecond) ?? { last: 0, most: 1 };
+      const top = Math.max(most * 1.1, last * 2) || 1;   // a usual day lies in the middle
+      drawLine(history.blocksPerSecond, speed => speed / top);
+      attribute(svg, 'aria-label', `Blocks of ${name} stored a second over the last hours.`);
+    },
+  };
+}

@@ -1,0 +1,166 @@
+// The dialogs: choose what to add, one form for every wish, a question before something is lost, and the token.
+
+import { attribute, byId, make, text } from './dom.js';
+import { call, newKey, token } from './gateway.js';
+import { wishes } from './form-specs.js';
+
+for (const box of document.querySelectorAll('dialog')) box.querySelector('.cancel')?.addEventListener('click', () => box.close());
+
+/** Sends a form. It stays open if send() gives false, or fails: then it says why. */
+function onSubmit(form, send) {
+  const fault = form.querySelector('.fault'), button = form.querySelector('button.primary');
+  form.addEventListener('submit', async event => {
+    event.preventDefault();
+    button.disabled = true;
+    text(fault, '');
+    try {
+      if (await send() !== false) form.closest('dialog').close();
+    } catch (error) {
+      text(fault, error.message);
+    } finally {
+      button.disabled = false;
+    }
+  });
+}
+
+/** Asks before something is lost. Gives true for yes. */
+export function ask(title, what, yes) {
+  const box = byId('ask-dialog');
+  text(byId('ask-title'), title);
+  text(byId('ask-text'), what);
+  text(byId('ask-yes'), yes ?? '');
+  byId('ask-yes').hidden = !yes;
+  text(box.querySelector('button[value=""]'), yes ? 'Go back' : 'Close');
+  box.returnValue = '';
+  box.showModal();
+  return new Promise(resolve => box.addEventListener('close', () => resolve(box.returnValue === 'yes'), { once: true }));
+}
+
+function field(given, chains, change) {
+  const id = `w-${given.name}`, hint = make('p.hint', { id: `${id}-hint` });
+  const options = given.kind === 'chain' ? chains.map(name => [name, name]) : given.options;
+  const input = options
+    ? make('select', {}, ...options.map(([value, label]) => make('option', { value }, label)))
+    : make('input', {
+        type: given.kind === 'check' ? 'checkbox' : given.kind === 'secret' ? 'password' : 'text',
+        maxLength: given.maxLength ?? 256,
+        autocomplete: 'off',
+        spellcheck: false,
+      });
+  Object.assign(input, { id, name: given.name });
+  if (given.placeholder) input.placeholder = given.placeholder;
+  if (given.kind === 'number') input.inputMode = 'numeric';
+  if (given.isFixed) input.readOnly = true;
+  if (given.required) attribute(input, 'aria-required', 'true');
+  if (given.hint) attribute(input, 'aria-describedby', hint.id);
+  input.classList.toggle('mono', Boolean(given.mono));
+  input.addEventListener('input', change);
+  const label = make('label', { htmlFor: id }, given.label),
+    root = given.kind === 'check' ? make('div.check', {}, input, label) : make('div', {}, label, input, hint);
+  return { given, input, root, hint };
+}
+
+/** The one form: built anew for each wish. done(name, answer) takes the promise of the answer; chains() names the chains. */
+function wishForm({ chains, done }) {
+  const form = byId('wish-form'), place = byId('wish-fields'), box = byId('wish-dialog');
+  let wish = null, name = null, fields = [], extra = null, key = '', sent = '';
+
+  const values = () =>
+    Object.fromEntries(fields.map(f => [f.given.name, f.given.kind === 'check' ? f.input.checked : f.input.value]));
+  function change() {
+    const now = values();
+    for (const { given, root, hint } of fields) {
+      root.hidden = (given.kind === 'chain' && chains().length < 2) || Boolean(given.when && !given.when(now));
+      text(hint, given.hint?.(now) ?? '');
+    }
+
+    extra.hidden = !fields.some(f => f.given.isExtra && !f.root.hidden);
+  }
+
+  onSubmit(form, async () => {
+    const empty = fields.find(f => f.given.required && !f.root.hidden && !f.input.value.trim());
+    if (empty) {
+      empty.input.focus();
+      throw new Error(`${empty.given.label} is missing.`);
+    }
+
+    // The key of a post stays the same until its content changes: sending again after a lost answer does nothing twice.
+    const { path, body } = wish.read(values()), content = path + JSON.stringify(body);
+    if (wish.question && !await ask(`${wish.title}?`, wish.question(body), wish.verb)) return false;
+    if (content !== sent) [key, sent] = [newKey(), content];
+    await done(name, call('POST', path, body, { key }), values());
+    sent = '';
+    return true;
+  });
+
+  return (wanted, given = {}) => {
+    [wish, name] = [wishes[wanted], wanted];
+    fields = wish.fields.map(f => field(f, chains(), change));
+    extra = make('details', {}, make('summary', {}, 'More'), ...fields.filter(f => f.given.isExtra).map(f => f.root));
+    place.replaceChildren(...fields.filter(f => !f.given.isExtra).map(f => f.root), extra);
+    for (const f of fields) if (given[f.given.name] !== undefined) f.input.value = given[f.given.name];
+    attribute(form, 'data-wish', wanted);
+    text(byId('wish-title'), wish.title);
+    text(byId('wish-why'), wish.why);
+    text(form.querySelector('button.primary'), wish.verb);
+    text(form.querySelector('.fault'), '');
+    change();
+    box.showModal();
+    fields.find(f => !f.root.hidden && given[f.given.name] === undefined)?.input.focus();
+  };
+}
+
+/** A wrong token is not kept. */
+async function adopt(form, changed) {
+  const given = form.elements.token.value.trim();
+  await call('GET', 'v1/status', undefined, { withToken: given });
+  token.take(given, form.elements.keep.checked);
+  form.reset();
+  changed();
+}
+
+function accessForm(status, changed) {
+  const forget = byId('forget'), form = byId('token-form');
+  onSubmit(form, () => adopt(form, changed));
+  forget.addEventListener('click', () => {
+    token.forget();
+    byId('token-dialog').close();
+    changed();
+  });
+  byId('locked-form').addEventListener('submit', async event => {
+    event.preventDefault();
+    try {
+      await adopt(event.target, changed);
+    } catch (error) {
+      text(byId('locked-why'), error.message);
+    }
+  });
+  byId('open-token').addEventListener('click', () => {
+    const held = token.get() !== null;
+    forget.hidden = !held;
+    text(byId('token-state'), held ? 'A token is in use.' : {
+      all: 'No token is configured here: this machine may do everything.',
+      read: 'Reading is open to everybody; changes need a token.',
+    }[status()?.anonymous] ?? 'This gateway needs a token.');
+    text(form.querySelector('.fault'), '');
+    byId('token-dialog').showModal();
+  });
+}
+
+/** Gives open(wish, values), which opens a form. hooks: chains(), status(), done(name, answer, values) and tokenChanged(). */
+export function forms(hooks) {
+  const open = wishForm(hooks), menu = byId('add-dialog');
+  byId('choices').replaceChildren(...Object.entries(wishes).filter(([, wish]) => wish.inMenu).map(([name, wish]) => {
+    const button = make('button', { type: 'button' }, make('b', {}, wish.title), make('span.quiet', {}, wish.why));
+    attribute(button, 'data-choose', name);
+    button.addEventListener('click', () => {
+      menu.close();
+      open(name);
+    });
+    return make('li', {}, button);
+  }));
+  byId('open-add').addEventListener('click', () => menu.showModal());
+  for (const button of document.querySelectorAll('[data-add]')) button.addEventListener('click', () => open(button.dataset.add));
+  accessForm(hooks.status, hooks.tokenChanged);
+  return open;
+}

@@ -1,0 +1,67 @@
+// The head of the page: whether all is well, what is not, and what to do.
+
+import { attribute, byId, Keyed, make, text } from './dom.js';
+import { about, calm, count } from './format.js';
+import { isCatchingUp, namesOf, placeOf, remedyOf, together } from './incidents.js';
+import { shorten } from './row.js';
+import { headline, levelTone } from './labels.js';
+
+const troublesShown = 5;          // more would hide the fleet
+
+const remedies = { peer: 'Add a peer', prune: 'Delete old blocks', resume: 'Resume' };
+
+/** remedy(name, incident) does what a button offers; redraw() is called when the list is opened. */
+export function verdictView(remedy, redraw) {
+  const root = byId('verdict'), title = byId('verdict-title'), more = byId('verdict-more');
+  const troubles = new Keyed(byId('troubles'), () => troubleView(remedy));
+  const few = shorten(byId('troubles-rest'), byId('troubles-all'), troublesShown, redraw);
+
+  return (model, connection) => {
+    const told = headline(
+      { verdict: model.verdict, nodes: model.nodes, chains: model.chains, lagOf: node => model.lagOf(node) }, connection);
+    attribute(root, 'data-tone', told.tone);
+    text(title, told.title);
+    text(more, told.more);
+    const { state, troubles: known = [] } = model.verdict ?? {};
+    const all = connection.state === 'lost' ? [] : together(known.filter(t => state !== 'catchingUp' || !isCatchingUp(t)));
+    const shown = few(all), wrong = model.verdict?.count ?? 0;
+    byId('troubles-box').hidden = all.length === 0;
+    troubles.show(shown.map(group => ({ group, model })), item => item.group[0].id);
+    text(byId('troubles-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
+    document.title = connection.state === 'lost' ? 'OpSync: no connection' : wrong > 0 ? `(${wrong}) OpSync` : 'OpSync';
+  };
+}
+
+/** A row for all nodes that have the same trouble. */
+function troubleView(remedy) {
+  let incident = null, named = '';
+  const who = make('span.who'), what = make('span'), advice = make('p.quiet'), age = make('span.age');
+  const button = make('button.small', { type: 'button' }), said = make('p', {}, who, what);
+  button.addEventListener('click', () => remedy(remedyOf(incident), incident));
+
+  function showNames(group, chains) {
+    const { names, others } = namesOf(group, chains), state = JSON.stringify([names, others]);
+    if (state === named) return;
+    named = state;
+    who.replaceChildren(...names.map((name, i) => make('a', { href: placeOf(group[i]) }, name)));
+    if (others > 0) who.append(make('a', { href: '#nodes-title' }, `and ${count(others)} others`));
+  }
+
+  return {
+    root: make('li', {}, make('span.mark', { 'aria-hidden': 'true' }), make('div', {}, said, advice), button, age),
+    update({ group, model }) {
+      [incident] = group;
+      const way = remedyOf(incident);
+      attribute(this.root, 'data-tone', levelTone[incident.level] ?? 'warn');
+      attribute(this.root, 'data-code', incident.code);
+      showNames(group, model.chains);
+      text(what, calm(incident.text));
+      attribute(what, 'title', incident.text);
+      text(advice, incident.advice ?? '');
+      advice.hidden = !incident.advice;
+      text(age, `for ${about((model.now() - Date.parse(incident.began)) / 1000)}`);
+      text(button, way ? remedies[way] : '');
+      button.hidden = !way;
+    },
+  };
+}

@@ -1,0 +1,109 @@
+// Everything below the head of the page, drawn from what the model knows.
+
+import { chainView } from './chains.js';
+import { Keyed, attribute, byId, make, text } from './dom.js';
+import { count, moment, plural } from './format.js';
+import { nodeView } from './nodes.js';
+import { pastView } from './history.js';
+import { peerView } from './peers.js';
+import { jobView, rangeView } from './ranges.js';
+import { shorten } from './row.js';
+import { isEnded, isStalled, nodeState, periodName, standing, withReasons } from './labels.js';
+
+const nodesShown = 12, rangesShown = 8, peersShown = 8, jobsShown = 6;
+
+/** What hides behind a short list: a tile for each node, in the colour of its state. */
+function showHidden(hidden) {
+  const tiles = byId('nodes-tiles'), tones = hidden.map(n => nodeState(n)[0]), state = tones.join();
+  if (tiles.drawn === state) return;
+  tiles.drawn = state;
+  tiles.replaceChildren(...tones.map(tone => make('i', { 'data-tone': tone })));
+  const calm = hidden.every(n => n.state === 'atTip' || n.state === 'standby');
+  text(byId('nodes-hidden'), hidden.length === 0 ? '' : `${count(hidden.length)} more${calm ? ', all at the tip' : ''}`);
+}
+
+function blockedView(act) {
+  const subject = make('code'), until = make('span.quiet'), button = make('button.small', { type: 'button' }, 'Let in');
+  button.addEventListener('click', () => act.unblock(subject.textContent));
+  return {
+    root: make('li', {}, subject, until, button),
+    update(entry) {
+      text(subject, entry.subject);
+      text(
+        until,
+        entry.until && Date.parse(entry.until) < 8e12 ? `until ${moment(new Date(entry.until))}` : 'until it is let in',
+      );
+      attribute(button, 'aria-label', `Let ${entry.subject} in`);
+    },
+  };
+}
+
+/** act has what can be done, by the kind of thing. Gives a function that draws. */
+export function lists(act, model, redraw) {
+  const nodes = new Keyed(byId('nodes'), () => nodeView(act.node, model), byId('node-head')),
+    chains = new Keyed(byId('chains'), () => chainView(act.chain, model));
+  const ranges = new Keyed(byId('ranges'), () => rangeView(act.range, model)),
+    jobs = new Keyed(byId('jobs'), () => jobView(act.state, model));
+  const peers = new Keyed(byId('peers'), () => peerView(act.peer, model), byId('peer-head')),
+    blocked = new Keyed(byId('blocked-list'), () => blockedView(act));
+  const fewNodes = shorten(byId('nodes-rest'), byId('nodes-all'), nodesShown, redraw),
+    fewRanges = shorten(byId('ranges-rest'), byId('ranges-all'), rangesShown, redraw),
+    fewPeers = shorten(byId('peers-rest'), byId('peers-all'), peersShown, redraw);
+  const showPast = pastView();
+
+  function showNodes(known) {
+    const all = known.nodes, shown = fewNodes(all, all.filter(n => known.troubleOf(n, true)).length);
+    nodes.show(shown, node => node.name);
+    showHidden(all.slice(shown.length));
+    text(byId('nodes-period'), `Lag over ${periodName(known.hours)}`);
+    byId('nodes').hidden = all.length === 0;
+    byId('nodes-empty').hidden = all.length > 0;
+  }
+
+  function showRanges(known) {
+    const all = known.ranges, open = all.filter(r => !isEnded(r)), stalled = open.filter(isStalled).length;
+    const shown = fewRanges(all);
+    ranges.show(withReasons(shown), item => item.range.id);
+    text(byId('ranges-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
+    const work = [...known.jobs].flatMap(([chainId, { targets, states }]) =>
+      [...targets.map(job => ({ kind: 'target', chainId, job })), ...states.map(job => ({ kind: 'state', chainId, job }))]);
+    const running = ({ job }) => job.state === 'running';
+    jobs.show(
+      [...work.filter(running), ...work.filter(item => !running(item)).slice(0, jobsShown)],
+      ({ kind, chainId, job }) => `${kind}/${chainId}/${job.hash}`,
+    );
+    byId('ranges-box').hidden = all.length === 0;
+    byId('jobs').hidden = work.length === 0;
+    byId('ranges-empty').hidden = all.length > 0 || work.length > 0;
+    text(
+      byId('ranges-sum'),
+      open.length === 0 ? '' : `${count(open.length)} open${stalled > 0 ? `, ${count(stalled)} stalled` : ''}`,
+    );
+  }
+
+  function showPeers(known) {
+    const all = known.peers, most = all.reduce((top, p) => Math.max(top, p.bytes), 0), shown = fewPeers(all);
+    peers.show(shown.map(peer => ({ peer, most })), item => item.peer.peerId);
+    byId('peers').hidden = all.length === 0;
+    byId('peers-empty').hidden = all.length > 0;
+    text(byId('peers-hidden'), shown.length < all.length ? `${count(all.length - shown.length)} more` : '');
+    text(
+      byId('peers-sum'),
+      all.length === 0
+        ? ''
+        : `${count(all.filter(p => standing(p) === 'ok').length)} of ${plural(all.length, 'peer')} can be asked`,
+    );
+    const networks = known.blocked.filter(b => b.kind !== 'peer' && b.byOperator);
+    blocked.show(networks, entry => entry.subject);
+    byId('blocked').hidden = networks.length === 0;
+  }
+
+  return () => {
+    const known = model();
+    showNodes(known);
+    chains.show([...known.details.values()], detail => detail.chain.chainId);
+    showRanges(known);
+    showPeers(known);
+    showPast(known);
+  };
+}

@@ -1,0 +1,92 @@
+// Whom blocks are asked of: how each stands, and what it gave.
+
+import { attribute, make, text } from './dom.js';
+import { bytes, count, hour, moment, plural, rate, reason, signed } from './format.js';
+import { chip, tableRow } from './row.js';
+import { peerName, peerState, standing, wrongs } from './labels.js';
+
+const columns = ['Peer', 'State', 'Gave', 'Now'];
+
+/** act(verb, peer) carries out block, unblock, protect, unprotect and remove. */
+export function peerView(act, model) {
+  let peer = null;
+  const button = label => make('button.small', { type: 'button' }, label);
+  const forgive = button('Forgive'), block = button('Block'), protect = button('Protect'), remove = button('Remove');
+  const row = tableRow(columns, [], [forgive, block, protect, remove], describe), [, state, gave, doing] = row.cells;
+  const word = chip(), stateMore = make('span.sub'), fill = make('div.fill'), given = make('span'), ledger = make('ol.ledger');
+  state.append(word, stateMore);
+  gave.append(given, make('div.share', {}, fill));
+  const isOut = () => standing(peer) === 'out',
+    isResting = () => peer.restingUntil && Date.parse(peer.restingUntil) > model().now();
+  forgive.addEventListener('click', () => act('unblock', peer));   // lifts a rest too
+  block.addEventListener('click', () => act(isOut() ? 'unblock' : 'block', peer));
+  protect.addEventListener('click', () => act(peer.protected ? 'unprotect' : 'protect', peer));
+  remove.addEventListener('click', () => act('remove', peer));
+
+  function describe({ facts, more }) {
+    const ends = [
+      [peer.ok, 'answered'],
+      [peer.notFound, 'not found'],
+      [peer.rateLimited, 'refused for rate'],
+      [peer.timeouts, 'timed out'],
+      [peer.failed, 'failed'],
+    ].filter(([n]) => n > 0);
+    const became = ends.map(([n, how]) => `${count(n)} ${how}`).join(', ');
+    const asked = `${plural(peer.requests, 'request')}${became && ': '}${became}`;
+    facts([
+      ['Id', peer.peerId],
+      ['Address', peer.addresses.join(', ')],
+      ['Agent', peer.agent],
+      ['Asked', asked],
+      ['Did wrong', wrongs(peer)],
+      ['Score', signed(peer.score)],
+      ['Pace', peer.rate > 0 && peer.rate < 1e5 ? `up to ${rate(peer.rate)} requests a second` : ''],
+      [
+        'Standing',
+        [peer.configured ? 'named in the configuration' : '', peer.protected ? 'protected from bans' : '']
+          .filter(Boolean)
+          .join(', '),
+      ],
+    ]);
+    if (ledger.parentNode !== more) more.append(ledger);
+    ledger.replaceChildren(
+      ...peer.ledger
+        .slice(0, 12)
+        .map(e =>
+          make(
+            'li',
+            {},
+            make('time', { dateTime: e.when, title: moment(new Date(e.when)) }, hour(new Date(e.when))),
+            make('span', {}, reason(e.reason)),
+            make('span.num', { 'data-tone': e.amount < 0 ? 'bad' : 'plain' }, `${e.amount > 0 ? '+' : ''}${signed(e.amount)}`),
+          ),
+        ),
+    );
+    forgive.hidden = isOut() || !isResting();
+    text(block, isOut() ? 'Unblock' : 'Block');
+    text(protect, peer.protected ? 'Unprotect' : 'Protect');
+    remove.disabled = peer.configured;
+    attribute(remove, 'title', peer.configured ? 'The configuration names this peer: take it out there.' : null);
+  }
+
+  return {
+    root: row.root,
+    update({ peer: next, most }) {
+      peer = next;
+      const known = model(), [tone, label, below] = peerState(peer, known.now());
+      attribute(row.root, 'id', `peer-${peer.peerId}`);
+      attribute(row.root, 'data-peer', peer.peerId);
+      attribute(row.root, 'data-standing', standing(peer));
+      text(row.name, peerName(peer.peerId));
+      attribute(row.name, 'title', peer.peerId);
+      text(row.below, peer.agent || peer.addresses[0] || '');
+      word.show(tone, label);
+      text(stateMore, below);
+      text(given, bytes(peer.bytes));
+      fill.style.inlineSize = `${peer.bytes / Math.max(1, most) * 100}%`;
+      text(doing, wrongs(peer) || (peer.inFlight > 0 ? `${plural(peer.inFlight, 'request')} open` : ''));
+      attribute(doing, 'data-tone', wrongs(peer) ? 'bad' : null);
+      row.refresh();
+    },
+  };
+}

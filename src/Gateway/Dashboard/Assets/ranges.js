@@ -1,0 +1,133 @@
+// Ranges, syncs to a block and states: what was asked for, how far it is, and why not further.
+
+import { attribute, make, text } from './dom.js';
+import { bytes, calm, count, left, moment, percent, plural, rate, short } from './format.js';
+import { chip, showFacts, unfold } from './row.js';
+import { isEnded, peerName, rangeName, rangeState, stateState, targetState } from './labels.js';
+
+/** act(verb, range) carries out pause, resume and cancel. */
+export function rangeView(act, model) {
+  let range = null;
+  const word = chip(), title = make('span.name'), chain = make('span.quiet'), speed = make('span.quiet'), part = make('b');
+  const fill = make('div.fill'),
+    bar = make('div.progress', { role: 'progressbar', 'aria-valuemin': '0', 'aria-valuemax': '100' }, fill);
+  const pause = make('button.small', { type: 'button' }), cancel = make('button.small', { type: 'button' }, 'Cancel');
+  const why = make('p.why'), shares = make('ul.shares'), facts = make('dl.facts'), box = make('div.fold', {}, shares, facts);
+  pause.addEventListener('click', () => act(range.state === 'paused' ? 'resume' : 'pause', range));
+  cancel.addEventListener('click', () => act('cancel', range));
+  const button = unfold(box, showDetail, title);
+
+  function showDetail() {
+    if (box.hidden) return;
+    const most = Math.max(1, ...range.shares.map(s => s.bytes));
+    shares.replaceChildren(...range.shares.map(share => {
+      const inner = make('div.fill');
+      inner.style.inlineSize = `${share.bytes / most * 100}%`;
+      return make('li', {}, make('code', { title: share.peerId }, peerName(share.peerId)), make('div.share', {}, inner),
+        make('span.num', {}, plural(share.blocks, 'block')), make('span.num', {}, bytes(share.bytes)));
+    }));
+    const hash = text => short(text, 10, 6);
+    const when = time => time && moment(new Date(time));
+    showFacts(facts, [
+      ['Waits for', range.missing.map(count).join('; ')],
+      ['Linked', range.cursor === null || isEnded(range) ? '' : `down to ${count(range.cursor + 1)}`],
+      [
+        'In doubt',
+        range.contradictions
+          .map(c => `block ${count(c.number)} must be ${hash(c.expected)}, ${peerName(c.source)} has ${hash(c.found)}`)
+          .join('; '),
+      ],
+      [
+        'Under way',
+        isEnded(range)
+          ? ''
+          : `${plural(range.inFlight, 'request')} open, ${plural(range.quarantined, 'block')} fetched and not stored yet`,
+      ],
+      ['Began', when(range.began)],
+      ['Ended', when(range.ended)],
+      ['Ends', when(range.deadline)],
+      ['Priority', String(range.priority)],
+      ['Id', range.id],
+    ]);
+  }
+
+  return {
+    root: make(
+      'article.range',
+      {},
+      make('header', {}, button, word, chain, make('span.grow'), speed, part, pause, cancel),
+      bar,
+      why,
+      box,
+    ),
+    update(item) {
+      ({ range } = item);
+      const ended = isEnded(range),
+        done = percent(range.stored, range.total),
+        [tone, state, reason] = rangeState(range),
+        sentence = item.isTold ? 'It waits for the same.' : calm(reason),
+        name = rangeName(range);
+      attribute(this.root, 'id', `range-${range.id}`);
+      attribute(this.root, 'data-range', range.id);
+      attribute(this.root, 'data-tone', tone);
+      this.root.classList.toggle('ended', ended);
+      word.show(tone, state);
+      text(title, name);
+      text(chain, model().chains.length > 1 ? model().nameOfChain(range.chainId) : '');
+      const remaining = range.state === 'running' ? left(range.timeLeft) : null;
+      text(
+        speed,
+        ended || !(range.blocksPerSecond > 0) ? '' : `${rate(range.blocksPerSecond)} blocks/s, ${bytes(range.bytesPerSecond)}/s`,
+      );
+      text(
+        part,
+        ended
+          ? range.stored === range.total
+            ? plural(range.total, 'block')
+            : `${count(range.stored)} of ${plural(range.total, 'block')}`
+          : remaining
+            ? `${remaining} left`
+            : `${done.toFixed(1)} %`,
+      );
+      text(pause, range.state === 'paused' ? 'Resume' : 'Pause');
+      attribute(pause, 'aria-label', `${pause.textContent} range ${name}`);
+      attribute(cancel, 'aria-label', `Cancel range ${name}`);
+      pause.hidden = cancel.hidden = ended;
+      fill.style.inlineSize = `${done}%`;
+      attribute(bar, 'aria-valuenow', done);
+      attribute(bar, 'aria-label', `Stored of range ${name}`);
+      why.hidden = tone === 'good'; // the word says it
+      text(why, ended ? sentence : `${count(range.stored)} of ${plural(range.total, 'block')} are stored. ${sentence}`);
+      showDetail();
+    },
+  };
+}
+
+/** A sync to a block, or the state of one: { kind, chainId, job }. act(verb, item) removes a state. */
+export function jobView(act, model) {
+  let item = null;
+  const word = chip(),
+    title = make('span.name'),
+    chain = make('span.quiet'),
+    why = make('span.why'),
+    remove = make('button.small', { type: 'button' });
+  remove.addEventListener('click', () => act(item));
+  return {
+    root: make('li', {}, title, word, chain, why, make('span.grow'), remove),
+    update(next) {
+      item = next;
+      const { kind, job, chainId } = item, [tone, name, more] = kind === 'state' ? stateState(job) : targetState(job);
+      const block = job.number === null ? short(job.hash, 10, 6) : `block ${count(job.number)}`;
+      attribute(this.root, 'data-job', kind);
+      attribute(this.root, 'data-tone', tone);
+      word.show(tone, name);
+      text(title, kind === 'state' ? `State of ${block}` : `Sync to ${block}`);
+      attribute(title, 'title', job.hash);
+      text(chain, model().chains.length > 1 ? model().nameOfChain(chainId) : '');
+      text(why, more);
+      remove.hidden = kind !== 'state';
+      text(remove, job.state === 'running' ? 'Cancel' : 'Forget');
+      attribute(remove, 'aria-label', `${remove.textContent} the state of ${block}`);
+    },
+  };
+}

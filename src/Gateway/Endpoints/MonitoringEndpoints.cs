@@ -1,0 +1,57 @@
+using System.ComponentModel.DataAnnotations;
+using System.Globalization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Gateway.Problems;
+using OpSync.Gateway.Security;
+
+namespace OpSync.Gateway.Endpoints;
+
+/// <summary>What was not well, and how everything stood.</summary>
+internal static class MonitoringEndpoints
+{
+    /// <summary>Ids of one length sort as numbers.</summary>
+    private const string IdKey = "D20";
+
+    private const int HoursMax = 168, HoursDefault = 24;
+
+    public static readonly string HoursAllowed = $"a whole number from 1 to {HoursMax}";
+
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/incidents", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<Incident>>()
+            .WithProblems(400, 404).WithTags("status").WithName("listIncidents")
+            .WithSummary("What is not well, and what was not within the last week, the newest first.");
+        routes.MapGet("/chains/{chain}/history", ShowHistoryAsync).RequireAuthorization(Policies.Read).Produces<HistoryReport>()
+            .WithProblems(400, 404).WithTags("chains").WithName("showHistory")
+            .WithSummary("Speed and lag of a chain and its nodes over the last hours, a week at most.");
+    }
+
+    private static async Task<IResult> ListAsync(
+        string? chain, string? node, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains,
+        IGrainFactory grains)
+    {
+        if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
+        if (node is not null && !NodeGrainKey.IsValidName(node))
+            return Problem.Bad("bad-name", $"node is the name of a node, not '{CallerText.Short(node)}'.");
+        ulong? id = chain is null ? null : chains.Find(chain)!.ChainId;
+        Incident[] all = await grains.GetHealthMonitor().GetIncidents();
+        return await Paging.PageAsync(
+            all.Where(i => (id is null || i.ChainId == id) && (node is null || i.Node == node)),
+            static i => i.Id.ToString(IdKey, CultureInfo.InvariantCulture),
+            static k => k.Length == 20 && k.All(char.IsAsciiDigit),
+            cursor, limit, static i => Task.FromResult<Incident?>(i));
+    }
+
+    private static async Task<IResult> ShowHistoryAsync(
+        string chain, [Range(1, HoursMax)] int? hours, GatewayChains chains, IGrainFactory grains)
+    {
+        if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
+        if (hours is < 1 or > HoursMax) return Problem.Bad("bad-hours", $"hours is {HoursAllowed}.");
+        return TypedResults.Ok(await grains.GetHistory(found.ChainId).Get(hours ?? HoursDefault));
+    }
+}

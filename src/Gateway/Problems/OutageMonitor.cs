@@ -1,0 +1,43 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Serving;
+
+namespace OpSync.Gateway.Problems;
+
+/// <summary>Asks the cluster every other second for a block, and notes what is missing.</summary>
+internal sealed class OutageMonitor(
+    Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log) : BackgroundService
+{
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
+
+    /// <summary>Far longer than an answer takes. A silo that has just died costs its callers more than this once, and is no outage if
+    /// others answer the next look.</summary>
+    private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(3);
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
+        s_period, time, _ => ProbeAsync(), e => Log.PartFailed(log, nameof(OutageMonitor), e), stoppingToken);
+
+    private async Task ProbeAsync()
+    {
+        if (chains.All is not [{ } chain, ..]) return;
+        IBlockReaderGrain reader = grains.GetReader(chain.ChainId);
+        BlockPageQuery query = new(chain.Spec.Genesis.Number, chain.Spec.Genesis.Number, 1, 1, TimeSpan.Zero);
+        outages.Record(await RespondsAsync(() => reader.Read(query)) ? UnavailableComponent.Nothing
+            : await RespondsAsync(reader.Ping) ? UnavailableComponent.Database
+            : UnavailableComponent.Silos);
+    }
+
+    private async Task<bool> RespondsAsync(Func<Task> call)
+    {
+        OutageFilter.IsProbe = true;
+        try
+        {
+            await call().WaitAsync(s_probeTimeout, time);
+            return true;
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e) || e is InvalidOperationException)
+        {
+            return false;
+        }
+    }
+}

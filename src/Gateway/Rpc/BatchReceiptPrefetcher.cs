@@ -1,0 +1,84 @@
+using System.Text.Json;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Gateway.Rpc.Logs;
+
+namespace OpSync.Gateway.Rpc;
+
+/// <summary>Reads the receipts that the next calls of a batch need: those of many blocks in one call. One after the other, a long
+/// batch about old blocks would take longer than anybody waits.</summary>
+internal sealed class BatchReceiptPrefetcher(RecentTransactions transactions, BlockResolver blocks, BlockLogs logs)
+{
+    /// <summary>Calls that are looked at ahead.</summary>
+    public const int CallsMax = 64;
+
+    /// <summary>Transactions that are looked for at a time: a provider needs a moment for each.</summary>
+    private const int ConcurrencyMax = 16;
+
+    /// <param name="first">Place of the next call in the batch.</param>
+    public async Task ReadAsync(GatewayChain chain, JsonElement batch, int first, RpcCaller caller)
+    {
+        await using Utf8JsonWriter nullWriter = new(Stream.Null);
+        RpcCall[] calls =
+        [
+            .. batch.EnumerateArray().Skip(first).Take(CallsMax).Where(NeedsReceipts).Select(
+                c => new RpcCall(chain, c.GetProperty("method"u8).GetString()!, c.GetProperty("params"u8), nullWriter, 0, caller)),
+        ];
+        if (calls.Length < 2) return;
+        try
+        {
+            // Where the first one has the newest blocks read, the others find them in memory.
+            ReceiptsBlockRef?[] blockRefs = new ReceiptsBlockRef?[calls.Length];
+            blockRefs[0] = await FindAsync(calls[0]);
+            await Parallel.ForAsync(
+                1, calls.Length, new ParallelOptions { MaxDegreeOfParallelism = ConcurrencyMax, CancellationToken = caller.Aborted },
+                async (i, _) => blockRefs[i] = await FindAsync(calls[i]));
+            await logs.ReadAheadAsync(chain, blockRefs.OfType<ReceiptsBlockRef>().Distinct());
+        }
+        catch (Exception e) when (!caller.Aborted.IsCancellationRequested && e is not OutOfMemoryException)
+        {
+            // Each call hears by itself what is wrong.
+        }
+    }
+
+    private static bool NeedsReceipts(JsonElement request) =>
+        request.ValueKind == JsonValueKind.Object
+        && request.TryGetProperty("method"u8, out JsonElement method) && method.ValueKind == JsonValueKind.String
+        && request.TryGetProperty("params"u8, out JsonElement parameters) && parameters.ValueKind == JsonValueKind.Array
+        && method.GetString() switch
+        {
+            "eth_getTransactionReceipt" or "eth_getTransactionByHash" or "eth_getBlockReceipts" => true,
+            "eth_getBlockByNumber" or "eth_getBlockByHash" =>
+                parameters.GetArrayLength() == 2 && parameters[1].ValueKind == JsonValueKind.True,
+            _ => false,
+        };
+
+    private async Task<ReceiptsBlockRef?> FindAsync(RpcCall call)
+    {
+        try
+        {
+            return await LocateAsync(call);
+        }
+        catch (RpcException)
+        {
+            return null;   // the receipts of the other calls are still worth reading
+        }
+    }
+
+    private async Task<ReceiptsBlockRef?> LocateAsync(RpcCall call)
+    {
+        bool isHash = call.TryGetHash(0, out Hash32 hash);
+        if (call.Method.StartsWith("eth_getTransaction", StringComparison.Ordinal))
+        {
+            // Of a transaction itself, few need more than its place.
+            ReceiptsBlockRef? found = isHash ? (await transactions.FindAsync(call, hash))?.Block : null;
+            return call.Method == "eth_getTransactionReceipt" ? found : null;
+        }
+
+        BlockSelector? name = isHash ? BlockSelector.Of(hash)
+            : call.TryGetQuantity(0, out ulong number) ? new BlockSelector(number) : null;
+        if (name is not { } block) return null;   // a tag: only one of them
+        (bool isFound, ReceiptsBlockRef blockRef) = await blocks.InspectAsync(call, block, BlockLogs.RefOf);
+        return isFound ? blockRef : null;
+    }
+}

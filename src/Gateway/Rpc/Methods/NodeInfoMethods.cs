@@ -1,0 +1,56 @@
+using System.Globalization;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.Keccak;
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Gateway.Rpc.Methods;
+
+/// <summary>Methods that are answered without a look at the chain. Clients ask them when they connect (execution-apis; geth,
+/// "net", "web3" and "rpc" namespaces).</summary>
+internal static class NodeInfoMethods
+{
+    /// <summary>Namespaces of <c>rpc_modules</c>, as far as everybody may call them.</summary>
+    private static readonly string[] s_modules = ["eth", "net", "opp2p", "optimism", "rpc", "web3"];
+
+    /// <summary>Answers a call; false if it is of another method.</summary>
+    public static bool TryHandle(RpcCall call)
+    {
+        switch (call.Method)
+        {
+            case "eth_chainId":
+                call.Result.WriteQuantityValue(call.Chain.ChainId);
+                return true;
+            case "eth_accounts":
+                call.Result.WriteStartArray();
+                call.Result.WriteEndArray();
+                return true;
+            case "net_version":
+                call.Result.WriteStringValue(call.Chain.ChainId.ToString(CultureInfo.InvariantCulture));
+                return true;
+            case "net_listening":
+                call.Result.WriteBooleanValue(true);
+                return true;
+            case "web3_clientVersion":
+                call.Result.WriteStringValue(EthMethods.Version);
+                return true;
+            case "web3_sha3":
+                WriteHash(call);
+                return true;
+            case "rpc_modules":
+                call.Result.WriteStartObject();
+                foreach (string module in s_modules) call.Result.WriteString(module, "1.0"u8);
+                call.Result.WriteEndObject();
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private static void WriteHash(RpcCall call)
+    {
+        if (call[0].ValueKind != JsonValueKind.String || !Hex.TryDecode(call[0].GetString(), out byte[]? data))
+            throw RpcException.InvalidParameters("parameter 0 is no data in hex (0x...)");
+        call.Result.WriteDataValue(Keccak256.Hash(data).Bytes);
+    }
+}

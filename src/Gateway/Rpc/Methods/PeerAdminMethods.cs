@@ -1,0 +1,103 @@
+using System.Net;
+using System.Text.Json;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Gateway.Endpoints;
+
+namespace OpSync.Gateway.Rpc.Methods;
+
+/// <summary>The methods of the namespace opp2p that change something, for administrators (op-node/p2p/rpc_server.go). They do what the
+/// routes below <c>/v1/peers</c> do; a peer is one that the chain knows, except where it is to be kept out or met. Addresses and subnets
+/// are kept out by every silo.</summary>
+internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings settings, TimeProvider time)
+{
+    private static readonly TimeSpan PollFirst = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(500);
+
+    /// <returns>False if the method is none of these.</returns>
+    public async Task<bool> TryHandleAsync(RpcCall call)
+    {
+        Func<Task>? change = call.Method switch
+        {
+            "opp2p_blockPeer" or "opp2p_unblockPeer" or "opp2p_protectPeer" or "opp2p_unprotectPeer" or "opp2p_disconnectPeer" => () => ChangeAsync(call, Text(call)),
+            "opp2p_connectPeer" => () => ConnectAsync(call, Text(call)),
+            "opp2p_blockAddr" => () => BlockAsync(AddressOf(call)),
+            "opp2p_unblockAddr" => () => UnblockAsync(AddressOf(call)),
+            "opp2p_blockSubnet" => () => BlockAsync(SubnetOf(call)),
+            "opp2p_unblockSubnet" => () => UnblockAsync(SubnetOf(call)),
+            _ => null,
+        };
+        if (change is null) return false;
+        if (!await call.Caller.MayChange(call.Method)) throw RpcException.Unauthorized(call.Method);
+        await change();
+        call.Result.WriteNullValue();
+        return true;
+    }
+
+    private static string Text(RpcCall call) => call[0] is { ValueKind: JsonValueKind.String } value ? value.GetString()! : "";
+
+    private static IPNetwork AddressOf(RpcCall call) => NetworkJson.TryReadAddress(call[0], out IPNetwork address)
+        ? address : throw RpcException.InvalidParameters("parameter 0 is no IP address: \"192.0.2.7\" or \"2001:db8::7\"");
+
+    private static IPNetwork SubnetOf(RpcCall call) => NetworkJson.TryReadSubnet(call[0], out IPNetwork subnet)
+        ? subnet : throw RpcException.InvalidParameters(
+            "parameter 0 is no subnet: {\"IP\": \"192.0.2.0\", \"Mask\": \"////AA==\"}, "
+            + "the mask in base64, 4 or 16 bytes, ones before zeros");
+
+    private async Task BlockAsync(IPNetwork network)
+    {
+        if (await grains.GetCluster().BlockNetwork(NetworkText.Write(network), null) != BlockVerdict.Done)
+            throw RpcException.Server("as many addresses and subnets are blocked as there is room for; "
+                + "unblock some, or block a subnet in the place of its addresses");
+    }
+
+    /// <summary>As with op-node, one that was not blocked is no error.</summary>
+    private async Task UnblockAsync(IPNetwork network) => await grains.GetCluster().UnblockNetwork(NetworkText.Write(network));
+
+    private async Task ChangeAsync(RpcCall call, string id)
+    {
+        if (!PeerAddress.IsPeerId(id)) throw RpcException.InvalidParameters("parameter 0 is no base58 peer id");
+        IPeerGrain peer = grains.GetPeer(id);
+        if (call.Method == "opp2p_blockPeer")
+        {
+            await peer.Block(null);
+            return;
+        }
+
+        if (!await PeerEndpoints.IsKnownAsync(id, [call.Chain.ChainId], grains))
+            throw RpcException.Server("this chain knows no such peer, and it is not kept out");
+        switch (call.Method)
+        {
+            case "opp2p_unblockPeer":
+                await peer.Unblock();
+                break;
+            case "opp2p_protectPeer":
+                await peer.Protect(true);
+                break;
+            case "opp2p_unprotectPeer":
+                await peer.Protect(false);
+                break;
+            default:
+                if (!await peer.Forget()) throw RpcException.Server("the configuration names this peer; take it out there");
+                foreach (GatewayChain chain in settings.Chains) await grains.GetChain(chain.ChainId).ForgetPeer(id);
+                break;
+        }
+    }
+
+    private async Task ConnectAsync(RpcCall call, string address)
+    {
+        if (PeerAddress.PeerIdOf(address) is not { } id)
+            throw RpcException.InvalidParameters(
+                "parameter 0 is no TCP multiaddr that ends in a peer id: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
+        PeerReport report = await grains.GetChain(call.Chain.ChainId).AddPeer(id, [PeerAddress.Clean(address)], configured: false);
+        long start = time.GetTimestamp();
+        for (TimeSpan delay = PollFirst; !report.Connected; delay = delay * 2 < PollMax ? delay * 2 : PollMax)
+        {
+            if (time.GetElapsedTime(start) >= settings.RpcLimits.ConnectTimeout)
+                throw RpcException.Server(
+                    $"the peer is known from now on and dialled again and again, but is not connected yet: {report.Problem}");
+            await Task.Delay(delay, time, call.Caller.Aborted);
+            report = await grains.GetPeer(id).GetReport();
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text.Json;
+using OpSync.Codec.Archive;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Serving;
+using OpSync.Gateway.Json;
+
+namespace OpSync.Gateway.Streaming;
+
+/// <summary>Writes stored blocks in the forms of <see cref="BlockFormat"/>.</summary>
+internal static class BlockFormatWriter
+{
+    /// <summary>Head of a record of an SSZ stream: height and length, 8 and 4 bytes, little-endian.</summary>
+    public const int SszRecordSize = 12;
+
+    /// <summary>Bytes that a block takes at most in a form, what it is made of included.</summary>
+    public static long SentBytesMax(StoredPayload block, BlockFormat format) => format switch
+    {
+        BlockFormat.Wire => block.Wire.Length,
+        BlockFormat.Ssz => StoredPayloads.Measure(block),
+        BlockFormat.Header => StoredPayloads.Measure(block) + (8 << 10),
+        _ => 3L * StoredPayloads.Measure(block) + (8 << 10),   // two digits for each byte
+    };
+
+    public static void Write(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format)
+    {
+        if (format == BlockFormat.Wire)
+        {
+            target.Write(block.Wire);
+            return;
+        }
+
+        if (format != BlockFormat.Ssz)
+        {
+            WriteJson(target, chain, block, format);
+            return;
+        }
+
+        int length = StoredPayloads.Measure(block);
+        StoredPayloads.Unpack(block, target.GetSpan(length)[..length]);
+        target.Advance(length);
+    }
+
+    public static void WriteRecord(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format)
+    {
+        switch (format)
+        {
+            case BlockFormat.Wire:
+                new ArchiveRecord(block.Block.Number, block.Signature is not null, block.Wire.Length).Write(target.GetSpan(ArchiveRecord.Size)[..ArchiveRecord.Size]);
+                target.Advance(ArchiveRecord.Size);
+                if (block.Signature is { } signature) target.Write(signature);
+                target.Write(block.Wire);
+                break;
+            case BlockFormat.Ssz:
+                int length = StoredPayloads.Measure(block);
+                Span<byte> record = target.GetSpan(SszRecordSize + length)[..(SszRecordSize + length)];
+                BinaryPrimitives.WriteUInt64LittleEndian(record, block.Block.Number);
+                BinaryPrimitives.WriteInt32LittleEndian(record[8..], length);
+                StoredPayloads.Unpack(block, record[SszRecordSize..]);
+                target.Advance(record.Length);
+                break;
+            default:
+                WriteJson(target, chain, block, format);
+                target.Write("\n"u8);
+                break;
+        }
+    }
+
+    private static void WriteJson(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format) =>
+        StoredPayloads.Read(chain, block, payload =>
+        {
+            using Utf8JsonWriter json = new(target);
+            if (format != BlockFormat.Header) PayloadJson.WriteEnvelope(json, payload);
+            else JsonSerializer.Serialize(json, HeaderOf(payload, block), GatewayJson.Default.HeaderJson);
+            return true;
+        });
+
+    private static HeaderJson HeaderOf(ExecutionPayloadView view, StoredPayload block)
+    {
+        Hash32 root = view.Transactions.ComputeRoot();
+        Span<byte> rlp = stackalloc byte[BlockHeaderView.SizeMax];
+        int written = BlockHeaderView.From(view, root).Write(rlp);
+        return new HeaderJson
+        {
+            Number = block.Block.Number,
+            Hash = block.Block.Hash.ToString(),
+            ParentHash = block.ParentHash.ToString(),
+            Timestamp = block.Timestamp,
+            StateRoot = view.StateRoot.ToString(),
+            ReceiptsRoot = view.ReceiptsRoot.ToString(),
+            TransactionsRoot = root.ToString(),
+            FeeRecipient = view.FeeRecipient.ToString(),
+            PrevRandao = view.PrevRandao.ToString(),
+            GasLimit = view.GasLimit,
+            GasUsed = view.GasUsed,
+            BaseFeePerGas = HexJson.Quantity(view.BaseFeePerGas),
+            ExtraData = Hex.Encode(view.ExtraData),
+            TransactionCount = view.Transactions.Count,
+            Size = StoredPayloads.Measure(block),
+            Rlp = Hex.Encode(rlp[..written]),
+            Signature = block.Signature is { } signature ? Hex.Encode(signature) : null,
+        };
+    }
+}

@@ -1,0 +1,117 @@
+using System.Runtime.ExceptionServices;
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Serving;
+using OpSync.Contracts.Storing;
+using OpSync.Gateway.Heads;
+using OpSync.Gateway.Json;
+using OpSync.Gateway.Problems;
+
+namespace OpSync.Gateway.Views;
+
+/// <summary>A chain's report with its stored runs.</summary>
+/// <param name="Heads">From the grain of its heads; null where that cannot be asked.</param>
+internal sealed record ChainView(ChainReport Report, BlockRun[] Islands, HeadsReport? Heads, ChainJson Chain);
+
+/// <summary>Snapshots of chains. Each is taken once a second at most, however many ask.</summary>
+internal sealed class ChainViewCache(
+    GatewayChains served, IGrainFactory grains, HeadsReportCache heads, StateReportCache states, TimeProvider time, ILogger<ChainViewCache> log)
+{
+    private static readonly TimeSpan s_storeTimeout = TimeSpan.FromSeconds(1);
+
+    private PerChainCache<ChainView> Views => field ??= new(id => LoadAsync(served.Find(id)!), time);
+
+    /// <summary>The chain as it was a second ago or later.</summary>
+    public Task<ChainView> GetAsync(GatewayChain chain) => Views.GetAsync(chain.ChainId);
+
+    /// <summary>Chains in short. One that cannot be read is shown with that as its problem. Where none can be read it is the service that
+    /// fails, and a call that takes too long ends the whole list.</summary>
+    public async Task<ChainJson[]> ListAsync(IReadOnlyList<GatewayChain> chains)
+    {
+        List<ChainJson> shown = [];
+        ExceptionDispatchInfo? failure = null;
+        foreach (GatewayChain chain in chains)
+        {
+            try
+            {
+                shown.Add((await GetAsync(chain)).Chain);
+            }
+            catch (Exception e) when (e is not (TimeoutException or OperationCanceledException))
+            {
+                failure = ExceptionDispatchInfo.Capture(e);
+                Log.Unreadable(log, $"chain {chain.Name}", e);
+                shown.Add(Unread(chain));
+            }
+        }
+
+        if (failure is not null && shown.TrueForAll(static c => c.Problem is not null) && !await IsUnopenedAsync(chains[0]))
+            failure.Throw();
+        return [.. shown];
+    }
+
+    /// <summary>True if the service says itself why a store is not open, such as for a disk that is mounted later.</summary>
+    private async Task<bool> IsUnopenedAsync(GatewayChain chain)
+    {
+        Task<StoreReport?> pending = FindStoreAsync(chain.ChainId).WaitAsync(s_storeTimeout, time);
+        await ((Task)pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return pending.IsCompletedSuccessfully && await pending is { Problem: not null, Bytes: 0 };
+    }
+
+    private static ChainJson Unread(GatewayChain chain) => new()
+    {
+        ChainId = chain.ChainId,
+        Name = chain.Name,
+        Problem = "It cannot be asked how it stands; the log of the gateway says why.",
+    };
+
+    private async Task<ChainView> LoadAsync(GatewayChain chain)
+    {
+        ChainReport report = await grains.GetChain(chain.ChainId).GetReport();
+        HeadsReport? tip = await heads.FindAsync(chain.ChainId);
+        TrustedHeads reported = await heads.FindSourceAsync(chain.ChainId);
+
+        // After the heads: what they call stored is counted then.
+        BlockRun[] runs = (await grains.GetReader(chain.ChainId).GetRuns(new BlockRange(0, long.MaxValue))).Runs;
+        ulong blocks = 0;
+        foreach (BlockRun run in runs) blocks += run.Range.Count;
+        ChainJson shown = new()
+        {
+            ChainId = chain.ChainId,
+            Name = chain.Name,
+            Stored = runs is [.., { } last] ? new BlockId(last.Range.Last, last.LastHash) : null,
+            Safe = Head(report, TrustRank.Safe, reported.Safe),
+            Finalized = Head(report, TrustRank.Finalized, reported.Finalized),
+            Blocks = blocks,
+            Anchors = report.Anchors.Length,
+            OpenRanges = report.RangeIds.Length,
+            Peers = report.PeerIds.Length,
+            UsablePeers = report.UsablePeerIds.Length,
+            Note = HeadsReportCache.Unreadable,
+            Store = await FindStoreAsync(chain.ChainId),
+            StateSync = await states.FindAsync(chain.ChainId),
+        };
+        return new ChainView(report, runs, tip, tip is null ? shown : shown.WithHeads(tip, chain.Spec, time.GetUtcNow()));
+    }
+
+    private async Task<StoreReport?> FindStoreAsync(ulong chain)
+    {
+        try
+        {
+            return await grains.GetPruner(chain).Reconcile();
+        }
+        catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
+        {
+            return null;   // a silo of an older version has no such grain
+        }
+    }
+
+    /// <summary>The highest anchor of that rank or above, or what the trusted source tells if that is higher: a missing one is null,
+    /// never zero or another head.</summary>
+    private static BlockId? Head(ChainReport report, TrustRank rankMin, BlockId? told)
+    {
+        BlockId? anchor = report.Anchors.Where(a => a.Rank >= rankMin).Select(a => (BlockId?)a.Block).MaxBy(b => b?.Number);
+        return anchor is { } a && !(told?.Number > a.Number) ? anchor : told;
+    }
+}

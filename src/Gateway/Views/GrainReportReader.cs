@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+
+namespace OpSync.Gateway.Views;
+
+/// <summary>Asks grains how they stand, for lists of them. One whose stored state cannot be read, or whose silo is gone, is shown
+/// with that as its problem and hides none of the others.</summary>
+/// <remarks>A call that takes too long ends the whole list all the same: with many of them nobody would wait for the end.</remarks>
+internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainReportReader> log)
+{
+    private const string Problem = "It cannot be asked how it stands; the log of the gateway says why.";
+    private const int LoggedMax = 1_024;
+
+    /// <summary>What was logged and has not answered since: live events ask twice a second.</summary>
+    private readonly ConcurrentDictionary<string, bool> _logged = new(StringComparer.Ordinal);
+
+    public Task<PeerReport> OfPeerAsync(string id) => QueryAsync($"peer {id}", () => grains.GetPeer(id).GetReport(), () => new PeerReport
+    {
+        PeerId = id,
+        Problem = Problem,
+    });
+
+    public Task<RangeReport> OfRangeAsync(ulong chainId, string id) => QueryAsync($"range {id}", () => grains.GetRange(chainId, id).GetReport(), () => new RangeReport
+    {
+        ChainId = chainId,
+        RangeId = id,
+        First = 0,
+        Last = 0,
+        State = RangeState.Unknown,
+        StallCode = "Unreadable",
+        StallText = Problem,
+        TimeLeftUnknown = Problem,
+    });
+
+    /// <summary>The nodes of a chain, or all of them, by name.</summary>
+    public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId)
+    {
+        string[] names = await grains.GetNodeRegistry().List();
+        NodeReport?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null was removed a moment ago
+        return [.. all.OfType<NodeReport>().Where(n => chainId is null || n.ChainId == chainId)];
+    }
+
+    /// <summary>The states of a chain, the highest first; none if that cannot be asked.</summary>
+    public Task<StateReport[]> OfStatesAsync(ulong chainId) =>
+        QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => []);
+
+    private Task<NodeReport?> OfNodeAsync(string name) =>
+        QueryAsync($"node {name}", () => grains.GetNode(name).GetReport(), () => new NodeReport
+        {
+            Name = name,
+            ChainId = 0,
+            Address = "",
+            Text = Problem,
+        });
+
+    /// <summary>Asks, or else says once why not and gives something in the place of the answer.</summary>
+    public async Task<T> QueryAsync<T>(string subject, Func<Task<T>> query, Func<T> fallback)
+    {
+        try
+        {
+            T report = await query();
+            _logged.TryRemove(subject, out _);
+            return report;
+        }
+        catch (Exception e) when (e is not (TimeoutException or OperationCanceledException))
+        {
+            if (_logged.Count >= LoggedMax) _logged.Clear();
+            if (_logged.TryAdd(subject, true)) Log.Unreadable(log, subject, e);
+            return fallback();
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Grains.Documents;
+using OpSync.Grains.Ranges;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Grains.Heads;
+
+/// <summary>Has the chain's ranges fetch what is missing below its head. People see only the ranges that people
+/// ordered.</summary>
+internal sealed class BackfillRanges(ulong chainId, IGrainFactory grains, IHeadSourcePoller poller, TimeProvider time, ILogger log)
+    : IBackfillRanges
+{
+    /// <summary>Blocks of one range where it can be chosen: whoever reads the chain upwards has the first of them soon.</summary>
+    private const ulong StepMax = 8_192;
+
+    /// <summary>Time to fetch blocks of which nobody knows yet whether they are right.</summary>
+    private static readonly TimeSpan ClaimTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>Other peers are asked for a signed block for so long: no new block of the chain counts meanwhile.</summary>
+    private static readonly TimeSpan SignedLookupTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<string, string> _stallTexts = [];
+
+    /// <summary>The parent of the block that was heard last, and who sent it: that peer has both.</summary>
+    public (Hash32 Parent, string? From) LastReceived { get; set; }
+
+    public async ValueTask<(string Id, Gap Gap)?> PostAsync(Gap gap)
+    {
+        // A long gap is filled from below, in steps to blocks that are known to be signed. What lies above goes on beside it
+        // with a smaller share: nobody may have the blocks below.
+        int priority = 1;
+        if (gap.Range.Count > StepMax && !gap.IsClaim && await FindSignedAsync(gap.Range.First + StepMax - 1) is { } step)
+            (gap, priority) = (gap with { Range = new BlockRange(gap.Range.First, step.Number), Last = step.Hash }, 2);
+
+        string? sender = gap.Last == LastReceived.Parent ? LastReceived.From : null;
+        RangePostResult posted = await grains.GetChain(chainId).PostRange(new RangePost(
+            gap.Range.First, gap.Range.Last, gap.Top, gap.IsClaim ? TrustRank.Caller : TrustRank.Signed, gap.Below, priority,
+            sender, gap.IsClaim ? time.GetUtcNow() + ClaimTimeout : null, Purpose: gap.IsClaim ? "head/claim" : $"head/{gap.Purpose}"));
+        if (posted.Refusal is { } refusal) Log.BackfillRejected(log, chainId, gap.Range.First, gap.Range.Last, refusal);
+        return posted.RangeId is { } id ? (id, gap) : null;
+    }
+
+    public async ValueTask<BackfillProgress> FindAsync(string rangeId)
+    {
+        RangeReport report;
+        try
+        {
+            report = await grains.GetRange(chainId, rangeId).GetReport();
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            Log.CallFailed(log, "range", e);   // the rest of the look does not depend on it
+            return default;
+        }
+
+        bool hasEnded = report.State == RangeState.Unknown || report.State.HasEnded();
+        if (report.IsStalled && !hasEnded) _stallTexts[rangeId] = report.StallText;
+        else _stallTexts.Remove(rangeId);
+        return new BackfillProgress(
+            hasEnded, report.Stored, report.Stall is StallReason.NobodyHasHeight or StallReason.HashMismatch);
+    }
+
+    public async ValueTask EndAsync(string rangeId)
+    {
+        _stallTexts.Remove(rangeId);
+        await grains.GetChain(chainId).CancelRange(rangeId);
+    }
+
+    /// <summary>Why nobody gives what is missing, in words for a person; empty while blocks come.</summary>
+    public string DescribeStall(IReadOnlyDictionary<string, Gap> filling) =>
+        filling.Where(static f => !f.Value.IsClaim).Select(f => _stallTexts.GetValueOrDefault(f.Key))
+            .FirstOrDefault(static l => l is not null) ?? "";
+
+    private async Task<BlockId?> FindSignedAsync(ulong number)
+    {
+        using CancellationTokenSource stop = new(SignedLookupTimeout, time);
+        try
+        {
+            return await poller.FindSignedAsync(chainId, number, stop.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Collections.Immutable;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Grains.Heads;
+
+/// <summary>The evidence about a chain's tip, as it is stored. The last word of the sources is not: they repeat it within
+/// seconds.</summary>
+internal sealed class ForkChoiceStoreEntry
+{
+    public List<SignedBranch> Signed { get; set; } = [];
+
+    public Instant SpokeAt { get; set; }
+
+    public bool HasCeased { get; set; }
+
+    public bool HasSpoken { get; set; }
+
+    public L2BlockRef? Unsafe { get; set; }
+
+    public L2BlockRef? Safe { get; set; }
+
+    public List<L2BlockRef> Named { get; set; } = [];
+
+    public List<ClientObservation> Clients { get; set; } = [];
+
+    public List<BlockId> Replaced { get; set; } = [];
+
+    public ulong? Apart { get; set; }
+
+    public ulong? Disputed { get; set; }
+
+    public L2BlockRef? Ordered { get; set; }
+
+    public L2BlockRef? Final { get; set; }
+
+    public static ForkChoiceStoreEntry From(ForkChoiceStore store) => new()
+    {
+        Signed = [.. store.Signed],
+        SpokeAt = store.LastSignedAt,
+        HasCeased = store.IsSequencerInactive,
+        HasSpoken = store.HasSeenSignature,
+        Unsafe = store.Unsafe,
+        Safe = store.Safe,
+        Named = [.. store.SourceBlocks],
+        Clients = [.. store.Clients.Values],
+        Replaced = [.. store.Replaced],
+        Apart = store.DivergedAt,
+        Disputed = store.Disputed,
+        Ordered = store.AdminTarget,
+        Final = store.Finalized,
+    };
+
+    /// <summary>The words of clients because of which a former version refused blocks. It kept the blocks alone, and
+    /// clients of former silos say it once. Where a client has executed a block, these two count for nothing.</summary>
+    public static ImmutableDictionary<string, ClientObservation> Restore(IReadOnlyCollection<BlockId> invalidBlocks)
+    {
+        ImmutableList<InvalidBlockVote> invalid = [.. invalidBlocks.Select(static b => new InvalidBlockVote(b, default))];
+        return invalidBlocks.Count == 0 ? ImmutableDictionary<string, ClientObservation>.Empty : ((string[])["(one)", "(another)"])
+            .ToImmutableDictionary(
+                static n => n, n => new ClientObservation(new ClientHeadStatus(n, n, "", null, null, IsKept: true), invalid, default));
+    }
+
+    public ForkChoiceStore ToStore() => new()
+    {
+        Signed = [.. Signed],
+        LastSignedAt = SpokeAt,
+        IsSequencerInactive = HasCeased,
+        HasSeenSignature = HasSpoken,
+        Unsafe = Unsafe,
+        Safe = Safe,
+        SourceBlocks = [.. Named],
+        Clients = Clients.ToImmutableDictionary(static c => c.Said.Node),
+        Replaced = [.. Replaced],
+        DivergedAt = Apart,
+        Disputed = Disputed,
+        AdminTarget = Ordered,
+        Finalized = Final,
+    };
+}

@@ -1,0 +1,147 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Grains.Heads;
+
+/// <summary>Tells people and programs how a followed chain stands, and wakes those who wait for news.</summary>
+/// <remarks>It reads only what the last look has published, so an answer never waits for the store.</remarks>
+/// <param name="before">What was told last, before this process.</param>
+internal sealed class HeadPublisher(
+    ChainSpec chain, HeadReconciler reconciler, HeadSigners signers, HeadSourceState source, SiloGossipStatus silos, BackfillRanges ranges,
+    LegacyFollowState before, TimeProvider time, ILogger log)
+{
+    /// <summary>A silence shorter than this may be chance.</summary>
+    private static readonly TimeSpan StallThresholdMin = TimeSpan.FromSeconds(30);
+
+    private readonly LegacyFollowState _before = before;
+    private readonly CatchUpDetector _catchUp = new(StallThresholdMin);
+    private TaskCompletionSource _changed = NewSignal();
+    private (FollowState, BlockId?, BlockId?, BlockId?, BlockId?, long) _published;
+    private BlockId? _contiguousHead;
+    private long _lastReorgSequence = LatestOf(before);
+
+    /// <summary>What is known, in the words of reports.</summary>
+    public LegacyFollowState View { get; private set; } = before;
+
+    /// <summary>Rises with each change that a reader can see. It begins above those of former activations.</summary>
+    public long Sequence { get; private set; } = time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Ends with the next change.</summary>
+    public Task Changed => _changed.Task;
+
+    /// <summary>Looks whether anything has changed that a reader can see.</summary>
+    public void Publish()
+    {
+        View = LegacyHeadProjection.ToLegacyState(reconciler, _before);
+        if (!signers.IsFollowed)
+        {
+            // Nobody looks after gaps, and only posted ranges bring blocks.
+            View.ContiguousHead = null;
+            if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
+                View.Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow());
+        }
+
+        DateTimeOffset now = time.GetUtcNow();
+        if (View.ContiguousHead is { } contiguous && contiguous != _contiguousHead)
+        {
+            // At the start, a chain that stands still is caught up.
+            _catchUp.OnBlock(chain.TimeOf(contiguous.Number), contiguous.Number - Math.Min(contiguous.Number, _contiguousHead?.Number ?? contiguous.Number), now);
+            _contiguousHead = contiguous;
+        }
+
+        foreach (Reorg reorg in View.Reorgs.Where(r => r.Sequence > _lastReorgSequence))
+            Log.ChainReorged(log, chain.ChainId, reorg.First, reorg.Left, reorg.Taken);
+        _lastReorgSequence = LatestOf(View);
+        FollowState previous = _published.Item1, state = EvaluateStatus(now).State;
+        if ((state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence) is var current && current == _published)
+            return;
+        if (state != previous && View.ContiguousHead is { } top) Log.FollowStateChanged(log, chain.ChainId, state, top.Number);
+        else if (state != previous) Log.FollowStateChangedWithoutBlocks(log, chain.ChainId, state);
+        _published = current;
+        Sequence++;
+        Interlocked.Exchange(ref _changed, NewSignal()).TrySetResult();
+    }
+
+    /// <summary>Somebody else tells from now on.</summary>
+    public void End() => _changed.TrySetResult();
+
+    public HeadsReport BuildReport()
+    {
+        FollowStatus status = EvaluateStatus(time.GetUtcNow());
+        return new HeadsReport
+        {
+            ChainId = chain.ChainId,
+            Sequence = Sequence,
+            State = status.State,
+            Text = status.Text,
+            Unsafe = View.Unsafe,
+            Safe = View.Safe,
+            Finalized = View.Finalized,
+            Stored = View.ContiguousHead,
+            From = View.From,
+            Missing = reconciler.Heads.Missing,
+            Signer = signers.Set.Current,
+            PreviousSigner = signers.Set.Previous,
+            SignerFrom = signers.From,
+            SignerReadAt = signers.ReadAt,
+            Source = source.ReportAll(View),
+            Sources = source.ReportEach(),
+            Dispute = source.DescribeDispute(View.Dispute),
+            MeshPeers = silos.Peers,
+            Reorganisations = [.. View.Reorgs],
+            IsUnsure = reconciler.Heads.IsUnconfirmed,
+            LocalSafe = View.Dispute is null ? source.LocalSafe : null,
+            ClockProblem = silos.ClockProblem,
+        };
+    }
+
+    private FollowStatus EvaluateStatus(DateTimeOffset now)
+    {
+        if (!signers.IsFollowed)
+            return new FollowStatus(FollowState.Off, "This chain is not followed: its follow.depth is none.");
+        if (!signers.HasSigner && !signers.IsAwaited && !source.HasSources)
+        {
+            return new FollowStatus(FollowState.Off,
+                "Nobody vouches for the tip of this chain, so only posted ranges are filled. "
+                    + "Name its signer, an L1 endpoint (l1) or a trusted source (source).");
+        }
+
+        string? outage = signers.HasSigner || signers.IsAwaited ? null : source.OutageText;
+        FollowSnapshot snapshot = LegacyHeadProjection.ToSnapshot(reconciler, View);
+        FollowStatus status = FollowStatus.Evaluate(
+            chain, snapshot, _catchUp, silos.Peers > 0, source.IsAnyResponding, now, source.HasSources, outage);
+        string text = status.State == FollowState.Behind
+            ? $"{status.Text} {ranges.DescribeStall(View.Backfills)}".TrimEnd() : status.Text;
+        if (silos.UnknownSigner is { } unknownSigner && status.State != FollowState.Live)
+            text += $" Peers send blocks signed by {unknownSigner}, but {signers.Set.Current} is known here: has the signer changed?";
+        if (reconciler.Heads.ForkChoice?.Rejected is [.., var root] && status.State != FollowState.Live)
+        {
+            text += $" Blocks on top of {root} are refused, and so is that one: the trusted source has another one there, or "
+                + "execution clients call it invalid."
+                + (signers.HasSigner ? ""
+                    : " If the source missed an upgrade, mend it. With the chain's signer, OpSync would know.");
+        }
+
+        if (snapshot.Broken is { } broken)
+        {
+            text += $" Block {broken} is missing: what is stored at its height belongs to another branch. It is fetched with "
+                + "what it descends from.";
+        }
+
+        if (silos.ClockProblem is { } clock) text = $"{clock} {text}";
+
+        bool isReported = outage is not null && status.Text.EndsWith(outage, StringComparison.Ordinal);
+        if (!isReported && source is { HasSources: true, IsAnyResponding: false } && source.ReportAll(View)?.Problem is { } sourceProblem)
+            text += $" {char.ToUpperInvariant(sourceProblem[0])}{sourceProblem[1..]}.";
+        if (signers.Problem is { } problem) text += $" The signer cannot be read from L1: {problem}.";
+        return status with { Text = text.TrimStart() };
+    }
+
+    private static long LatestOf(LegacyFollowState view) => view.Reorgs is [.., var latest] ? latest.Sequence : 0;
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+}

@@ -1,0 +1,77 @@
+using System.Globalization;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Says what is not where it should be yet, while nothing is known to be wrong: how much is left, and how long it takes.
+/// </summary>
+internal static class CatchUpEstimator
+{
+    /// <summary>A node with so young a block is at the tip, whatever it is doing.</summary>
+    private const double AtTipLagSecondsMax = 10;
+
+    /// <param name="pending">What has just been found, and may be over in a moment.</param>
+    /// <returns>A sentence; null if everything is where it should be.</returns>
+    public static string? Describe(IReadOnlyList<ChainSnapshot> chains, IReadOnlyList<HealthFinding> pending)
+    {
+        if (pending.Where(static f => f.Level > Severity.Notice && !f.IsDelay).MaxBy(static f => f.Level) is { } worst)
+        {
+            string? nodes = Incidents.FormatNames(pending.Where(f => f.Cause == worst.Cause).Select(static f => f.Node));
+            return $"Not all is well yet: {(nodes is null ? "" : $"{nodes}: ")}{FirstSentence(worst.Text)}";
+        }
+
+        string[] late = [.. chains.SelectMany(static c => c.Nodes).Where(IsLate).Select(static n => n.Name)];
+        Work[] backlogs = [.. chains.SelectMany(GetBacklogs)];
+        if (backlogs.Length > 0)
+        {
+            ulong most = backlogs.Max(static w => w.Blocks);
+
+            // A work whose speed is not known yet may take the longest.
+            double? seconds = backlogs.All(static w => w.PerSecond > 0) ? backlogs.Max(static w => w.Blocks / w.PerSecond) : null;
+            string blocks = string.Create(CultureInfo.InvariantCulture, $"{most:N0} {(most == 1 ? "block" : "blocks")}");
+            return $"Catching up: {blocks}{(seconds is { } s ? $", {FormatDuration(s)}" : "")}.";
+        }
+
+        return late.Length > 0 ? $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet."
+            : pending.FirstOrDefault(static f => f.Level > Severity.Notice && f.Code != ChainHealthRules.RangeStalled) is { } delay
+                ? $"Not all is well yet: {FirstSentence(delay.Text)}"
+            : null;
+    }
+
+    /// <summary>True if a node should have newer blocks. One that somebody has paused is where it should be.</summary>
+    private static bool IsLate(NodeReport node) =>
+        node.State is not (NodeState.AtTip or NodeState.Ahead or NodeState.Paused) && !(node.LateSeconds < AtTipLagSecondsMax);
+
+    private static IEnumerable<Work> GetBacklogs(ChainSnapshot snapshot)
+    {
+        double fetched = snapshot.Ranges.Where(static r => r.State == RangeState.Running).Sum(static r => r.BlocksPerSecond);
+        if (snapshot.Heads is { State: FollowState.Behind, Missing: > 0 } heads) yield return new Work(heads.Missing, fetched);
+
+        foreach (NodeReport node in snapshot.Nodes.Where(IsLate))
+        {
+            if (node is not { Missing: > 0 and var blocks, Head: { } head }) continue;
+            double chainRate = snapshot.Spec.BlocksIn(TimeSpan.FromMinutes(1), head.Number) / 60.0;   // the tip moves on meanwhile
+
+            // What is being fetched for a node reaches it as soon as the lowest block is there.
+            yield return new Work(blocks, node.State == NodeState.Waiting ? fetched : node.BlocksPerSecond - chainRate);
+        }
+    }
+
+    private static string FormatDuration(double seconds) => seconds switch
+    {
+        < 15 => "a few seconds",
+        < 45 => "half a minute",
+        < 90 => "about a minute",
+        < 5_400 => string.Create(CultureInfo.InvariantCulture, $"about {seconds / 60:F0} minutes"),
+        < 172_800 => string.Create(CultureInfo.InvariantCulture, $"about {seconds / 3_600:F0} hours"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"about {seconds / 86_400:F0} days"),
+    };
+
+    private static string FirstSentence(string text) =>
+        text.IndexOf(". ", StringComparison.Ordinal) is > 0 and var end ? text[..(end + 1)] : text;
+
+    /// <summary>Blocks that somebody lacks, and how fast they become fewer; 0 or less if that is not known.</summary>
+    private readonly record struct Work(ulong Blocks, double PerSecond);
+}

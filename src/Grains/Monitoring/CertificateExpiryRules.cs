@@ -1,0 +1,51 @@
+using System.Globalization;
+using OpSync.Contracts.Monitoring;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Says in time which certificates run out: with them end the connections to whoever has them.</summary>
+internal sealed class CertificateExpiryRules
+{
+    /// <summary>Each process tells every minute. What nobody tells any more was renewed.</summary>
+    private static readonly TimeSpan ReportTtl = TimeSpan.FromMinutes(3);
+
+    private const int Max = 64;
+
+    private static readonly TimeSpan Urgent = TimeSpan.FromDays(2);
+
+    private readonly Dictionary<string, (ExpiringCertificate Certificate, TimeSpan At)> _expiring = [];
+
+    /// <param name="clock">Time since some start.</param>
+    public void Record(IEnumerable<ExpiringCertificate> certificates, TimeSpan clock)
+    {
+        foreach (ExpiringCertificate certificate in certificates)
+        {
+            if (_expiring.Count < Max || _expiring.ContainsKey(certificate.Subject)) _expiring[certificate.Subject] = (certificate, clock);
+        }
+    }
+
+    public IEnumerable<HealthFinding> Evaluate(DateTimeOffset now, TimeSpan clock)
+    {
+        foreach ((string subject, (_, TimeSpan at)) in _expiring)
+        {
+            if (clock - at > ReportTtl) _expiring.Remove(subject);
+        }
+
+        ExpiringCertificate[] expiring = [.. _expiring.Values.Select(static e => e.Certificate).OrderBy(static c => c.ExpiresAt)];
+        if (expiring.Length == 0) return [];
+        string list = string.Join("; ", expiring.Select(c => string.Create(
+            CultureInfo.InvariantCulture,
+            $"{c.Subject}, which {(c.ExpiresAt < now ? "ended" : "ends")} on {c.ExpiresAt.UtcDateTime:yyyy-MM-dd}")));
+        return
+        [
+            new HealthFinding(
+                "certificateEnds", expiring[0].ExpiresAt - now < Urgent ? Severity.Critical : Severity.Warning,
+                expiring.Length == 1 ? $"A certificate runs out: that of {list}."
+                    : $"{expiring.Length} certificates run out: {list}.")
+            {
+                Advice = "Renew it in time: nobody connects with an old one.",
+                GracePeriod = TimeSpan.Zero,
+            },
+        ];
+    }
+}

@@ -1,0 +1,207 @@
+using System.Globalization;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+using OpSync.Contracts.Storing;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Says what is not well with a chain. What has the same cause is said once.</summary>
+internal static class ChainHealthRules
+{
+    /// <summary>A range that failed is told of for this long.</summary>
+    private static readonly TimeSpan FailureShown = TimeSpan.FromHours(1);
+
+    /// <summary>A new peer or a busy one gives blocks again within this time.</summary>
+    private static readonly TimeSpan StallGracePeriod = TimeSpan.FromMinutes(1);
+
+    /// <summary>A block reaches everybody within this time after it was due.</summary>
+    private static readonly TimeSpan PropagationDelayMax = TimeSpan.FromSeconds(4);
+
+    /// <summary>A source that is restarted answers again within this time of its last answer.</summary>
+    private static readonly TimeSpan SourceOutageGracePeriod = TimeSpan.FromMinutes(1);
+
+    private const double DaysLeftMin = 7;
+
+    public const string RangeStalled = "rangeStalled";
+
+    private const string ChainSilent = "chainSilent";
+
+    public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
+    {
+        if (snapshot is not { Chain: { } chain, Heads: { } heads })
+        {
+            string reason = snapshot.Store?.Problem ?? "The log says why.";
+            return [new HealthFinding("unreadable", Severity.Critical, $"It cannot be asked how it stands. {reason}")];
+        }
+
+        // A clock that is off makes new blocks look late, and a silent source hides them.
+        bool hasClockSkew = heads.ClockProblem is not null;
+        HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads);
+        bool needsPeers = snapshot.Ranges.Any(static r => r.State == RangeState.Running);
+        HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Code != ChainSilent
+            ? new HealthFinding("noPeers", Severity.Critical, $"Blocks are wanted, and nobody can be asked. {ExplainNoPeers(chain)}")
+            : null;
+
+        // What the service orders for itself shows at the tip.
+        RangeReport[] userRanges = [.. snapshot.Ranges.Where(r => chain.InternalRangeIds?.Contains(r.RangeId) != true)];
+        HealthFinding?[] all =
+        [
+            CheckStore(snapshot.Store),
+            heads.ClockProblem is { } clock ? new HealthFinding("clockOff", Severity.Critical, clock) : null,
+            heads.Dispute is { } dispute
+                ? new HealthFinding("sourcesDiffer", Severity.Warning, dispute) { GracePeriod = TimeSpan.Zero } : null,
+            .. CheckSources(heads, isReported: tip?.Code == ChainSilent && heads.Signer is null),
+            tip,
+            peers,
+            CheckStalledRanges(userRanges, isExplained: peers is not null),
+            .. userRanges.Select(r => CheckFailedRange(r, now)),
+            .. snapshot.States.Select(s => CheckStateSync(s, now)),
+            .. CheckPeers(chain, isReported: peers is not null || tip?.Code == ChainSilent),
+        ];
+        return all.OfType<HealthFinding>();
+    }
+
+    private static HealthFinding? CheckTip(ChainSnapshot snapshot, ChainReport chain, HeadsReport heads)
+    {
+        switch (heads.State)
+        {
+            case FollowState.Off when snapshot.Nodes.Count > 0:
+            case FollowState.Waiting:
+                return new HealthFinding("tipUnknown", Severity.Warning, heads.Text) { GracePeriod = StallGracePeriod, IsDelay = true };
+            case FollowState.Behind when heads.Missing > 0:
+                RangeReport? filling = snapshot.Ranges.FirstOrDefault(
+                    static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 });
+                return filling is null
+                    ? new HealthFinding("chainBehind", Severity.Critical, heads.Text) { GracePeriod = StallGracePeriod, IsDelay = true }
+                    : new HealthFinding("chainCatchingUp", Severity.Notice, string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"It catches up: {heads.Missing:N0} blocks to go, {filling.BlocksPerSecond:N0} a second."));
+            case FollowState.Behind or FollowState.CaughtUp:
+                string cause = chain.UsablePeerIds.Length == 0 ? " " + ExplainNoPeers(chain) : "";
+                return new HealthFinding(ChainSilent, Severity.Critical, heads.Text + cause);
+            case FollowState.Live when heads.Unsafe is { } newest
+                && newest.Since - snapshot.Spec.TimeOf(newest.Id.Number) is var late && late > PropagationDelayMax:
+                return new HealthFinding("blocksLate", Severity.Notice, string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"New blocks come {late.TotalSeconds:0} s late. The sequencer or the way from it is slow, not the nodes."))
+                {
+                    GracePeriod = StallGracePeriod,
+                };
+            default:
+                return null;
+        }
+    }
+
+    /// <summary>Sources with the same trouble are named in one.</summary>
+    /// <param name="isReported">True if new blocks come from them alone, and none comes: why says the text of that.</param>
+    private static IEnumerable<HealthFinding> CheckSources(HeadsReport heads, bool isReported)
+    {
+        if (isReported && heads.Source?.Problem is not null) return [];
+        if (heads.Sources is []) return heads.Source?.Problem is { } silent   // a silo of a former version says no more
+            ? [new HealthFinding("sourceSilent", Severity.Warning, Sentence(silent))] : [];
+        bool areAllUnresponsive = heads.Sources.All(static s => s.Trouble == "sourceSilent");
+        return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
+        {
+            HealthFinding found = new(
+                g.Key, Severity.Warning, string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
+            {
+                Advice = g.Key != "sourceSilent" ? null
+                    : !areAllUnresponsive ? "The other sources decide alone what is safe and final. Start it, or take it out."
+                    : (heads.Signer is null ? "No" : "New blocks go on, but no")
+                        + " block becomes safe or final meanwhile. Start it, or name a second source.",
+            };
+
+            // The outage began with the last answer, and not when the silence was noticed.
+            DateTimeOffset? since = g.Min(static s => s.SilentSince);
+            return since is null ? found : found with { Since = since, GracePeriod = SourceOutageGracePeriod };
+        });
+    }
+
+    private static HealthFinding? CheckStore(StoreReport? store) => store switch
+    {
+        { Problem: { } problem } => new HealthFinding("storeFull", Severity.Critical, problem) { GracePeriod = TimeSpan.Zero },
+        { DaysLeft: < DaysLeftMin and var days } => new HealthFinding(
+            "diskFills", days < 1 ? Severity.Critical : Severity.Warning,
+            $"The disk is full in {(days < 1 ? "less than a day" : days < 2 ? "a day" : $"{(int)days} days")}, at the chain's "
+                + "pace.")
+        {
+            Advice = "Let old blocks go with --keep, free space with 'opsync blocks prune', or give it a larger disk.",
+        },
+        _ => null,
+    };
+
+    /// <summary>Ranges mostly stall for one reason: it is told once, with one of them for all.</summary>
+    private static HealthFinding? CheckStalledRanges(IReadOnlyList<RangeReport> ranges, bool isExplained)
+    {
+        RangeReport[] stalled = [.. ranges.Where(r => r.IsStalled
+            && r.Stall is not (StallReason.WaitingForOtherRange or StallReason.Paused)
+            && !(isExplained && r.Stall == StallReason.NoPeers))];
+        if (stalled.Length == 0) return null;
+        RangeReport one = stalled.GroupBy(static r => r.Stall).MaxBy(static g => g.Count())!.First();
+        string what = stalled.Length == 1
+            ? $"The range of {FormatBlocks(one)} gets none." : $"{stalled.Length} ranges get no blocks.";
+        return new HealthFinding(RangeStalled, Severity.Warning, $"{what} {one.StallText}")
+        {
+            Range = one.Id,
+            GracePeriod = StallGracePeriod,
+            IsDelay = true,
+        };
+    }
+
+    private static HealthFinding? CheckFailedRange(RangeReport range, DateTimeOffset now)
+    {
+        bool hasFailed = range.State is RangeState.AnchorMismatch or RangeState.DoesNotAttach or RangeState.DeadlinePassed;
+        return hasFailed && range.Ended > now - FailureShown
+            ? new HealthFinding("rangeFailed", Severity.Warning, $"The range of {FormatBlocks(range)} has failed. {range.StallText}")
+            {
+                Range = range.Id,
+                Since = range.Ended,
+                GracePeriod = TimeSpan.Zero,
+            }
+            : null;
+    }
+
+    private static string FormatBlocks(RangeReport range) =>
+        string.Create(CultureInfo.InvariantCulture, $"blocks {range.First:N0} to {range.Last:N0}");
+
+    private static HealthFinding? CheckStateSync(StateReport state, DateTimeOffset now)
+    {
+        string which = $"The state of block {state.Number}";
+        if (state is { State: StateSyncState.Running, ItemsPerSecond: 0, Note: { } reason })
+        {
+            return new HealthFinding("stateStalled", Severity.Warning, $"{which} does not come. {reason}")
+            {
+                GracePeriod = StallGracePeriod,
+            };
+        }
+
+        return state.State == StateSyncState.Failed && state.Ended > now - FailureShown
+            ? new HealthFinding("stateFailed", Severity.Warning, $"{which} could not be fetched. {state.Note}")
+            {
+                Since = state.Ended,
+                GracePeriod = TimeSpan.Zero,
+            }
+            : null;
+    }
+
+    /// <summary>The peers that the operator named and that do not answer: those of the public network come and go.</summary>
+    private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) => isReported ? []
+        : (chain.PeerProblems ?? []).Where(static t => t.IsOperators).Select(static t =>
+            new HealthFinding("peerUnreachable", Severity.Warning, $"Peer {t.PeerId} {t.Problem}.")
+            {
+                Peer = t.PeerId,
+                GracePeriod = StallGracePeriod,
+                Advice = $"'opsync peers show {t.PeerId}' says more.",
+            });
+
+    private static string ExplainNoPeers(ChainReport chain)
+    {
+        if (chain.PeerIds.Length == 0) return "No peer is known: name one with 'opsync peers add ADDRESS'.";
+        string named = string.Join("; ", (chain.PeerProblems ?? []).Select(static t => $"{t.PeerId} {t.Problem}"));
+        return chain.PeerIds.Length == 1 ? $"The only peer cannot be asked: {named}."
+            : $"None of its {chain.PeerIds.Length} peers can be asked: {named}.";
+    }
+
+    private static string Sentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.";
+}

@@ -1,0 +1,70 @@
+using OpSync.Contracts.Monitoring;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Says which change of a configuration does not count, and why.</summary>
+internal sealed class ConfigReloadRules
+{
+    /// <summary>Each process tells every minute. One that does not is gone.</summary>
+    private static readonly TimeSpan ReportTtl = TimeSpan.FromMinutes(3);
+
+    private const int Max = 256;
+
+    private readonly SortedDictionary<string, (ConfigReloadStatus News, TimeSpan At)> _reports = new(StringComparer.Ordinal);
+
+    /// <param name="clock">Time since some start.</param>
+    public void Record(ConfigReloadStatus status, TimeSpan clock)
+    {
+        _reports.Remove(status.Process);
+        if (!status.IsHealthy && _reports.Count < Max) _reports[status.Process] = (status, clock);
+    }
+
+    public IEnumerable<HealthFinding> Evaluate(TimeSpan clock)
+    {
+        foreach ((string process, _) in _reports.Where(t => clock - t.Value.At > ReportTtl).ToArray()) _reports.Remove(process);
+        ConfigReloadStatus[] all = [.. _reports.Values.Select(static t => t.News)];
+        if (Join(all, static n => n.Error) is { } error)
+        {
+            yield return new HealthFinding(
+                "configurationMistake", Severity.Warning,
+                $"The configuration was changed and has a mistake, so the former one stays in use. {error}")
+            {
+                Advice = "Mend the file: it counts as soon as it is saved. 'opsync config check' says what is wrong.",
+                GracePeriod = TimeSpan.Zero,
+            };
+        }
+
+        if (Join(all, static n => n.Missing is [] ? null : string.Join(' ', n.Missing)) is { } files)
+        {
+            yield return new HealthFinding("configurationFileMissing", Severity.Warning, files)
+            {
+                Advice = "Put it there again, or mount its disk.",
+                GracePeriod = TimeSpan.Zero,
+            };
+        }
+
+        if (Join(all, static n => n.Restart is [] ? null : string.Join(", ", n.Restart)) is { } settings)
+        {
+            yield return new HealthFinding(
+                "restartNeeded", Severity.Notice, $"These settings were changed and count after a restart: {settings}.")
+            {
+                Advice = "Restart the service when it suits you.",
+                GracePeriod = TimeSpan.Zero,
+            };
+        }
+    }
+
+    /// <summary>What processes say, each thing once with the names of those who say it; null if none says anything.</summary>
+    private static string? Join(IEnumerable<ConfigReloadStatus> all, Func<ConfigReloadStatus, string?> textOf)
+    {
+        string[] texts =
+        [
+            .. from status in all
+               where textOf(status) is not null
+               group status.Process by textOf(status) into same
+               let names = string.Join(", ", same.Where(static p => p.Length > 0))
+               select names.Length == 0 ? same.Key : $"{same.Key} ({names})",
+        ];
+        return texts.Length == 0 ? null : string.Join("; ", texts);
+    }
+}

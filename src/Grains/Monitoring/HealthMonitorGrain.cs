@@ -1,0 +1,239 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Looks at every chain and every node, and has judges say what is not well.</summary>
+[GrainType("watch")]
+internal sealed class HealthMonitorGrain(
+    [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
+    IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log)
+    : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
+{
+    /// <summary>Ranges that ended last: whether they failed.</summary>
+    private const int EndedShown = 4;
+
+    /// <summary>Blocks that a node lacks if it has to come to the tip anew.</summary>
+    private const ulong FarBehind = 100;
+
+    /// <summary>A look is good for this long, however many ask.</summary>
+    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
+
+    /// <summary>Who takes longer is not waited for.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
+    private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
+    private readonly HashSet<string> _loggedAtTip = [];   // nodes of which the log says that they are at the tip
+    private readonly HeartbeatSchedule _heartbeat = new();
+    private readonly CertificateExpiryRules _certificates = new();
+    private readonly ConfigReloadRules _configuration = new();
+    private IncidentTracker _tracker = null!;   // both with the document, at activation
+    private PairAlertDeduplicator _deduplicator = null!;
+    private RollingRestartReport? _rollingRestart;            // of nodes that are restarted on purpose
+    private HealthSummary _health = new();
+    private long? _evaluatedAt;
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        _tracker = new IncidentTracker(Document);
+        _deduplicator = new PairAlertDeduplicator(
+            Document.Incidents.Where(i => i.Ended is null && Document.Held.Contains(i.Id)), time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public async Task<HealthSummary> Evaluate()
+    {
+        if (_evaluatedAt is { } at && time.GetElapsedTime(at) < AgeMax) return _health;
+        _rollingRestart = await TryCallAsync(GrainFactory.GetFleet().GetReport());
+        string[] alertedKeys = notifier.HasReceivers ? _deduplicator.GetAlertedKeys(Document.Incidents) : [];
+        PairReport? other = await TryCallAsync(GrainFactory.GetPair().ExchangeStatus(_health.Text, alertedKeys));
+        (string Name, NodeReport? Report)[]? fleet = await GetNodeReportsAsync();
+        NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];
+        ChainSnapshot[] chains = await Task.WhenAll(
+            stores.ChainIds.Select(id => GetSnapshotAsync(id, [.. nodes.Where(n => n.ChainId == id)])));
+        DateTimeOffset now = time.GetUtcNow();
+        List<Incident> update = _tracker.Update(
+            [
+                .. chains.SelectMany(c => EvaluateChain(c, now)), .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
+                .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
+                .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
+            ],
+            now, time.GetElapsedTime(0));
+        _health = _tracker.Summary with { Delay = CatchUpEstimator.Describe(chains, _tracker.Pending), Pair = other };
+        _evaluatedAt = time.GetTimestamp();
+        if (update.Count > 0) await TryAsync(WriteAsync());
+
+        // If the store is what is broken, others must hear of it all the same; but not from a replaced activation.
+        if (!Epoch.IsLost)
+        {
+            List<Incident> due = _deduplicator.Filter(update, other, time.GetElapsedTime(0));
+            if (!_deduplicator.Suppressed.SequenceEqual(Document.Held))
+            {
+                Document.Held = _deduplicator.Suppressed;
+                await TryAsync(WriteAsync());
+            }
+
+            foreach (var some in due.GroupBy(static i => i.Ended is null).SelectMany(Incidents.GroupByCause)) Notify(some);
+            bool hasNodeReports = fleet is not null && (fleet.Length == 0 || nodes.Length > 0);
+            if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
+        }
+
+        if (fleet is not null) LogNodesAtTip(fleet);
+        await Task.WhenAll(chains.Select(RecordHistoryAsync));
+        return _health;
+    }
+
+    public Task ReportCertificates(ExpiringCertificate[] certificates)
+    {
+        _certificates.Record(certificates, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task ReportConfiguration(ConfigReloadStatus update)
+    {
+        _configuration.Record(update, time.GetElapsedTime(0));
+        return Task.CompletedTask;
+    }
+
+    public Task<Incident[]> GetIncidents() => Task.FromResult(_tracker.List(time.GetUtcNow()));
+
+    private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now)
+    {
+        bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
+        return ChainHealthRules.Evaluate(chain, now).Select(f => f with { ChainId = chain.Spec.ChainId })
+            .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true ? NodeHealthRules.InRollingRestart(n) : NodeHealthRules.Evaluate(n, isLate))
+                .OfType<HealthFinding>())
+            .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
+            .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now))
+            .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
+    }
+
+    /// <summary>Nodes that no chain has: their keys are lost, their chain was taken out, or nothing is heard of them. They get no
+    /// blocks either.</summary>
+    private IEnumerable<HealthFinding> EvaluateOrphanedNodes((string Name, NodeReport? Report)[] fleet) =>
+        from node in fleet
+        where node.Report is null || !stores.ChainIds.Contains(node.Report.ChainId)
+        let found = node.Report is { } report ? NodeHealthRules.Evaluate(report, isChainLate: false) : NodeHealthRules.StatusUnavailable(node.Name)
+        where found is not null
+        select found with { ChainId = null };
+
+    /// <summary>Says once of each node that it has come to the tip, and again after it was far behind.</summary>
+    private void LogNodesAtTip((string Name, NodeReport? Report)[] fleet)
+    {
+        foreach (NodeReport node in fleet.Select(static n => n.Report).OfType<NodeReport>())
+        {
+            if (node.Missing > FarBehind) _loggedAtTip.Remove(node.Name);
+            else if (node is { State: NodeState.AtTip, Head: { } head } && _loggedAtTip.Add(node.Name))
+                Log.AtTip(log, node.Name, head.Number);
+        }
+
+        _loggedAtTip.IntersectWith(fleet.Select(static n => n.Name));
+    }
+
+    /// <summary>Tells of incidents that have one cause.</summary>
+    private void Notify(IReadOnlyList<Incident> group)
+    {
+        Incident incident = group[0];
+        string subject = Incidents.FormatNodes(group) is { } nodes ? $"{(group.Count == 1 ? "node" : "nodes")} {nodes}"
+            : incident.ChainId is { } id ? $"chain {id}" : "the service";
+        notifier.Notify(group, _health);
+        if (incident.Level == Severity.Notice) return;
+        if (incident.Ended is { } ended)
+            Log.IncidentResolved(log, subject, incident.Code, TimeSpan.FromSeconds((long)(ended - incident.Began).TotalSeconds));
+        else Log.IncidentOpened(log, subject, incident.Text, incident.Advice ?? "");
+    }
+
+    /// <summary>All nodes, with what they say; null if nobody knows their names.</summary>
+    private async Task<(string Name, NodeReport? Report)[]?> GetNodeReportsAsync()
+    {
+        if (await TryCallAsync(GrainFactory.GetNodeRegistry().List()) is not { } names) return null;
+        NodeReport?[] nodes = await Task.WhenAll(names.Select(n => TryCallAsync(GrainFactory.GetNode(n).GetReport())));
+        return [.. names.Zip(nodes)];
+    }
+
+    private async Task<ChainSnapshot> GetSnapshotAsync(ulong id, NodeReport[] nodes)
+    {
+        Task<HeadsReport?> heads = TryCallAsync(GrainFactory.GetHeads(id).GetReport());
+        Task<StoreReport?> store = TryCallAsync(GrainFactory.GetPruner(id).Reconcile());
+        Task<StateReport[]?> states = TryCallAsync(GrainFactory.GetStateSync(id).List());
+        ChainReport? chain = await TryCallAsync(GrainFactory.GetChain(id).GetReport());
+        RangeReport?[] open = await Task.WhenAll(
+            (chain?.OpenRangeIds ?? []).Select(r => TryCallAsync(GrainFactory.GetRange(id, r).GetReport())));
+        return new ChainSnapshot(stores.SpecOf(id)!)
+        {
+            Chain = chain,
+            Heads = await heads,
+            Store = await store,
+            States = await states ?? [],
+            Nodes = nodes,
+            Ranges = [.. open.OfType<RangeReport>(), .. await GetEndedRangesAsync(id, chain?.EndedRangeIds ?? [])],
+        };
+    }
+
+    /// <summary>What has ended stays as it is: each is asked once, and its grain may sleep then.</summary>
+    private async Task<IEnumerable<RangeReport>> GetEndedRangesAsync(ulong chain, string[] all)
+    {
+        string[] latest = [.. all.TakeLast(EndedShown)];
+        foreach (var old in _ended.Keys.Where(k => k.Chain == chain && !latest.Contains(k.Range)).ToArray()) _ended.Remove(old);
+        foreach (string id in latest.Where(id => !_ended.ContainsKey((chain, id))))
+        {
+            if (await TryCallAsync(GrainFactory.GetRange(chain, id).GetReport()) is { } report) _ended.Add((chain, id), report);
+        }
+
+        return _ended.Where(e => e.Key.Chain == chain).Select(static e => e.Value);
+    }
+
+    /// <summary>Has the chain's history remember how it stands.</summary>
+    private async Task RecordHistoryAsync(ChainSnapshot snapshot)
+    {
+        if (snapshot is not { Chain: not null, Heads: { } heads }) return;
+        ulong id = snapshot.Spec.ChainId;
+        double perSecond = snapshot.Ranges.Sum(static r => r.BlocksPerSecond);
+        long at = time.GetTimestamp();
+        if (heads.Stored is { } stored)
+        {
+            // New blocks belong to no range.
+            if (heads.State == FollowState.Live && _stored.TryGetValue(id, out (BlockId Stored, long At) before)
+                && stored.Number > before.Stored.Number)
+            {
+                perSecond += (stored.Number - before.Stored.Number) / time.GetElapsedTime(before.At, at).TotalSeconds;
+            }
+
+            _stored[id] = (stored, at);
+        }
+
+        double? lag = heads is { State: >= FollowState.Behind, Stored: { } top }
+            ? Math.Max(0, (time.GetUtcNow() - snapshot.Spec.TimeOf(top.Number)).TotalSeconds) : null;
+        Dictionary<string, double?> nodes = snapshot.Nodes.ToDictionary(static n => n.Name, static n => n.LagSeconds);
+        await TryCallAsync(RecordHistoryAsync(id, new HistorySample(perSecond, lag, nodes)));
+    }
+
+    private async Task<object?> RecordHistoryAsync(ulong chain, HistorySample sample)
+    {
+        await GrainFactory.GetHistory(chain).Record(sample);
+        return null;
+    }
+
+    /// <summary>An answer, or null where there is none in time. What is silent must not hide the others.</summary>
+    private async Task<T?> TryCallAsync<T>(Task<T> call)
+        where T : class?
+    {
+        try
+        {
+            return await call.WaitAsync(ResponseTimeout, time);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using System.Globalization;
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Says what is not well with a node.</summary>
+internal static class NodeHealthRules
+{
+    /// <summary>A node that is restarted is no trouble.</summary>
+    private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(15);
+
+    /// <summary>Clients need minutes for some calls, and say nothing meanwhile.</summary>
+    private static readonly TimeSpan SlowCallGracePeriod = TimeSpan.FromMinutes(5);
+
+    /// <summary>An op-node that has just started reads L1 before it knows where it stands.</summary>
+    private static readonly TimeSpan UnknownHeadGracePeriod = TimeSpan.FromMinutes(1);
+
+    /// <summary>Less is made up for within a moment.</summary>
+    private const double LateSecondsMin = 30;
+
+    /// <summary>What is said while not even the names of the nodes can be read.</summary>
+    public static HealthFinding AllStatusUnavailable { get; } =
+        new("nodeUnknown", Severity.Critical, "No node can be asked how it stands. They may get no blocks.")
+        {
+            Advice = "Look at the log, and at the database or the data directory.",
+        };
+
+    /// <param name="isChainLate">True if the chain itself is late: then that is what is wrong.</param>
+    public static HealthFinding? Evaluate(NodeReport node, bool isChainLate)
+    {
+        string note = node.Note ?? "";
+        HealthFinding? found = node.State switch
+        {
+            NodeState.Unreachable => Down("nodeUnreachable", note),
+            NodeState.Refusing => Down("nodeRefusing", note),
+            NodeState.Stopped => Down("nodeStopped", note) with { GracePeriod = TimeSpan.Zero },
+            NodeState.Paused => new HealthFinding(
+                "nodePaused", Severity.Notice, $"It gets no blocks, since somebody has paused it. {note}".TrimEnd())
+            {
+                Advice = $"'opsync nodes resume {node.Name}' goes on.",
+                GracePeriod = TimeSpan.Zero,
+            },
+            NodeState.Syncing or NodeState.Standby
+                when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => new HealthFinding(
+                "nodeCatchingUp", Severity.Notice, string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"It catches up: {node.Missing:N0} blocks to go, {node.BlocksPerSecond:N0} a second.")),
+            NodeState.Syncing when node.LateSeconds > LateSecondsMin => Behind(node, note) with { GracePeriod = SlowCallGracePeriod },
+            NodeState.Waiting or NodeState.Starting when node.LateSeconds > LateSecondsMin && !isChainLate => Behind(node, note),
+            NodeState.Waiting or NodeState.Starting when node.Head is null && !isChainLate => new HealthFinding(
+                "nodeBehind", Severity.Warning, $"It gets no blocks. {note}".TrimEnd())
+            { GracePeriod = UnknownHeadGracePeriod },
+            _ => null,
+        };
+        return found is null ? null : found with { ChainId = node.ChainId, Node = node.Name };
+
+        HealthFinding Down(string code, string reason) =>
+            new(code, Severity.Critical, reason) { Since = node.Since, GracePeriod = RestartGracePeriod };
+    }
+
+    /// <summary>What is said of a node that gives no word of how it stands.</summary>
+    public static HealthFinding StatusUnavailable(string node) =>
+        new("nodeUnknown", Severity.Critical, "It cannot be asked how it stands. The log says why.")
+        {
+            Advice = $"If its settings are gone, add it again, or take it out: 'opsync nodes remove {node}'.",
+            Node = node,
+        };
+
+    /// <summary>What is said of a node that is restarted on purpose.</summary>
+    public static HealthFinding InRollingRestart(NodeReport node) =>
+        new("nodeInTurn", Severity.Notice, "It is restarted in turn.")
+        {
+            ChainId = node.ChainId,
+            Node = node.Name,
+            GracePeriod = TimeSpan.Zero,
+        };
+
+    /// <summary>Nodes that are one client, perhaps under two names: one of the URLs is wrong, and the client that was meant gets
+    /// nothing. Of two clients behind one address, none has to stand by for the other.</summary>
+    public static IEnumerable<HealthFinding> FindDuplicates(IReadOnlyCollection<NodeReport> nodes) =>
+        from duplicate in nodes
+        where duplicate is { Server: not null, State: NodeState.Standby }
+        let first = nodes.FirstOrDefault(n => n.Server == duplicate.Server && n.Name != duplicate.Name)
+        where first is not null
+        select new HealthFinding("nodeTwice", Severity.Warning, $"It is the same client as '{first.Name}'.")
+        {
+            Advice = "Correct the URL of one of them, or take it out.",
+            ChainId = duplicate.ChainId,
+            Node = duplicate.Name,
+        };
+
+    private static HealthFinding Behind(NodeReport node, string note) => new(
+        "nodeBehind", Severity.Warning,
+        string.Create(
+            CultureInfo.InvariantCulture, $"It is {node.Missing:N0} blocks behind, and its head does not move. {note}").TrimEnd())
+    {
+        IsDelay = true,
+    };
+}

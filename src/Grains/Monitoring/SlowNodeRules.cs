@@ -1,0 +1,63 @@
+using System.Globalization;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Says who is slow. All clients of a chain execute the same blocks, so the others show what a block takes.</summary>
+internal static class SlowNodeRules
+{
+    /// <summary>A client that takes longer than the others by less than this delays nobody.</summary>
+    private const double ExcessSecondsMin = 0.1;
+
+    /// <summary>Times the others from which on a client, or all with one version, are slow.</summary>
+    private const double ClientFactor = 3, VersionFactor = 2;
+
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(2);
+
+    public static IEnumerable<HealthFinding> Evaluate(ChainSpec chain, IReadOnlyCollection<NodeReport> nodes)
+    {
+        NodeReport[] known = [.. nodes.Where(static n => n.BlockSeconds is not null)];
+        ulong height = known.Length == 0 ? 0 : known.Max(static n => n.Head?.Number ?? 0);
+        double blockTime = (chain.TimeOf(height + 1) - chain.TimeOf(height)).TotalSeconds;
+        string? slow = known.Select(static n => n.Version).Distinct().FirstOrDefault(v => IsSlow(known, v));
+        foreach (NodeReport node in known)
+        {
+            double executionTime = node.BlockSeconds!.Value, others = Median(known.Where(n => n != node));
+            string? text = executionTime > blockTime
+                ? $"It takes {FormatSeconds(executionTime)} a block, and one comes every {FormatSeconds(blockTime)}: it cannot keep pace with its chain."
+                : node.Version == slow && slow is not null
+                ? $"It takes {FormatSeconds(executionTime)} a block, as all nodes with {slow}; those with other versions take "
+                    + $"{FormatSeconds(Median(known.Where(n => n.Version != slow)))}."
+                : executionTime > ClientFactor * others && executionTime > others + ExcessSecondsMin
+                ? $"It takes {FormatSeconds(executionTime)} a block, the others {FormatSeconds(others)}: look at its disk and its processor." : null;
+            if (text is not null)
+                yield return new HealthFinding(
+                    executionTime > blockTime ? "nodeTooSlow" : "nodeSlow", executionTime > blockTime ? Severity.Warning : Severity.Notice, text)
+                {
+                    ChainId = chain.ChainId,
+                    Node = node.Name,
+                    GracePeriod = GracePeriod,
+                };
+        }
+    }
+
+    /// <summary>True if several nodes have a version, and each of them is slower than all with other versions.</summary>
+    private static bool IsSlow(NodeReport[] nodes, string? version)
+    {
+        double[] with = [.. nodes.Where(n => n.Version == version).Select(static n => n.BlockSeconds!.Value)];
+        double[] without = [.. nodes.Where(n => n.Version != version).Select(static n => n.BlockSeconds!.Value)];
+        return version is not null && with.Length > 1 && without.Length > 1
+            && with.Min() > VersionFactor * without.Max() && with.Min() > without.Max() + ExcessSecondsMin;
+    }
+
+    /// <summary>Infinite if there is none: then nobody is slower than the others.</summary>
+    private static double Median(IEnumerable<NodeReport> nodes)
+    {
+        double[] sorted = [.. nodes.Select(static n => n.BlockSeconds!.Value).Order()];
+        return sorted.Length == 0 ? double.PositiveInfinity : sorted[sorted.Length / 2];
+    }
+
+    private static string FormatSeconds(double seconds) => string.Create(
+        CultureInfo.InvariantCulture, $"{(seconds < 1 ? $"{1000 * seconds:0} ms" : $"{seconds:0.#} s")}");
+}

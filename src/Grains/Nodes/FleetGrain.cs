@@ -1,0 +1,237 @@
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>Looks at all nodes, and carries out what <see cref="RollingRestartController"/> and <see cref="StuckClientRestartPolicy"/> decide.</summary>
+[GrainType("turn")]
+internal sealed class FleetGrain(
+    [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time)
+    : GrainWithDocument<FleetDocument>(state, new FencingEpoch(time)), IFleetGrain, IRemindable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), TickInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>Who takes longer is not waited for.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>What the second service said holds for so long.</summary>
+    private static readonly TimeSpan RemoteRestartsTtl = TimeSpan.FromSeconds(15);
+
+    /// <summary>A node with so young a block is at the tip, whatever it is doing.</summary>
+    private const double AtTipLagSecondsMax = 10;
+
+    private readonly SteadyTime _steady = new(time);
+    private readonly SteadyTime _bootClock = new(BootTime.Of(time));   // for the pause: it ends also while the machine sleeps
+    private readonly Dictionary<string, NodeReport> _known = [];
+    private RollingRestartController _controller = null!;       // both with the document, at activation
+    private StuckClientRestartPolicy _stuck = null!;
+    private FleetNode[] _fleet = [];
+    private bool _isFleetComplete;                 // nobody is missing in it
+    private long? _polledAt;
+    private IReadOnlyDictionary<string, Instant> _stored = null!;   // restarts that the document has
+    private Instant? _pauseEnd;
+    private (RemoteRestarts Turn, Instant At) _remote = (new RemoteRestarts(), default);   // at the second service
+
+    private Instant Now => _steady.Now;
+
+    private RemoteRestarts Remote => Now - _remote.At < RemoteRestartsTtl ? _remote.Turn : new RemoteRestarts();
+
+    /// <summary>Nodes that come during a pause of all are paused, too.</summary>
+    protected override (string Name, bool IsNeeded)? Reminder => ("turn", Document.Pause is not null);
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        // A restart that has yet to come was written by a clock that was ahead. It says nothing about this hour. Times are
+        // translated to within a second.
+        _stored = Document.Restarts.Where(r => r.Value < time.GetUtcNow() + TimeSpan.FromSeconds(1))
+            .ToDictionary(static r => r.Key, r => _steady.RestoreStart(r.Value));
+        (_controller, _stuck) = (new RollingRestartController(Document.Order, Now), new StuckClientRestartPolicy(_stored));
+        if (Document.Pause is { } pause) _pauseEnd = _bootClock.RestoreEnd(pause.Begun ?? time.GetUtcNow(), pause.Until);
+        this.RegisterGrainTimer(OnTick, TickInterval, TickInterval);
+        return Task.CompletedTask;
+    }
+
+    public async Task<RollingRestartReport> BeginRollingRestart(RollingRestartPost post)
+    {
+        await PollNodesAsync();
+        RollingRestartOptions defaults = new();
+
+        // A second service may begin at the same time. Within the usual time to drain, each hears that the other one did, and one
+        // gives way.
+        RollingRestartSpec spec = new(post.Command, post.Nodes, new RollingRestartOptions
+        {
+            AtOnce = post.AtOnce ?? defaults.AtOnce,
+            LeastAtTip = post.LeastAtTip,
+            Settle = Seconds(post.Settle) ?? defaults.Settle,
+            Drain = Seconds(post.Drain) is { } drain && (pair.Address is null || drain > defaults.Drain) ? drain : defaults.Drain,
+            Patience = Seconds(post.Patience) ?? defaults.Patience,
+        })
+        { IsFromStart = post.Anew };
+        string? refusal = !_isFleetComplete ? "Not all nodes can be asked how they stand. Try again in a moment."
+            : Remote.IsIdle() ? _controller.Begin(spec, _fleet, Now)
+            : "The second service of this fleet restarts nodes. Try again when that is over.";
+        if (refusal is null) await AdvanceAsync();
+        return BuildReport() with { Refusal = refusal };
+    }
+
+    public async Task<RollingRestartReport> StepRollingRestart(RollingRestartStepPost news)
+    {
+        if (!_controller.OnHeartbeat(news.Command, news.Scripts, Now))
+            return BuildReport() with { Refusal = "Another command has taken over, or there is no such turn." };
+        if (news.Ends) _controller.Leave(news.Command);
+        await AdvanceAsync();
+        return BuildReport();
+    }
+
+    public Task<RollingRestartReport> GetReport() => Task.FromResult(BuildReport());
+
+    public async Task<bool> MustRestart(string node)
+    {
+        await PollNodesAsync();
+        bool must = _stuck.ShouldRestart(node, _fleet, isFree: !_controller.Out.Any() && Remote.IsIdle(), Now);
+        await StoreAsync();
+        return must;
+    }
+
+    public Task SetRemoteRestarts(RemoteRestarts restarts)
+    {
+        _remote = (restarts, Now);
+        return Task.CompletedTask;
+    }
+
+    public async Task<FleetPauseReport?> ApplyPairPause(TimeSpan? remaining, string reason)
+    {
+        await (remaining is { } length ? PauseAll(time.GetUtcNow() + length, reason) : ResumeAll());
+        return BuildReport().Pause;
+    }
+
+    public async Task PauseAll(DateTimeOffset until, string reason)
+    {
+        DateTimeOffset begun = time.GetUtcNow();
+        bool isSeparate = Document.Pause is not { IsApart: false };   // nodes still have the pause that an older version began
+        await ReplaceAsync(Document with { Pause = new FleetPause(until, reason, [], begun, isSeparate) });
+        _pauseEnd = _bootClock.RestoreEnd(begun, until);
+        await PauseNewAsync();
+    }
+
+    public async Task ResumeAll()
+    {
+        bool isSeparate = Document.Pause is not { IsApart: false };
+        await ReplaceAsync(Document with { Pause = null });
+        await Task.WhenAll((await GrainFactory.GetNodeRegistry().List()).Select(GrainFactory.GetNode)
+            .Select(n => isSeparate ? n.ResumeWithFleet() : n.Pause(false)));
+    }
+
+    public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
+
+    private async Task OnTick()
+    {
+        if (_controller.State is { IsHeld: true }) await AdvanceAsync();
+        if (Document.Pause is null) return;
+        if (_pauseEnd > _bootClock.Now) await PauseNewAsync();
+        else await ReplaceAsync(Document with { Pause = null });   // each node ends its own
+    }
+
+    private async Task PauseNewAsync()
+    {
+        if (Document.Pause is not { } pause) return;
+        string[] names = await GrainFactory.GetNodeRegistry().List(), news = [.. names.Except(pause.Names)];
+        if (news.Length == 0) return;
+        DateTimeOffset until = _pauseEnd is { } end ? _bootClock.TimeOfDay(end) : pause.Until;   // the clock may have been set
+        await Task.WhenAll(news.Select(n => GrainFactory.GetNode(n).PauseWithFleet(until, pause.Why)));
+        await ReplaceAsync(Document with { Pause = pause with { Names = names } });
+    }
+
+    private async Task AdvanceAsync()
+    {
+        await PollNodesAsync();
+        bool mustWait = Remote.IsFirst ? !Remote.IsIdle() : Remote.HasNodeDown();
+        bool isBusy = !_isFleetComplete || mustWait || _stuck.Current(_fleet, Now) is not null;
+        _controller.Reconcile(_fleet, isBusy, Now, yieldsToPair: Remote is { IsFirst: true } && Remote.HasNodeDown());
+        await StoreAsync();
+    }
+
+    /// <summary>Writes down what was decided, before anybody acts on it.</summary>
+    private async Task StoreAsync()
+    {
+        IReadOnlyDictionary<string, Instant> restarts = _stuck.Restarts;
+        if (ReferenceEquals(_controller.State, Document.Order) && ReferenceEquals(restarts, _stored)) return;
+        await ReplaceAsync(Document with
+        {
+            Order = _controller.State,
+            Restarts = restarts.ToDictionary(static r => r.Key, r => _steady.TimeOfDay(r.Value)),
+        });
+        _stored = restarts;
+    }
+
+    private async Task PollNodesAsync()
+    {
+        if (_polledAt is { } at && time.GetElapsedTime(at) < PollInterval) return;
+        string[] names = await GrainFactory.GetNodeRegistry().List();
+        NodeReport?[] reports = await Task.WhenAll(names.Select(TryGetReportAsync));
+        foreach (string gone in _known.Keys.Except(names).ToArray()) _known.Remove(gone);
+        foreach (NodeReport report in reports.OfType<NodeReport>()) _known[report.Name] = report;
+        _isFleetComplete = names.All(_known.ContainsKey);
+        _fleet =
+        [
+            .. names.OrderBy(Incidents.SortKeyOf, StringComparer.Ordinal).Where(n => _known.GetValueOrDefault(n)?.ChainId > 0)
+                .Select(n => ToFleetNode(_known[n], isFresh: reports.Contains(_known[n]))),
+        ];
+        _polledAt = time.GetTimestamp();
+    }
+
+    /// <summary>An answer, or null where there is none in time.</summary>
+    private async Task<NodeReport?> TryGetReportAsync(string name)
+    {
+        try
+        {
+            return await GrainFactory.GetNode(name).GetReport().WaitAsync(ResponseTimeout, time);
+        }
+        catch (Exception e) when (TransientErrors.IsTransient(e))
+        {
+            return null;
+        }
+    }
+
+    /// <param name="isFresh">False if this is an earlier answer: nobody knows where it is now.</param>
+    private static FleetNode ToFleetNode(NodeReport node, bool isFresh) => new(node.Name, node.ChainId)
+    {
+        IsAtTip = isFresh && node.KeptAt is null && IsInPlace(node),
+        IsAtTarget = isFresh && IsInPlace(node),
+        IsKeptBehind = node.KeptAt is not null,
+        IsPaused = node.State == NodeState.Paused,
+        IsStuck = isFresh && node.IsStuck,
+        Head = node.Head,
+        Behind = node.Missing,
+    };
+
+    private static bool IsInPlace(NodeReport node) => node.State is NodeState.AtTip or NodeState.Ahead
+        || node.LateSeconds < AtTipLagSecondsMax && node.State is NodeState.Syncing or NodeState.Waiting or NodeState.Standby;
+
+    private static TimeSpan? Seconds(double? count) => count is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
+
+    private RollingRestartReport BuildReport() => new()
+    {
+        IsHeld = _controller.State is { IsHeld: true, IsOver: false },
+        IsOver = _controller.State?.IsOver ?? true,
+        Note = RollingRestartMessages.Describe(_controller.State, _controller.Wait),
+        Elsewhere = Remote,
+        Stuck = _stuck.Current(_fleet, Now),
+        Pause = Document.Pause is { } pause && _pauseEnd is { } end
+            ? new FleetPauseReport { Begun = pause.Begun ?? default, Left = end - _bootClock.Now, Why = pause.Why } : null,
+        Nodes =
+        [
+            .. (_controller.State?.Nodes ?? []).Select(n => new RollingRestartNodeReport
+            {
+                Name = n.Name,
+                Stage = n.Stage,
+                Head = _known.GetValueOrDefault(n.Name)?.Head,
+                IsAlone = n.IsOut && _known.GetValueOrDefault(n.Name) is { } node
+                    && _fleet.Count(f => f.ChainId == node.ChainId) == 1,
+            }),
+        ],
+    };
+}

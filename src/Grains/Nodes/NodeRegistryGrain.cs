@@ -1,0 +1,27 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
+
+namespace OpSync.Grains.Nodes;
+
+/// <summary>The names of all nodes.</summary>
+[GrainType("nodebook")]
+internal sealed class NodeRegistryGrain(
+    [PersistentState("nodebook", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, TimeProvider time)
+    : GrainWithDocument<NodeRegistryDocument>(state, new FencingEpoch(time)), INodeRegistryGrain
+{
+    private List<string> Names => Document.Names;
+
+    public async Task<bool> Add(string name)
+    {
+        if (Names.Contains(name)) return true;
+        if (Names.Count >= INodeRegistryGrain.NodesMax) return false;
+        await ReplaceAsync(new NodeRegistryDocument { Names = [.. Names.Append(name).Order(StringComparer.Ordinal)] });
+        return true;
+    }
+
+    public Task Remove(string name) => Names.Contains(name)
+        ? ReplaceAsync(new NodeRegistryDocument { Names = [.. Names.Where(n => n != name)] }) : Task.CompletedTask;
+
+    public Task<string[]> List() => Task.FromResult(Names.ToArray());
+}

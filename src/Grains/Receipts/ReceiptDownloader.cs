@@ -1,0 +1,124 @@
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Receipts;
+
+namespace OpSync.Grains.Receipts;
+
+/// <summary>Has one client after the other asked for the receipts of some blocks, until they are all there.</summary>
+/// <remarks>
+/// <code>
+/// all clients, the best first ──► all there: done
+///    ▲                        └─► one is asked as much as it takes, or may still execute a new block: again after a pause
+///    └── without those that lack an old block
+/// </code>
+/// </remarks>
+/// <param name="isNew">Whether clients may still be executing some of the blocks.</param>
+/// <param name="bytesMax">Once there are so many bytes, nobody is asked for more.</param>
+/// <param name="send">Asks a client.</param>
+internal sealed class ReceiptDownloader(
+    ReceiptsBlockRef[] blocks, bool isNew, long bytesMax, Func<PeerKey, GetReceiptsRequest, Task<PeerResponse>> send, TimeProvider time)
+{
+    /// <summary>Clients whose problems are told.</summary>
+    private const int ProblemsMax = 3;
+
+    /// <summary>Time for one client. A good one needs a few milliseconds.</summary>
+    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(4);
+
+    /// <summary>After this time no further client is asked.</summary>
+    public static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(12);
+
+    /// <summary>A new block is executed within a second by a client that is well.</summary>
+    private static readonly TimeSpan ExecutionMax = TimeSpan.FromSeconds(4);
+
+    /// <summary>Pause after which a client is asked again that does not say when to come back.</summary>
+    private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>First pause for a client that executes a block. Each further one is twice as long.</summary>
+    private static readonly TimeSpan ExecutionBackoff = TimeSpan.FromMilliseconds(100);
+
+    private readonly byte[]?[] _lists = new byte[]?[blocks.Length];
+    private readonly HashSet<PeerKey> _exhausted = [];   // another question to them would end the same
+    private readonly List<string> _problems = [];
+    private readonly long _started = time.GetTimestamp();
+    private TimeSpan? _rateLimitDelay;   // when to come back, if somebody was asked as much as it takes
+    private long _bytes;
+
+    private int[] Missing => [.. Enumerable.Range(0, _lists.Length).Where(i => _lists[i] is null)];
+
+    private bool IsDone => _bytes >= bytesMax || Array.TrueForAll(_lists, static l => l is not null);
+
+    private TimeSpan TimeLeft => TimeMax - time.GetElapsedTime(_started);
+
+    /// <summary>Who gave something last.</summary>
+    public PeerKey? Latest { get; private set; }
+
+    /// <param name="findClients">Gives those that can be asked, the best first.</param>
+    public async Task<ReceiptsPage> RunAsync(Func<Task<IEnumerable<PeerKey>>> findClients)
+    {
+        for (TimeSpan execution = ExecutionBackoff; ; execution *= 2)
+        {
+            _problems.Clear();
+            _rateLimitDelay = null;
+            PeerKey[] clients = [.. await findClients()];
+            foreach (PeerKey client in clients)
+            {
+                if (!_exhausted.Contains(client)) await FetchFromAsync(client);
+            }
+
+            if (IsDone) return new ReceiptsPage(_lists);
+            if (clients.Length == 0) break;   // nobody executes anything
+            bool isExecuted = !isNew || time.GetElapsedTime(_started) + execution > ExecutionMax;
+            TimeSpan? delay = isExecuted ? _rateLimitDelay : _rateLimitDelay < execution ? _rateLimitDelay : execution;
+            if (delay is not { } wait || wait > TimeLeft) break;
+            await Task.Delay(wait, time);
+        }
+
+        return new ReceiptsPage(_lists, _problems.Count > 0
+            ? string.Join("; ", _problems)
+            : "no execution client and no RPC endpoint of this chain can be asked for receipts");
+    }
+
+    private async Task FetchFromAsync(PeerKey client)
+    {
+        // One that gives some of them may give the rest, too.
+        for (bool madeProgress = true; madeProgress && !IsDone && TimeLeft > TimeSpan.Zero;)
+        {
+            int[] missing = Missing;
+            ReceiptsBlockRef[] places = [.. missing.Select(i => blocks[i])];
+            PeerResponse response = await send(client, new GetReceiptsRequest(places) { TimeLimit = ResponseTimeout });
+            madeProgress = response.Value is ReceiptsResponse;
+            if (response.Value is ReceiptsResponse found) Accept(client, missing, found.Lists);
+            else if (_problems.Count < ProblemsMax && response.Outcome != FetchOutcome.NotAsked)
+                _problems.Add($"{client.Value} {Describe(response)}");
+            if (response.Outcome == FetchOutcome.RateLimited)
+            {
+                TimeSpan after = response.RetryAfter > RetryDelayMin ? response.RetryAfter : RetryDelayMin;
+                _rateLimitDelay = _rateLimitDelay < after ? _rateLimitDelay : after;
+            }
+            else if (!madeProgress && !(isNew && response.Outcome is FetchOutcome.NotFound or FetchOutcome.NotAsked))
+            {
+                _exhausted.Add(client);
+            }
+        }
+    }
+
+    private void Accept(PeerKey client, int[] places, byte[]?[] lists)
+    {
+        Latest = client;
+        for (int i = 0; i < lists.Length; i++)
+        {
+            if (lists[i] is not { } list) continue;
+            _lists[places[i]] = list;
+            _bytes += list.Length;
+        }
+    }
+
+    private static string Describe(PeerResponse response) => response switch
+    {
+        { Problem.Length: > 0 } => $"says nothing: {response.Problem}",
+        { Outcome: FetchOutcome.NotFound } => "does not have them",
+        { Outcome: FetchOutcome.Timeout } => "did not answer in time",
+        { Outcome: FetchOutcome.RateLimited } => "is asked as much as it takes",
+        { Outcome: FetchOutcome.Unsupported } => "does not give any",
+        _ => "gave none that fit the block",
+    };
+}

@@ -1,0 +1,132 @@
+using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Receipts;
+using OpSync.Grains.Fetching;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Storing;
+using Orleans.Concurrency;
+
+namespace OpSync.Grains.Receipts;
+
+/// <summary>Reads receipts, and finds the blocks that have logs or a transaction. A silo has up to one activation per core, and
+/// each carries out many reads at a time.</summary>
+[StatelessWorker]
+[Reentrant]
+[GrainType("receiptreader")]
+internal sealed class ReceiptReaderGrain(IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient, TimeProvider time)
+    : Grain, IReceiptReaderGrain
+{
+    private const int HeadersMax = 1_024;
+
+    /// <summary>Blocks that one call may find. A filter of nothing but common addresses finds nearly all.</summary>
+    private const int FoundMax = 4_096;
+
+    private static readonly SourceRetryOptions s_retryOptions = new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
+
+    private ExecutionSourceCache? _clients;
+    private PeerKey? _latest;   // who gave something last
+
+    private ulong ChainId => ChainGrainKey.Parse(this);
+
+    public async Task<ReceiptsPage> Read(ReceiptsBlockRef[] blocks)
+    {
+        byte[]?[] lists = new byte[]?[blocks.Length];
+        string problem = "";
+        for (int parts = 0; parts < blocks.Length && problem.Length == 0; parts++)
+        {
+            int[] missing = [.. Enumerable.Range(0, lists.Length).Where(i => lists[i] is null)];
+            if (missing.Length == 0) break;
+            ReceiptsPage part = await ReadPart([.. missing.Select(i => blocks[i])]);
+            for (int i = 0; i < missing.Length; i++) lists[missing[i]] = part.Lists[i];
+            problem = part.Problem;
+        }
+
+        return new ReceiptsPage(lists, problem);
+    }
+
+    public async Task<ReceiptsPage> ReadPart(ReceiptsBlockRef[] blocks)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(blocks.Length, GetReceiptsRequest.BlocksMax);
+        return await provider.ReadAsync(ChainId, blocks, SearchAsync);
+    }
+
+    public async Task<LogCandidateBlocks> Find(LogQuery query)
+    {
+        IBlockStore store =
+            stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+        IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
+            new BlockRange(query.First, query.Last), TrustRank.Signed, CancellationToken.None);
+        if (runs is not [var run, ..] || run.Range.First > query.First) return new LogCandidateBlocks([], query.First, IsMissing: true);
+        List<ReceiptsBlockRef> found = [];
+        ulong next = query.First;
+        while (next <= run.Range.Last && found.Count < FoundMax)
+        {
+            // Stores give headers from the top down.
+            ulong last = Math.Min(run.Range.Last, next + HeadersMax - 1);
+            Stack<ReceiptsBlockRef> page = [];
+            for (ulong left = last - next + 1; left > 0;)
+            {
+                IReadOnlyList<StoredHeader> some = await ReadDownAsync(store, next + left - 1, (int)left);
+                if (some.Count == 0) return new LogCandidateBlocks([.. found], next, IsMissing: true);   // pruned meanwhile
+                foreach (StoredHeader header in some)
+                {
+                    if (HeaderLogs.TryRead(header.Rlp, out HeaderLogs logs) && logs.MayHave(query.Wanted))
+                        page.Push(new ReceiptsBlockRef(header.Id, logs.Root));
+                }
+
+                left -= (ulong)some.Count;
+            }
+
+            found.AddRange(page);
+            next = last + 1;
+        }
+
+        return new LogCandidateBlocks([.. found], next, IsMissing: next > run.Range.Last && run.Range.Last < query.Last);
+    }
+
+    public async Task<Hash32?> Locate(Hash32 transaction)
+    {
+        IEnumerable<PeerKey> endpoints = (await FindClientsAsync()).Where(static c => EndpointKey.Is(c.Value));
+        await foreach ((_, PeerResponse response) in failoverClient.SendAsync(
+            ChainId, new GetTransactionBlockRequest(transaction), s_retryOptions, endpoints))
+        {
+            if (response.Value is Hash32 block) return block;
+        }
+
+        return null;
+    }
+
+    public Task<Hash32?> LocateStored(Hash32 transaction) => provider.LocateAsync(ChainId, transaction);
+
+    /// <summary>Asks one client after the other.</summary>
+    private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] blocks, bool isNew)
+    {
+        ReceiptDownloader downloader = new(
+            blocks, isNew, ReceiptProvider.PageBytes, (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
+        ReceiptsPage page = await downloader.RunAsync(FindClientsAsync);
+        _latest = downloader.Latest ?? _latest;
+        return page;
+    }
+
+    /// <summary>Some headers from a height down. Blocks that an older version stored have none beside them, and it is
+    /// made.</summary>
+    private async Task<IReadOnlyList<StoredHeader>> ReadDownAsync(IBlockStore store, ulong from, int countMax)
+    {
+        IReadOnlyList<StoredHeader> page = await store.ReadHeadersAsync(from, TrustRank.Signed, countMax, CancellationToken.None);
+        if (page.Count > 0 || await store.GetAsync(from, TrustRank.Signed, CancellationToken.None) is not { } block) return page;
+        byte[] header = new byte[BlockHeaderView.SizeMax];
+        int written = HeaderExtractor.Extract(stores.SpecOf(ChainId)!, block.Wire.Span, block.Id, header);
+        return written == 0 ? [] : [new StoredHeader(block.Id, block.ParentHash, header[..written])];
+    }
+
+    /// <summary>Clients that can be asked: first who gave something last.</summary>
+    private async Task<IEnumerable<PeerKey>> FindClientsAsync()
+    {
+        _clients ??= new ExecutionSourceCache(GrainFactory, ChainId, time);
+        return (await _clients.FindAsync()).OrderByDescending(c => c == _latest);
+    }
+}

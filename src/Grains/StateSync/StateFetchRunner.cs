@@ -1,0 +1,233 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.StateSync;
+
+namespace OpSync.Grains.StateSync;
+
+/// <summary>Carries out what a <see cref="StateFetcher"/> decides.</summary>
+/// <remarks>
+/// <code>
+/// StateFetcher ──► asks ────► peer's grain ──► network ──┐
+///       ▲     ├──► looks ───► store ─────────────────────┤
+///       │     └──► batches ─► store ─────────────────────┤
+///       └─────────────────── events ◄────────────────────┘
+/// </code>
+/// All of it runs on the scheduler of the grain that made it, one step at a time. Nothing is waited for within a step.
+/// </remarks>
+internal sealed class StateFetchRunner
+{
+    /// <summary>Requests open at one source.</summary>
+    private const int InFlightMax = 3;
+
+    /// <summary>Most items of one append.</summary>
+    private const int AppendMax = 4_096;
+
+    private static readonly TimeSpan SourcesPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>After a fault of the store, the same is done again after this time.</summary>
+    private static readonly TimeSpan StoreRetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>A state of which nothing has come for this long may be gone, though not every source says so.</summary>
+    private static readonly TimeSpan NoProgressTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ulong _chainId;
+    private readonly ITrieStore _store;
+    private readonly IGrainFactory _grains;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly long _start;
+    private readonly StateFetcher _core;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly List<Task> _work = [];
+    private readonly HashSet<PeerKey> _withoutStates = [];
+    private AvailablePeer[] _sources = [];
+    private TimeSpan _sourcesDue;
+    private TimeSpan _wakeAt;
+    private TimeSpan _receivedAt;
+    private Hash32 _root;
+    private string _storeError = "";
+    private bool _isListing;
+
+    /// <param name="store">The states of the chain. The root is wanted there.</param>
+    /// <param name="bytesMax">Memory that the fetch may take.</param>
+    public StateFetchRunner(
+        ulong chainId, Hash32 root, ITrieStore store, long bytesMax, IGrainFactory grains, TimeProvider time, ILogger log)
+    {
+        (_chainId, _store, _grains, _time, _log, _start) = (chainId, store, grains, time, log, time.GetTimestamp());
+        _root = root;
+        _core = new StateFetcher(root, new StateFetchOptions { BytesMax = bytesMax }, root.GetHashCode());
+    }
+
+    /// <summary>How it stands.</summary>
+    public StateFetchStatus Status
+    {
+        get
+        {
+            StateFetchStatus status = _core.Status;
+            if (status.Result == StateFetchResult.Complete) return status;
+            bool noSourceServes = _sources.Length > 0 && Array.TrueForAll(_sources, s => _withoutStates.Contains(s.Peer));
+            if (status.Text.Length > 0 && !noSourceServes) return status;
+            return status with
+            {
+                Text = noSourceServes
+                    ? $"None of the {_sources.Length} known sources gives states. Add an OpSync service that has this one, or "
+                        + "an execution client that keeps its state by hash and answers debug_dbGet."
+                    : _storeError,
+            };
+        }
+    }
+
+    /// <summary>How it ended, if it did.</summary>
+    public StateFetchResult Result => _core.Result;
+
+    /// <summary>True if this is fetched and no source has it, as far as can be told.</summary>
+    public bool IsUnavailable(Hash32 root) => root == _root && (_core.Result == StateFetchResult.NobodyHas
+        || (_core.Result == StateFetchResult.None && Now - _receivedAt > NoProgressTimeout));
+
+    /// <summary>True after a fault of ours, from which only a new run recovers.</summary>
+    public bool HasFailed { get; private set; }
+
+    private TimeSpan Now => _time.GetElapsedTime(_start);
+
+    /// <summary>Time has passed. To be called several times a second.</summary>
+    public void Tick()
+    {
+        if (!_isListing && Now >= _sourcesDue) Begin(ListSourcesAsync);
+        if (Now >= _wakeAt) Step(new StateFetchEvent.Tick());
+    }
+
+    /// <summary>A newer root, which is wanted in the store, takes over.</summary>
+    public void MoveTo(Hash32 root)
+    {
+        (_root, _receivedAt) = (root, Now);
+        Step(new StateFetchEvent.RootMoved(root));
+    }
+
+    /// <summary>Ends it, and waits until nothing of it is left in the store's queue.</summary>
+    public async Task StopAsync()
+    {
+        await _stopping.CancelAsync();
+        await Task.WhenAll(_work);
+    }
+
+    private void Step(StateFetchEvent input)
+    {
+        if (_stopping.IsCancellationRequested) return;
+        StateFetchCommands commands = _core.Step(input, Now);
+        _wakeAt = commands.WakeAt;
+
+        // The lists are the core's own, and what begins here may end at once and step again.
+        StateItemsFetch[] fetches = [.. commands.Requests];
+        StateStoreLookup[] lookups = [.. commands.Lookups];
+        StateBatch? batch = commands.Store;
+        foreach (StateItemsFetch fetch in fetches) Begin(() => FetchAsync(fetch));
+        foreach (StateStoreLookup lookup in lookups) Begin(() => LookupAsync(lookup));
+        if (batch is not null) Begin(() => StoreAsync(batch));
+    }
+
+    private void Begin(Func<Task> work)
+    {
+        _work.RemoveAll(static t => t.IsCompleted);
+        _work.Add(RunAsync());
+
+        async Task RunAsync()
+        {
+            try
+            {
+                await work();
+            }
+            catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+            {
+                // Stopped on purpose.
+            }
+            catch (Exception e)
+            {
+                HasFailed = true;
+                Log.CallFailed(_log, nameof(StateFetcher), e);
+            }
+        }
+    }
+
+    private async Task FetchAsync(StateItemsFetch fetch)
+    {
+        PeerResponse response;
+        try
+        {
+            response = await _grains.GetPeer(fetch.Peer.Value)
+                .Send(_chainId, new GetStateItemsRequest([.. fetch.Items]) { TimeLimit = fetch.TimeLimit }).WaitAsync(_stopping.Token);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            Log.CallFailed(_log, "state", e);   // its silo is gone, or the call was lost
+            response = new PeerResponse(FetchOutcome.NotAsked);
+        }
+
+        if (response.Outcome == FetchOutcome.Unsupported) _withoutStates.Add(fetch.Peer);
+        else _withoutStates.Remove(fetch.Peer);
+        StateItemsResponse found = response.Value as StateItemsResponse
+            ?? new StateItemsResponse([], [], response.Outcome == FetchOutcome.NotFound ? fetch.Items.Count : 0);
+        if (found.Values.Length > 0) _receivedAt = Now;
+        StateItem[] items = [.. found.Hashes.Zip(found.Values, static (hash, bytes) => new StateItem(hash, bytes))];
+        Step(new StateFetchEvent.Replied(new StateReply(
+            fetch.RequestId, fetch.Peer, response.Outcome, items, found.Covered, response.Elapsed, response.RetryAfter)));
+    }
+
+    private async Task LookupAsync(StateStoreLookup lookup)
+    {
+        IReadOnlyList<bool> areStored = [];
+        await RetryStoreAsync(async () => areStored = await _store.HasAsync(lookup.Keys, _stopping.Token));
+        Step(new StateFetchEvent.Looked(lookup.LookupId, areStored));
+    }
+
+    private async Task StoreAsync(StateBatch batch)
+    {
+        foreach (TrieItem[] part in batch.Items.Chunk(AppendMax))
+            await RetryStoreAsync(async () => await _store.AppendAsync(part, _stopping.Token));
+        Step(new StateFetchEvent.Stored(batch.BatchId));
+    }
+
+    /// <summary>Does something with the store until it succeeds, and says meanwhile why it does not.</summary>
+    private async Task RetryStoreAsync(Func<Task> work)
+    {
+        while (true)
+        {
+            try
+            {
+                await work();
+                _storeError = "";
+                return;
+            }
+            catch (Exception e) when (e is not (OperationCanceledException or ObjectDisposedException))
+            {
+                _storeError = $"The store of the states fails, and is tried again: {e.GetBaseException().Message}";
+                Log.CallFailed(_log, "state store", e);
+            }
+
+            await Task.Delay(StoreRetryDelay, _time, _stopping.Token);
+        }
+    }
+
+    private async Task ListSourcesAsync()
+    {
+        _isListing = true;
+        AvailablePeer[] peers = _sources;
+        try
+        {
+            ChainReport chain = await _grains.GetChain(_chainId).GetReport().WaitAsync(_stopping.Token);
+            peers = [.. (chain.AvailablePeers ?? []).Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })];
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            Log.CallFailed(_log, "chain", e);
+        }
+        finally
+        {
+            (_isListing, _sourcesDue) = (false, Now + SourcesPeriod);
+        }
+
+        if (!peers.AsSpan().SequenceEqual(_sources)) Step(new StateFetchEvent.SourcesChanged(_sources = peers));
+    }
+}

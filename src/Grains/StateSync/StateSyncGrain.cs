@@ -1,0 +1,425 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.StateSync;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Documents;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.StateSync;
+
+/// <summary>Fetches and prunes the states of one chain, one thing at a time.</summary>
+/// <remarks>
+/// <code>
+/// Post ───► document ──► loop ──┬─ a state is running ──► StateRun, until it ends
+/// Cancel ──►               ▲    ├─ something to forget ─► the store prunes
+/// Prune ───►               └────┴─ nothing ─────────────► ends
+/// Follow ──►
+/// </code>
+/// What was accepted is in the document, and the loop does what the document says. So after a crash the next activation goes on;
+/// nodes that are durable are not fetched again. An order has the right of way: a followed state waits until it has ended.
+/// </remarks>
+[GrainType("statesync")]
+internal sealed class StateSyncGrain(
+    [PersistentState("states", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
+    ITrieStores tries, IBlockStores blocks, IByteBudget budget, TimeProvider time, ILogger<StateSyncGrain> log)
+    : GrainWithDocument<StatesDocument>(state, new FencingEpoch(time)), IStateSyncGrain, IRemindable
+{
+    /// <summary>Memory of a fetch, unless a quarter of the silo's budget is less.</summary>
+    private const long BytesMax = 64L << 20;
+
+    /// <summary>A fetch that waits for a source and has less than this in memory counts as having nothing.</summary>
+    private const long IdleBytesMax = 64 << 10;
+
+    private static readonly TimeSpan FollowPeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Whoever has to wait for longer than this is told what is faster.</summary>
+    private static readonly TimeSpan LongFetch = TimeSpan.FromHours(1);
+
+    /// <summary>After a fault of ours, the loop begins again after this time.</summary>
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
+
+    private readonly CancellationTokenSource _deactivating = new();
+    private StateSyncQueue _queue = null!;         // with the document, at activation
+    private StateTargetFinder _targetFinder = null!;   // the same
+    private Task _working = Task.CompletedTask;
+    private CancellationTokenSource _changed = new();
+    private StateFetchRunner? _runner;
+    private IGrainTimer? _timer;
+
+    private ulong ChainId => unchecked((ulong)this.GetPrimaryKeyLong());
+
+    private bool IsFollowed => tries.IsFollowed(ChainId);
+
+    protected override (string Name, bool IsNeeded)? Reminder => ("states", _queue.HasWork || IsFollowed);
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        _queue = new StateSyncQueue(Document, time);
+        _targetFinder = new StateTargetFinder(ChainId, tries, blocks, GrainFactory);
+        if (IsFollowed)
+        {
+            this.RegisterGrainTimer(OnFollowTick, new GrainTimerCreationOptions
+            {
+                DueTime = FollowPeriod,
+                Period = FollowPeriod,
+                KeepAlive = true,
+            });
+        }
+        else if (_queue.Followed is { } unfinished)
+        {
+            // What is stored of it stays until something is deleted: the setting may come back.
+            _queue.End(unfinished, StateSyncState.Cancelled, "The setting state.follow is off.", null);
+        }
+
+        EnsureTimer();
+        return Task.CompletedTask;
+    }
+
+    public override async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        await _deactivating.CancelAsync();
+        await _changed.CancelAsync();
+        await _working.WaitAsync(cancellationToken).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    }
+
+    public async Task<StateSyncPostResult> Post(BlockId? block)
+    {
+        if (await tries.GetOrCreateAsync(ChainId, CancellationToken.None) is not { } store)
+            return new StateSyncPostResult(null, $"States of chain {ChainId} are not kept here.");
+        if (block is null)
+        {
+            block = await _targetFinder.FindSafeAsync();
+            if (block is null)
+                return new StateSyncPostResult(null, "No safe block is known. Name a block, or configure a source that tells it.");
+        }
+
+        if (await tries.FindRootAsync(ChainId, block.Value, CancellationToken.None) is not { } root)
+            return new StateSyncPostResult(null, $"Block {block} is not stored here, so its state root is not known: sync it first.");
+        if (_queue.Requested is { } same && same.Hash == block.Value.Hash) return new StateSyncPostResult(ReportOf(same));
+        if (_queue.Requested is { } newer && newer.Number > block.Value.Number)
+        {
+            return new StateSyncPostResult(
+                null, $"The state of the newer block {newer.Number} is being fetched. Wait until it is here, or give it up with "
+                    + $"DELETE /v1/chains/{ChainId}/states/{newer.Hash}.");
+        }
+
+        StatesDocument.StateEntry entry = new()
+        {
+            Number = block.Value.Number,
+            Hash = block.Value.Hash,
+            Root = root,
+            Began = time.GetUtcNow(),
+        };
+        if ((await store.GetRootsAsync(CancellationToken.None)).Any(r => r.Root == root) && !_queue.IsPendingRemoval(root))
+        {
+            await store.AddRootAsync(new StateRoot(block.Value, root), CancellationToken.None);
+            (entry.State, entry.Ended) = (StateSyncState.Complete, entry.Began);
+            _queue.Keep(entry.Hash);
+            await WriteAsync();   // also if nothing has changed: the write of the same order before may fail yet
+            return new StateSyncPostResult(ReportOf(entry));
+        }
+
+        _queue.Begin(entry, _runner?.Status);
+        await ChangeAsync();
+        return new StateSyncPostResult(ReportOf(entry));
+    }
+
+    public async Task<StateReport[]> List()
+    {
+        List<StateReport> reports = [.. Document.States.Select(ReportOf)];
+        if (await tries.FindAsync(ChainId, CancellationToken.None) is { } store)
+        {
+            IReadOnlyList<StateRoot> kept = await store.GetRootsAsync(CancellationToken.None);
+            HashSet<BlockId> blocks = [.. kept.Select(static r => r.Block)];
+            reports.RemoveAll(r => r.State == StateSyncState.Complete && !blocks.Contains(r.Block));
+            blocks = [.. reports.Where(static r => r.State == StateSyncState.Complete).Select(static r => r.Block)];
+            reports.AddRange(kept.Where(r => !blocks.Contains(r.Block) && !_queue.IsPendingRemoval(r.Root)).Select(static r =>
+                new StateReport { Block = r.Block, Root = r.Root, State = StateSyncState.Complete, ShareDone = 1 }));
+        }
+
+        return [.. reports.OrderByDescending(static r => r.Block.Number)];
+    }
+
+    public async Task<bool> Cancel(Hash32 root)
+    {
+        if (_queue.FindRunning(root) is not { } entry) return false;
+        _queue.End(entry, StateSyncState.Cancelled, "", _runner?.Status);
+        _queue.RemoveLeftovers(_queue.Running?.Root);
+        await ChangeAsync();
+        return true;
+    }
+
+    public async Task<bool> Prune(Hash32[] roots)
+    {
+        if (Array.Exists(roots, r => _queue.FindRunning(r) is not null)) return false;
+        _queue.Remove(roots);
+        await ChangeAsync();
+        return true;
+    }
+
+    public Task Poke() => FollowAsync();
+
+    public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
+
+    private async Task OnFollowTick()
+    {
+        try
+        {
+            await FollowAsync();
+        }
+        catch (Exception e)
+        {
+            Log.CallFailed(log, "chain", e);   // the next tick does the same
+        }
+    }
+
+    /// <summary>Has the newest state fetched that all services want, if this one is to keep such states.</summary>
+    private async Task FollowAsync()
+    {
+        // Deleting comes first: each state that is added makes it begin anew.
+        StatesDocument.StateEntry? running = _queue.Followed;
+        if (!IsFollowed || _queue.Requested is not null || (running is null && _queue.HasWork)) return;
+        IReadOnlyList<StateRoot> kept = await tries.FindAsync(ChainId, CancellationToken.None) is { } store
+            ? await store.GetRootsAsync(CancellationToken.None) : [];
+        bool isUnavailable = running is not null && _runner?.IsUnavailable(running.Root) == true;
+        StateRoot? next = await _targetFinder.FindNextAsync(_queue.LatestDone(kept), running?.Number, isUnavailable);
+        if (next is not { } state || _queue.Running != running) return;
+        if (state.Block.Hash == running?.Hash)
+        {
+            await _changed.CancelAsync();   // the loop asks for it again
+            return;
+        }
+
+        StatesDocument.StateEntry entry = new()
+        {
+            Number = state.Block.Number,
+            Hash = state.Block.Hash,
+            Root = state.Root,
+            IsFollowed = true,
+            Began = time.GetUtcNow(),
+        };
+        _queue.Begin(entry, _runner?.Status);
+        await ChangeAsync();
+    }
+
+    /// <summary>Writes the document, and has the loop look at it anew.</summary>
+    private async Task ChangeAsync()
+    {
+        try
+        {
+            await WriteAsync();
+        }
+        catch
+        {
+            DeactivateOnIdle();   // the caller hears that it failed, and the next activation has what was written
+            throw;
+        }
+
+        await _changed.CancelAsync();
+        EnsureTimer();
+    }
+
+    private void EnsureTimer()
+    {
+        if (!_queue.HasWork) return;
+        _timer ??= this.RegisterGrainTimer(OnTick, new GrainTimerCreationOptions
+        {
+            DueTime = TimeSpan.Zero,
+            Period = TickPeriod,
+            Interleave = true,
+            KeepAlive = true,
+        });
+    }
+
+    private Task OnTick()
+    {
+        if (!_working.IsCompleted || _deactivating.IsCancellationRequested) return Task.CompletedTask;
+        if (_queue.HasWork)
+        {
+            _working = WorkAsync();
+        }
+        else
+        {
+            _timer?.Dispose();
+            _timer = null;
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Does what the document says until nothing is left.</summary>
+    private async Task WorkAsync()
+    {
+        try
+        {
+            while (_queue.HasWork && !_deactivating.IsCancellationRequested)
+            {
+                _changed = new CancellationTokenSource();
+                ITrieStore store = await tries.GetOrCreateAsync(ChainId, _deactivating.Token)
+                    ?? throw new InvalidOperationException($"States of chain {ChainId} are not kept here any more.");
+                if (_queue.Running is { } entry) await FetchAsync(store, entry, _changed.Token);
+                else await PruneAsync(store, _changed.Token);
+            }
+        }
+        catch (OperationCanceledException) when (_deactivating.IsCancellationRequested)
+        {
+            // The next activation goes on.
+        }
+        catch (Exception e)
+        {
+            Log.CallFailed(log, "state", e);
+            await Task.Delay(RetryAfter, time, _deactivating.Token).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+    }
+
+    /// <summary>Fetches states until none is wanted any more.</summary>
+    private async Task FetchAsync(ITrieStore store, StatesDocument.StateEntry entry, CancellationToken changed)
+    {
+        long bytes = Math.Min(BytesMax, budget.Capacity / 4);
+        await budget.TakeAsync(bytes, urgent: false, priority: 0, _deactivating.Token);
+        bool isHolding = true;
+        try
+        {
+            await WantAsync(store, entry);
+            _runner = new StateFetchRunner(ChainId, entry.Root, store, bytes, GrainFactory, time, log);
+            while (!_runner.HasFailed)
+            {
+                if (changed.IsCancellationRequested)
+                {
+                    changed = (_changed = new CancellationTokenSource()).Token;
+                    if (_queue.Running is not { } current) return;
+                    if (!isHolding) await budget.TakeAsync(bytes, urgent: false, priority: 0, _deactivating.Token);
+                    isHolding = true;
+
+                    // Perhaps a newer state. What is here of the older one counts, so the run goes on.
+                    await WantAsync(store, entry = current);
+                    _runner.MoveTo(entry.Root);
+                }
+
+                _runner.Tick();
+                bool isAwaited = entry.IsFollowed && _runner.Result == StateFetchResult.NobodyHas;   // the next tick finds another
+                if (_runner.Result != StateFetchResult.None && !isAwaited)
+                {
+                    await EndAsync(store, entry);
+                    return;
+                }
+
+                if (isAwaited && isHolding && _runner.Status.Bytes < IdleBytesMax)
+                {
+                    budget.Return(bytes, urgent: false);   // blocks need the memory, and the wait may be long
+                    isHolding = false;
+                }
+
+                await Task.Delay(TickPeriod, time, changed).ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                _deactivating.Token.ThrowIfCancellationRequested();
+            }
+
+            throw new InvalidOperationException($"The fetch of {entry.Root} met a fault of ours, and begins again.");
+        }
+        finally
+        {
+            if (_runner is { } runner) await runner.StopAsync();
+            _runner = null;
+            if (isHolding) budget.Return(bytes, urgent: false);
+        }
+    }
+
+    /// <summary>Wants a root, and only then forgets others: while one is wanted, nothing is deleted.</summary>
+    private async Task WantAsync(ITrieStore store, StatesDocument.StateEntry entry)
+    {
+        await store.WantRootAsync(new StateRoot(new BlockId(entry.Number, entry.Hash), entry.Root), _deactivating.Token);
+        await PruneRootsAsync(store, _deactivating.Token);
+    }
+
+    private async Task EndAsync(ITrieStore store, StatesDocument.StateEntry entry)
+    {
+        StateFetchStatus status = _runner!.Status;
+        if (status.Result == StateFetchResult.Complete)
+        {
+            // Blocks that change nothing have the same root as the one before.
+            foreach (StateRoot wanted in await store.GetWantedRootsAsync(_deactivating.Token))
+            {
+                if (wanted.Root == entry.Root) await store.AddRootAsync(wanted, _deactivating.Token);
+            }
+        }
+
+        IReadOnlyList<StateRoot> kept = await store.GetRootsAsync(_deactivating.Token);
+        if (entry.State != StateSyncState.Running) return;   // it was given up meanwhile
+        StateSyncState outcome = status.Result == StateFetchResult.Complete ? StateSyncState.Complete : StateSyncState.Failed;
+        _queue.End(entry, outcome, status.Text, status);
+        _queue.RemoveOlder(kept);
+        await WriteAsync();
+        Log.StateEnded(log, entry.Root, ChainId, entry.State, entry.Text);
+    }
+
+    private async Task PruneAsync(ITrieStore store, CancellationToken changed)
+    {
+        try
+        {
+            long deleted = await PruneRootsAsync(store, changed);
+            Document.IsPruning = Document.Forget.Count > 0;
+            await WriteAsync();
+            Log.StatesPruned(log, deleted, ChainId);
+        }
+        catch (OperationCanceledException) when (changed.IsCancellationRequested)
+        {
+            // Something else is wanted first. The store goes on the next time.
+        }
+    }
+
+    private async Task<long> PruneRootsAsync(ITrieStore store, CancellationToken cancellationToken)
+    {
+        Hash32[] roots = [.. Document.Forget];
+        if (roots.Length == 0 && _queue.Running is not null) return 0;
+        long deleted = await store.PruneAsync(roots, cancellationToken);
+        Document.Forget.RemoveAll(roots.Contains);
+        return deleted;
+    }
+
+    private StateReport ReportOf(StatesDocument.StateEntry entry)
+    {
+        StateReport report = new()
+        {
+            Block = new BlockId(entry.Number, entry.Hash),
+            Root = entry.Root,
+            State = entry.State,
+            Text = entry.Text,
+            ShareDone = entry.State == StateSyncState.Complete ? 1 : 0,
+            Stored = entry.Stored,
+            StoredBytes = entry.StoredBytes,
+            FetchedBytes = entry.FetchedBytes,
+            Began = entry.Began,
+            Ended = entry.Ended,
+            IsFollowed = entry.IsFollowed,
+        };
+        if (entry.State != StateSyncState.Running) return report;
+        if (entry != _queue.Running) return report with { Text = "It waits until the state that was ordered is here." };
+        if (_runner?.Status is not { } status || status.Root != entry.Root) return report;
+        string text = entry.IsFollowed && status.Result == StateFetchResult.NobodyHas
+            ? "No source has it yet. It is asked for again every few seconds." : status.Text;
+        if (text.Length == 0 && (status.Converges == false || status.TimeLeft.High > LongFetch))
+            text = "Where devp2p is at hand, the snap sync of an execution client is faster.";
+        return report with
+        {
+            Text = text,
+            ShareDone = status.ShareDone,
+            Stored = status.Stored,
+            StoredBytes = status.StoredBytes,
+            FetchedBytes = status.FetchedBytes,
+            ItemsPerSecond = status.ItemsPerSecond,
+            BytesPerSecond = status.BytesPerSecond,
+            TimeLeftLow = status.TimeLeft.Low,
+            TimeLeftHigh = status.TimeLeft.High,
+            TimeLeftUnknown = status.TimeLeft.Unknown,
+            Converges = status.Converges,
+            Sources = status.Sources,
+            InFlight = status.InFlight,
+        };
+    }
+}

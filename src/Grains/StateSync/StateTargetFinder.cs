@@ -1,0 +1,40 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.StateSync;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.StateSync;
+
+/// <summary>Finds the blocks of a chain whose states are to be fetched.</summary>
+internal sealed class StateTargetFinder(ulong chainId, ITrieStores tries, IBlockStores blocks, IGrainFactory grains)
+{
+    /// <summary>The newest safe block, stored or not; null if none is known.</summary>
+    public async Task<BlockId?> FindSafeAsync()
+    {
+        ChainReport chain = await grains.GetChain(chainId).GetReport();
+        Anchor safe = chain.Anchors.FirstOrDefault(static a => a.Rank >= TrustRank.Safe);   // the highest is first
+        return safe == default ? null : new BlockId(safe.Number, safe.Hash);
+    }
+
+    /// <summary>The state that <see cref="StateFollower"/> chooses; null to leave everything as it is.</summary>
+    /// <param name="done">The newest followed state that is here, or was given up; 0 if there is none.</param>
+    /// <param name="running">The followed state that is being fetched, or null.</param>
+    /// <param name="isUnavailable">True if no source has that one.</param>
+    public async Task<StateRoot?> FindNextAsync(ulong done, ulong? running, bool isUnavailable)
+    {
+        if (blocks.Find(chainId) is not { } store || await FindSafeAsync() is not { } safe || safe.Number <= done) return null;
+        Dictionary<ulong, BlockId> stored = [];
+        ulong interval = blocks.SpecOf(chainId) is { } chain
+            ? StateFollower.IntervalOf(chain, safe.Number) : StateFollower.Interval;
+        foreach (ulong height in StateFollower.Heights(safe.Number, interval))
+        {
+            // A block has this rank once everything between it and a safe one is stored.
+            if (await store.GetCanonicalAsync(height, CancellationToken.None) is { Rank: >= TrustRank.Safe } entry)
+                stored.Add(height, new BlockId(height, entry.Hash));
+        }
+
+        if (StateFollower.Choose(stored.Keys, done, running, isUnavailable) is not { } next) return null;
+        Hash32? root = await tries.FindRootAsync(chainId, stored[next], CancellationToken.None);
+        return root is null ? null : new StateRoot(stored[next], root.Value);
+    }
+}

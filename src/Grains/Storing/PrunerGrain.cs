@@ -1,0 +1,270 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.StateSync;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Ranges;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Grains.Storing;
+
+/// <summary>Decides what a chain's store gives up, and has it deleted. Keeps nothing itself: the rule lies in the configuration,
+/// and an order that a crash ends is given again.</summary>
+[GrainType("storekeeper")]
+internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, ILogger<PrunerGrain> log)
+    : Grain, IPrunerGrain
+{
+    private const double SecondsPerDay = 86_400;
+
+    /// <summary>Times in a row that a rule may want as much again as it has just deleted. A chain that is synced for the first
+    /// time may grow so fast once.</summary>
+    private const int MissesMax = 3;
+
+    private Task _pruning = Task.CompletedTask, _deciding = Task.CompletedTask, _pruningReceipts = Task.CompletedTask;
+    private ulong? _end;   // of the heights that are being deleted
+    private bool _cannotPruneReceipts;   // said once: looks are frequent
+    private RetentionPolicy? _policy;   // what the next two are about: the configuration may change it
+    private bool _isAnnounced;   // the log has what the rule will leave
+    private int _misses;
+    private string? _holdReason;   // why a full disk gets no room, though there are blocks that the rule lets go
+
+    private ulong ChainId => ChainGrainKey.Parse(this);
+
+    private IBlockStore Store =>
+        stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
+
+    public async Task<StoreReport> Reconcile()
+    {
+        IBlockStore store = Store;
+        ChainSpec chain = stores.SpecOf(ChainId)!;
+        RetentionPolicy? policy = stores.RetentionOf(ChainId);
+        StoreUsage usage = await store.GetUsageAsync(CancellationToken.None);
+        if (usage.Problem is null || policy is null) _holdReason = null;
+
+        // Probes wait for this answer. A node that does not tell what it needs must not hold it up.
+        if (!usage.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
+        {
+            if (policy != _policy) (_policy, _isAnnounced, _misses) = (policy, false, 0);
+            if (policy is { } retention && _misses < MissesMax) _deciding = DecideAsync(store, chain, retention, usage);
+        }
+
+        if (_pruningReceipts.IsCompleted && !usage.IsReadOnly) _pruningReceipts = PruneReceiptsAsync(store, chain);
+
+        return new StoreReport
+        {
+            Blocks = usage.Blocks,
+            Bytes = usage.Bytes,
+            ReceiptBytes = usage.ReceiptBytes,
+            Free = usage.Free,
+            DaysLeft = DaysLeft(chain, usage, policy),
+            Keep = policy?.ToString(),
+            Pruning = _end,
+            Problem = ProblemOf(chain, usage) is { } problem ? $"{problem} {_holdReason}".TrimEnd() : null,
+        };
+    }
+
+    /// <summary>Why it is full, and how long the newest blocks go on all the same.</summary>
+    private static string? ProblemOf(ChainSpec chain, StoreUsage usage)
+    {
+        if (usage is not { Problem: not null, Reserve: { } reserve, Disk: { } disk, Blocks: > 0 }) return usage.Problem;
+        double blocks = reserve * (double)usage.Blocks / Math.Max(1, usage.Bytes);
+        double hours = blocks * chain.BlockTimes[^1].Milliseconds / 3_600_000;
+        string length = hours < 1 ? "less than an hour" : hours < 2 ? "about an hour" : hours < 48
+            ? string.Create(CultureInfo.InvariantCulture, $"about {hours:F0} hours") : "some days";
+        return $"The disk of {disk} is full. New blocks go on from a reserve, for {length}; all others wait. Free space there, "
+            + "or delete old blocks with 'opsync blocks prune --below N'.";
+    }
+
+    public async Task<PrunePostResult> Prune(ulong below, bool force)
+    {
+        IBlockStore store = Store;
+        if (await FindSpanAsync(store) is not { } span || span.First >= below) return new PrunePostResult(0, null);
+        if (!force && await FindHoldAsync(span) is { } hold && hold.Height < below) return new PrunePostResult(0, hold.By);
+        IReadOnlyList<BlockRun> pruned = await store.GetIslandsAsync(
+            new BlockRange(span.First, below - 1), TrustRank.None, CancellationToken.None);
+        Begin(store, Math.Max(below, _end ?? 0));
+        return new PrunePostResult(pruned.Aggregate(0ul, static (sum, i) => sum + i.Range.Count), null);
+    }
+
+    private async Task DecideAsync(IBlockStore store, ChainSpec chain, RetentionPolicy retention, StoreUsage usage)
+    {
+        try
+        {
+            if (await FindSpanAsync(store) is not { } span) return;
+            ulong cut = await FindCutAsync(store, retention, usage);
+            ulong end = retention.FindEnd(chain, cut, span.First, span.Last, needed: null);
+
+            bool isFull = usage.Problem is not null;
+            bool isWorthIt = end >= span.First + (60_000UL / chain.BlockTimes[^1].Milliseconds);
+            if (end <= span.First || !(isFull || isWorthIt))
+            {
+                // Asking who needs what costs calls to many, and looks are frequent. The blocks of a minute go together.
+                _holdReason = null;
+                return;
+            }
+
+            // A full disk stops the whole service. Ranges and states can be ordered again; a node would stay behind.
+            Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindHoldAsync(span);
+            ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
+            _holdReason = isFull && allowed <= span.First && hold is not null
+                ? $"The chain's rule lets blocks below {end} go, but {hold.By}, still needs them: bring it on, take it out, or "
+                    + $"prune with --force. A node that is away counts for {NodeRetentionHold.UnavailableMax.Days} days."
+                : null;
+            if (allowed <= span.First) return;
+            if (stores.RetentionOf(ChainId) != retention) return;   // counting may take long, and somebody has taken the rule back
+            if (!_isAnnounced)
+                RetentionLog.PruningStarted(log, ChainId, retention, span.First, allowed - 1, span.Last - allowed + 1, span.Last);
+            _isAnnounced = true;
+            Begin(store, allowed);
+            await _pruning;
+            cut = await FindCutAsync(store, retention, await store.GetUsageAsync(CancellationToken.None));
+            bool isMiss = retention.FindEnd(chain, cut, allowed, span.Last, hold?.Height) is var again && again > allowed
+                && again - allowed >= allowed - span.First;
+            _misses = isMiss ? _misses + 1 : 0;
+            if (_misses == MissesMax) RetentionLog.PruningSuspended(log, ChainId, retention);
+        }
+        catch (Exception e)
+        {
+            Log.PruneFailed(log, ChainId, 0, e);   // nobody awaits this; the next look decides again
+        }
+    }
+
+    /// <summary>Deletes receipts that are older than their rule says, and those of blocks that an older version has
+    /// deleted.</summary>
+    private async Task PruneReceiptsAsync(IBlockStore store, ChainSpec chain)
+    {
+        try
+        {
+            if (store.Receipts is not { } receipts || await FindSpanAsync(store) is not { } span) return;
+            RetentionPolicy? policy = stores.ReceiptRetentionOf(ChainId);
+            ulong end = policy is { IsNothing: true } ? ulong.MaxValue : policy?.FindEnd(chain, 0, 0, span.Last, needed: null) ?? 0;
+            await receipts.DeleteAsync(span.First, end, CancellationToken.None);
+            _cannotPruneReceipts = false;
+        }
+        catch (Exception e)
+        {
+            if (!_cannotPruneReceipts) Log.ReceiptsFailed(log, ChainId, e);   // nobody awaits this; the next look tries again
+            _cannotPruneReceipts = true;
+        }
+    }
+
+    private static async Task<ulong> FindCutAsync(IBlockStore store, RetentionPolicy retention, StoreUsage usage)
+    {
+        if (retention.Unit != RetentionUnit.Bytes || usage.Bytes + usage.ReceiptBytes <= retention.Amount) return 0;
+        SizeRetentionSearch cut = new(retention.Amount, usage.ReceiptBytes);
+        ulong end;
+        long receiptBytes;
+        do
+        {
+            end = await store.FindCutAsync(cut.Blocks, CancellationToken.None);
+            receiptBytes = await SizeReceiptsAsync(store, end);
+        }
+        while (cut.Take(end, receiptBytes));
+        return cut.End;
+    }
+
+    /// <summary>Bytes of the receipts from a height on. Where they cannot be read, the blocks are pruned all the same.</summary>
+    private static async Task<long> SizeReceiptsAsync(IBlockStore store, ulong from)
+    {
+        try
+        {
+            return store.Receipts is { } receipts ? await receipts.SizeFromAsync(from, CancellationToken.None) : 0;
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return 0;
+        }
+    }
+
+    private static async Task<BlockRange?> FindSpanAsync(IBlockStore store)
+    {
+        IReadOnlyList<BlockRun> stored = await store.GetIslandsAsync(
+            new BlockRange(0, long.MaxValue), TrustRank.None, CancellationToken.None);
+        return stored.Count == 0 ? null : new BlockRange(stored[0].Range.First, stored[^1].Range.Last);
+    }
+
+    /// <summary>Days until the disk is full if the chains on it go on as they do; null if their rules keep them from
+    /// that.</summary>
+    private double? DaysLeft(ChainSpec chain, StoreUsage usage, RetentionPolicy? policy)
+    {
+        if (usage.Free is not { } free || usage.Disk is not { } disk || usage.Blocks == 0) return null;
+        double blockBytes = (double)usage.Bytes / usage.Blocks;
+        double blocksPerDay = SecondsPerDay * 1_000 / chain.BlockTimes[^1].Milliseconds;
+        double? maxBytes = policy switch
+        {
+            { Unit: RetentionUnit.Blocks } blocks => blocks.Amount * blockBytes,
+            { Unit: RetentionUnit.Days } days => days.Amount * blocksPerDay * blockBytes,
+            { Unit: RetentionUnit.Bytes } bytes => bytes.Amount,
+            _ => null,
+        };
+        return forecast.Update(ChainId, disk, free, blockBytes * blocksPerDay, maxBytes - usage.Bytes);
+    }
+
+    private void Begin(IBlockStore store, ulong end)
+    {
+        if (end == _end) return;
+        _end = end;
+        _pruning = PruneAsync(_pruning);
+
+        async Task PruneAsync(Task before)
+        {
+            await before;
+            try
+            {
+                long blocks = await store.PruneBelowAsync(end, CancellationToken.None);
+                Log.Pruned(log, ChainId, blocks, end);
+            }
+            catch (StoreFullException e)
+            {
+                Log.PruneOutOfSpace(log, ChainId, end, e.Message);   // it writes before it frees anything
+            }
+            catch (Exception e)
+            {
+                Log.PruneFailed(log, ChainId, end, e);   // nobody awaits this; the next look begins again
+            }
+
+            if (_end == end) _end = null;
+        }
+    }
+
+    /// <summary>The lowest height that somebody still needs; null if nobody does.</summary>
+    private async Task<Need?> FindHoldAsync(BlockRange stored)
+    {
+        List<Need?> all = [await FindNodeHoldAsync(stored)];
+        foreach (string id in (await GrainFactory.GetChain(ChainId).GetReport()).OpenRangeIds)
+        {
+            RangeReport range = await GrainFactory.GetRange(ChainId, id).GetReport();
+            if (!range.State.HasEnded()) all.Add(new Need(range.First, $"the open range {range.First} to {range.Last}"));
+        }
+
+        foreach (StateReport state in await GrainFactory.GetStateSync(ChainId).List())
+        {
+            if (state.State == StateSyncState.Running)
+                all.Add(new Need(state.Block.Number, $"the state of block {state.Block.Number}"));
+        }
+
+        return all.MinBy(static n => n?.Height);
+    }
+
+    /// <summary>The node that is furthest behind of those for whom blocks are kept.</summary>
+    private async Task<Need?> FindNodeHoldAsync(BlockRange stored)
+    {
+        ChainSpec chain = stores.SpecOf(ChainId)!;
+        Need? hold = null;
+        foreach (string name in await GrainFactory.GetNodeRegistry().List())
+        {
+            NodeReport? node = await GrainFactory.GetNode(name).GetReport();
+            if (node?.ChainId != ChainId || node.Head is not { } head || hold?.Height <= head.Number) continue;
+            if (NodeRetentionHold.Holds(chain, stored, head.Number, node.State))
+                hold = new Need(head.Number, $"node {name}, which is at block {head.Number}");
+        }
+
+        return hold;
+    }
+
+    /// <summary>Who still needs blocks from a height on.</summary>
+    /// <param name="By">Who it is, in words.</param>
+    private sealed record Need(ulong Height, string By);
+}

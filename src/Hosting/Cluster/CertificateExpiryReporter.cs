@@ -1,0 +1,28 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Monitoring;
+using OpSync.Silo.Monitoring;
+
+namespace OpSync.Hosting.Cluster;
+
+/// <summary>Tells the service of certificates that run out: those of servers that this process calls, and its own.</summary>
+/// <param name="tls">What this process shows to other members of its cluster; null if they talk without TLS.</param>
+internal sealed class CertificateExpiryReporter(
+    ClusterTls? tls, CertificateExpiryTracker tracker, IGrainFactory grains, TimeProvider time, ILogger<CertificateExpiryReporter> log)
+    : BackgroundService
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);
+
+    private static readonly string Own = $"cluster member {Environment.MachineName} ({TlsFiles.CertificateSetting})";
+
+    /// <inheritdoc/>
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
+        Period, time, ReportAsync, e => LogMessages.CertificateReportFailed(log, e), stoppingToken);
+
+    private async Task ReportAsync(CancellationToken stop)
+    {
+        if (tls is not null) tracker.Record(Own, tls.Certificate);
+        ExpiringCertificate[] expiring = [.. tracker.Expiring.Select(static e => new ExpiringCertificate(e.Whose, e.Ends))];
+        if (expiring.Length > 0) await grains.GetHealthMonitor().ReportCertificates(expiring).WaitAsync(stop);
+    }
+}

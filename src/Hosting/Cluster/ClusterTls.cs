@@ -1,0 +1,186 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using OpSync.Hosting.Configuration;
+using Orleans.Connections.Security;
+
+namespace OpSync.Hosting.Cluster;
+
+/// <summary>The certificate by which silos and gateways of a cluster know each other. Each connection between them needs one
+/// on both sides.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class ClusterTls
+{
+    /// <summary>Orleans must name whom it calls. Nobody checks the name: a silo may have another address after each start,
+    /// and whoever has a certificate of the cluster belongs to it.</summary>
+    private const string Name = "opsync";
+
+    private const string ServerUse = "1.3.6.1.5.5.7.3.1", ClientUse = "1.3.6.1.5.5.7.3.2";
+
+    private const string Ed25519 = "1.3.101.112", Ed448 = "1.3.101.113";
+
+    private volatile Identity _current;
+
+    private ClusterTls(Identity first) => _current = first;
+
+    /// <summary>The certificate in use.</summary>
+    public X509Certificate2 Certificate => _current.Context.TargetCertificate;
+
+    /// <param name="fault">The setting whose file is wrong, and what is wrong with it.</param>
+    public static bool TryOpen(
+        TlsFiles files, [NotNullWhen(true)] out ClusterTls? tls, [NotNullWhen(false)] out ConfigProblem? fault)
+    {
+        tls = TryRead(files, out Identity? identity, out fault) ? new ClusterTls(identity) : null;
+        return tls is not null;
+    }
+
+    /// <summary>Has both ends of each connection show a certificate.</summary>
+    public void Configure(TlsOptions options)
+    {
+        options.LocalCertificate = Certificate;
+        options.RemoteCertificateMode = options.ClientCertificateMode = RemoteCertificateMode.RequireCertificate;
+        options.SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
+        options.RemoteCertificateValidation = static (_, _, errors) =>
+            (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
+        options.OnAuthenticateAsServer = (_, connection) =>
+        {
+            Identity own = _current;
+            var server = (SslServerAuthenticationOptions)connection.SslServerAuthenticationOptions;
+            server.ServerCertificate = null;
+            server.ServerCertificateSelectionCallback = null;
+            server.ServerCertificateContext = own.Context;
+            server.CertificateChainPolicy = own.Policy.Clone();
+        };
+        options.OnAuthenticateAsClient = (_, connection) =>
+        {
+            Identity own = _current;
+            var client = (SslClientAuthenticationOptions)connection.SslClientAuthenticationOptions;
+            client.TargetHost = Name;
+            client.ClientCertificates = null;
+            client.LocalCertificateSelectionCallback = null;
+            client.ClientCertificateContext = own.Context;
+            client.CertificateChainPolicy = own.Policy.Clone();
+        };
+    }
+
+    /// <summary>Goes on with renewed files for each new connection. Those that are open stay.</summary>
+    public void Update(ClusterTls renewed) => _current = renewed._current;
+
+    private static bool TryRead(
+        TlsFiles files, [NotNullWhen(true)] out Identity? identity, [NotNullWhen(false)] out ConfigProblem? fault)
+    {
+        identity = null;
+        if (!TryReadCertificates(
+                TlsFiles.AuthoritySetting, files.Authority, out _, out X509Certificate2Collection? authorities, out fault)
+            || !TryReadCertificates(
+                TlsFiles.CertificateSetting, files.Certificate, out string? text, out X509Certificate2Collection? chain,
+                out fault)
+            || !TryReadText(TlsFiles.KeySetting, files.Key, out string? key, out fault))
+        {
+            return false;
+        }
+
+        X509Certificate2 own;
+        try
+        {
+            own = X509Certificate2.CreateFromPem(text, key);
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            string what = chain[0].PublicKey.Oid.Value is Ed25519 or Ed448
+                ? $"{files.Certificate} has an Ed25519 or Ed448 key, which .NET cannot use for TLS. Make one with ECDSA or RSA."
+                : $"{files.Key} does not hold the key of {files.Certificate}, in PEM form and without a password.";
+            fault = new ConfigProblem(TlsFiles.KeySetting, "", what);
+            return false;
+        }
+
+        X509ChainPolicy policy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,   // a stranger's certificate may name any address
+        };
+        policy.CustomTrustStore.AddRange(authorities);
+        policy.ExtraStore.AddRange(chain);
+        if (FindFault(own, policy, files) is { } problem)
+        {
+            fault = new ConfigProblem(TlsFiles.CertificateSetting, "", problem);
+            return false;
+        }
+
+        chain.RemoveAt(0);
+        identity = new Identity(SslStreamCertificateContext.Create(own, chain, offline: true), policy);
+        return true;
+    }
+
+    private static string? FindFault(X509Certificate2 own, X509ChainPolicy policy, TlsFiles files)
+    {
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        (string first, string last) = (Text(own.NotBefore), Text(own.NotAfter));
+        if (own.NotAfter.ToUniversalTime() < now) return $"{files.Certificate} expired at {last}. Renew it.";
+        if (own.NotBefore.ToUniversalTime() > now) return $"{files.Certificate} is not valid before {first}.";
+        if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault() is { } uses
+            && new[] { ServerUse, ClientUse }.Except(uses.EnhancedKeyUsages.Cast<Oid>().Select(static o => o.Value)).Any())
+        {
+            return $"{files.Certificate} must be for servers and for clients (serverAuth and clientAuth): each member is both.";
+        }
+
+        using X509Chain chain = new() { ChainPolicy = policy.Clone() };
+        if (chain.Build(own)) return null;
+        string reasons = string.Join(", ", chain.ChainStatus.Select(static s => s.StatusInformation.Trim().TrimEnd('.')));
+        return $"{files.Certificate} is not signed by a certificate in {files.Authority}: {reasons}.";
+    }
+
+    private static string Text(DateTime time) =>
+        time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    private static bool TryReadCertificates(
+        string setting, string file, [NotNullWhen(true)] out string? text,
+        [NotNullWhen(true)] out X509Certificate2Collection? certificates, [NotNullWhen(false)] out ConfigProblem? fault)
+    {
+        certificates = null;
+        if (!TryReadText(setting, file, out text, out fault)) return false;
+        certificates = [];
+        try
+        {
+            certificates.ImportFromPem(text);
+        }
+        catch (CryptographicException)
+        {
+            certificates.Clear();
+        }
+
+        if (certificates.Count > 0) return true;
+        fault = new ConfigProblem(setting, "", $"{file} holds no certificate in PEM form (-----BEGIN CERTIFICATE-----).");
+        return false;
+    }
+
+    private static bool TryReadText(
+        string setting, string file, [NotNullWhen(true)] out string? text, [NotNullWhen(false)] out ConfigProblem? fault)
+    {
+        bool isRead = TextFile.TryRead(file, out ReadOnlyMemory<byte> bytes, out string? error);
+        text = isRead ? Encoding.UTF8.GetString(bytes.Span) : null;
+        fault = isRead ? null : new ConfigProblem(setting, "", $"{file} {error}.");
+        return isRead;
+    }
+
+    /// <summary>What a member shows, and whom it believes.</summary>
+    private sealed record Identity(SslStreamCertificateContext Context, X509ChainPolicy Policy);
+}
+
+/// <summary>Files with the certificate of a member, its key, and the certificates that sign those of all members.</summary>
+internal sealed record TlsFiles(string Certificate, string Key, string Authority)
+{
+    public const string CertificateSetting = "cluster.tls.certificate";
+
+    public const string KeySetting = "cluster.tls.key";
+
+    public const string AuthoritySetting = "cluster.tls.ca";
+
+    /// <summary>The settings of all three.</summary>
+    public static IReadOnlyList<string> Settings { get; } = [CertificateSetting, KeySetting, AuthoritySetting];
+}

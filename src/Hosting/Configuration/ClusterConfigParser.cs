@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Net;
+using OpSync.Hosting.Cluster;
+using OpSync.Silo.Hosting;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Makes the parts of a plan that only a cluster has; every mistake becomes a problem of the values.</summary>
+internal sealed class ClusterConfigParser(SettingValues values)
+{
+    /// <summary>Width of the column that the cluster's tables keep a name in.</summary>
+    private const int NameLengthMax = 150;
+
+    /// <summary>The certificate for other members; null if they talk without TLS.</summary>
+    public ClusterTls? Tls { get; private set; }
+
+    public string Service => Name("cluster.service", "opsync");
+
+    public SiloCluster Cluster(Role role)
+    {
+        string siloName = Name("cluster.siloName", Environment.MachineName);
+        int siloPort = values.Integer("cluster.siloPort", 11111, 1, ushort.MaxValue);
+        int gatewayPort = values.Integer("cluster.gatewayPort", 30000, 1, ushort.MaxValue);
+        if (siloPort == gatewayPort) values.AddError("cluster.gatewayPort", $"{gatewayPort} is the port for other silos, cluster.siloPort, too.");
+        IPAddress? address = Address();
+        Tls = ReadTls();
+        if (role == Role.Silo && !values.Has(TlsFiles.CertificateSetting) && (address is null || !IPAddress.IsLoopback(address)))
+        {
+            values.Warnings.Add(new ConfigProblem(TlsFiles.CertificateSetting, "",
+                $"Whoever reaches ports {siloPort} and {gatewayPort} of this silo may call everything, without a token. "
+                + "Let only silos and gateways reach them, or name certificates here."));
+        }
+
+        return new SiloCluster
+        {
+            ClusterId = Name("cluster.id", "opsync"),
+            ServiceId = Service,
+            SiloName = siloName,
+            Address = address,
+            SiloPort = siloPort,
+            GatewayPort = gatewayPort,
+            FastFailover = values.Switch("cluster.fastFailover"),
+            Tls = Tls is { } tls ? tls.Configure : null,
+        };
+    }
+
+    /// <summary>The key file of a silo: the one named, or the one of its ordinal in a directory, or one below its data directory.</summary>
+    public string KeyFile(string fallback, string siloName)
+    {
+        if (values.Text("p2p.keyDir") is not { } directory) return values.Text("p2p.key") ?? fallback;
+        if (values.Has("p2p.key")) values.AddError("p2p.keyDir", "p2p.key names the identity already: give one of them.");
+        string digits = siloName[(siloName.LastIndexOf('-') + 1)..];
+        if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int ordinal) || digits.Length == siloName.Length)
+        {
+            values.AddError("p2p.keyDir", $"The silo's name '{siloName}' must end in a dash and a number, as opsync-silo-0 does: it says which key is its own. Set cluster.siloName.");
+        }
+
+        return Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"opsync-silo-{ordinal}.key"));
+    }
+
+    public IPEndPoint HealthListen() =>
+        values.One("health.listen", static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
+            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for instance 127.0.0.1:8646 or 0.0.0.0:8646."))
+        ?? new IPEndPoint(IPAddress.Loopback, 8646);
+
+    private ClusterTls? ReadTls()
+    {
+        IReadOnlyList<string> settings = TlsFiles.Settings;
+        if (!settings.Any(values.Has)) return null;
+        string[] missing = [.. settings.Where(s => values.Text(s) is null)];
+        foreach (string setting in missing)
+            values.AddError(setting, "TLS between members needs all three: a certificate, its key, and the CA.");
+        if (missing.Length > 0) return null;
+        TlsFiles files = new(values.Text(settings[0])!, values.Text(settings[1])!, values.Text(settings[2])!);
+        if (!ClusterTls.TryOpen(files, out ClusterTls? tls, out ConfigProblem? fault)) values.AddError(fault.Path, fault.Text);
+        return tls;
+    }
+
+    private string Name(string path, string fallback)
+    {
+        string name = values.Text(path) ?? fallback;
+        if (name.Length > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_'))
+        {
+            values.AddError(path, $"'{name}' must be of letters, digits, dashes, dots and underscores, {NameLengthMax} at most.");
+        }
+
+        return name;
+    }
+
+    private IPAddress? Address() => values.One("cluster.address", static t =>
+        IPAddress.TryParse(t, out IPAddress? address) && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
+            ? address : throw new UsageException($"'{t}' is not an IP address that others can reach."));
+}

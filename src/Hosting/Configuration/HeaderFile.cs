@@ -1,0 +1,72 @@
+using System.Text;
+using OpSync.Silo.Http;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Reads files with HTTP headers; every mistake becomes a problem of the values. Values of headers are keys, so no
+/// message has one.</summary>
+internal sealed class HeaderFile(SettingValues values)
+{
+    /// <summary>The headers in the file that a setting names; none where it names no file.</summary>
+    public IReadOnlyList<(string Name, string Value)> Read(string path) => Open(path, ReadHeaders) ?? [];
+
+    /// <summary>The headers for several servers: the URL of each stands on a line of its own, its headers below.</summary>
+    public ServerHeaders ReadServers(string path) => Open(path, ReadServers) ?? ServerHeaders.None;
+
+    private T? Open<T>(string path, Func<ReadOnlyMemory<byte>, List<string>, T> read)
+        where T : class
+    {
+        if (values.Text(path) is not { } file) return null;
+        List<string> faults = [];
+        if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) faults.Add($"the file {error}.");
+        T headers = read(text, faults);
+        foreach (string fault in faults) values.AddError(path, fault);
+        return headers;
+    }
+
+    private static IReadOnlyList<(string Name, string Value)> ReadHeaders(ReadOnlyMemory<byte> text, List<string> faults)
+    {
+        List<(string, string)> headers = [];
+        foreach ((int number, string line) in Lines(text))
+        {
+            if (Header(line) is { } header) headers.Add(header);
+            else faults.Add(Fault(number, "is no header of a request, NAME: VALUE."));
+        }
+
+        return headers;
+    }
+
+    private static ServerHeaders ReadServers(ReadOnlyMemory<byte> text, List<string> faults)
+    {
+        List<(Uri, string, string)> headers = [];
+        Uri? server = null;
+        foreach ((int number, string line) in Lines(text))
+        {
+            bool isUrl = Uri.TryCreate(line.Trim(), UriKind.Absolute, out Uri? url)
+                && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 };
+            if (isUrl) server = url;
+            else if (Header(line) is not { } header) faults.Add(Fault(number, "is neither a URL nor a header, NAME: VALUE."));
+            else if (server is null)
+                faults.Add(Fault(number, "is a header for nobody: put the URL of the server on a line above it."));
+            else headers.Add((server, header.Name, header.Value));
+        }
+
+        return new ServerHeaders(headers);
+    }
+
+    private static string Fault(int line, string text) => $"line {line} of the file {text}";
+
+    private static IEnumerable<(int Number, string Line)> Lines(ReadOnlyMemory<byte> text) =>
+        Encoding.UTF8.GetString(text.Span).ReplaceLineEndings("\n").Split('\n').Index()
+            .Where(static l => !string.IsNullOrWhiteSpace(l.Item)).Select(static l => (l.Index + 1, l.Item));
+
+    /// <summary>A header as the client would send it, or null.</summary>
+    private static (string Name, string Value)? Header(string line)
+    {
+        int colon = line.IndexOf(':', StringComparison.Ordinal);
+        string name = colon < 0 ? "" : line[..colon].Trim(), value = line[(colon + 1)..].Trim();
+        using HttpRequestMessage request = new();
+        return value.Length > 0 && !value.Any(static c => char.IsControl(c) || !char.IsAscii(c))
+            && request.Headers.TryAddWithoutValidation(name, value) ? (name, value) : null;
+    }
+}

@@ -1,0 +1,27 @@
+using System.Net;
+using OpSync.Silo.Peers;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>The proxy of the environment, for the internet alone. <c>http_proxy</c> is set for that: a proxy that is asked for a
+/// node beside this program answers in the node's place, and where <c>no_proxy</c> is forgotten nobody sees why.</summary>
+internal sealed class InternetOnlyProxy(IWebProxy inner) : IWebProxy
+{
+    /// <summary>Ends of names that private networks use: RFC 6761, 6762 and 8375, ICANN, routers, Kubernetes.</summary>
+    private static readonly string[] s_localEnds = [".localhost", ".local", ".internal", ".home.arpa", ".lan", ".svc"];
+
+    public ICredentials? Credentials
+    {
+        get => inner.Credentials;
+        set => inner.Credentials = value;
+    }
+
+    public Uri? GetProxy(Uri destination) => IsBypassed(destination) ? null : inner.GetProxy(destination);
+
+    public bool IsBypassed(Uri host) => IsLocal(host.IdnHost.TrimEnd('.')) || inner.IsBypassed(host);
+
+    private static bool IsLocal(string host) => IPAddress.TryParse(host, out IPAddress? address)
+        ? !PublicAddress.IsPublic(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
+        : !host.Contains('.', StringComparison.Ordinal)
+            || s_localEnds.Any(end => host.EndsWith(end, StringComparison.OrdinalIgnoreCase));
+}

@@ -1,0 +1,58 @@
+using System.Globalization;
+using System.Net;
+using OpSync.Devp2p.Discovery;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Silo.Peers;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Reads how a silo finds peers, and whether execution clients may get blocks from it.</summary>
+internal sealed class NetworkConfigParser(SettingValues values)
+{
+    /// <param name="chains">The chains: discovery is on by itself if one of them is a known network.</param>
+    public NetworkSettings Parse(IReadOnlyList<ChainConfig> chains, IReadOnlyList<Multiaddr> listen)
+    {
+        List<Bootnode> bootnodes = values.List("p2p.bootnodes", static t => Bootnode.TryParse(t, out Bootnode? node)
+            ? node : throw new UsageException($"'{t}' is neither enr:... with an address nor enode://KEY@HOST:PORT."));
+
+        // Whoever listens at this machine alone cannot be found, and finds nobody elsewhere.
+        bool isOpen = listen.Any(static a => !IPAddress.IsLoopback(a.IpAddress!));
+        bool isKnown = isOpen && chains.Any(static c => c.Rollup is null);
+        bool isOn = values.Has("p2p.discovery") ? values.Switch("p2p.discovery") : isKnown || bootnodes.Count > 0;
+        List<DiscoveryNetwork> networks = [];
+        int? basePort = values.Has("eth.basePort") ? values.Integer("eth.basePort", 0, 0, IPEndPoint.MaxPort) : null;
+        if (isOn) networks.Add(new(IsOfBase: false, bootnodes.Count > 0 ? bootnodes : KnownBootnodes.All));
+        if (isOn && chains.Any(static c => c.Spec.IsBaseChain))
+            networks.Add(new(IsOfBase: true, bootnodes.Count > 0 ? bootnodes : KnownBootnodes.OfBase, basePort));
+        Multiaddr? own = ClientListen(listen, out bool servesClients);
+        return new NetworkSettings
+        {
+            Networks = networks,
+            Advertise = values.One("p2p.advertise", static t => IPAddress.TryParse(t, out IPAddress? address)
+                ? address : throw new UsageException($"'{t}' is no IP address.")),
+            ServesClients = servesClients,
+            ClientListen = own,
+        };
+    }
+
+    private Multiaddr? ClientListen(IReadOnlyList<Multiaddr> listen, out bool servesClients)
+    {
+        const string path = "eth.listen";
+        string? text = values.Text(path);
+        servesClients = text is not null ? text != "none" : listen.Count > 0;
+        if (text is null or "none") return null;
+
+        // A port alone is for whom libp2p is for, too.
+        IPAddress address = listen is [{ IpAddress: { } first }, ..] ? first : IPAddress.Any;
+        IPEndPoint? own = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
+            ? new IPEndPoint(address, number) : SettingValues.TryEndPoint(text, out IPEndPoint? read) ? read : null;
+        if (own is null)
+        {
+            values.AddError(path, $"'{text}' is not a port, an address with a port such as 10.0.0.5:30303, or none.");
+            return null;
+        }
+
+        bool isShared = own.Port > 0 && listen.Any(a => a.TcpPort == own.Port);   // said aloud
+        return isShared ? null : Multiaddr.FromEndPoint(own);
+    }
+}

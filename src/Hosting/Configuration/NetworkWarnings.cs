@@ -1,0 +1,25 @@
+using OpSync.Codec.OpStack;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Says at the start what the built-in fork times of a network lack. Nobody wrote a file that could be mended.</summary>
+internal static class NetworkWarnings
+{
+    /// <summary>A note of some sentences, or null if there is nothing to say.</summary>
+    public static string? Find(string network, ChainSpec chain)
+    {
+        // After Jovian, Base has forks of its own. Of Lagoon it is known which chains have planned it.
+        Fork last = chain.DenimTime is null ? Fork.Karst : Fork.Jovian;
+        Fork[] missing = [.. Enum.GetValues<Fork>().Where(f => f >= Fork.Canyon && f <= last && chain.Forks[f] is null)];
+        bool hasLeft = SuperchainRegistry.IsRemovedFromRegistry(network);
+        if (missing.Length == 0 && !hasLeft) return null;
+
+        string lack = missing.Length > 0 ? $"{network} has no built-in time for {string.Join(", ", missing)}. " : "";
+        string left = !hasLeft ? ""
+            : "op-node dropped this network in v1.21.0, so its built-in fork times stay those of August 2026. ";
+        string loss = Array.Find(missing, RollupWarnings.ChangesLayout) is var layout and not Fork.Bedrock
+            ? $" Otherwise blocks from {layout} on are refused."
+            : missing.Contains(Fork.Jovian) ? " Otherwise new blocks are not taken from gossip." : "";
+        return $"{lack}{left}If the chain has had a newer fork, give --rollup FILE of a node in step.{loss}";
+    }
+}

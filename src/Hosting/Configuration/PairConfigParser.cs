@@ -1,0 +1,26 @@
+using OpSync.Silo.Nodes;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Reads which second service has the same fleet.</summary>
+internal sealed class PairConfigParser(SettingValues values)
+{
+    public PairSettings? Parse()
+    {
+        string? file = values.Text("pair.token"), token = null;
+        if (file is not null && !TextFile.TryReadTrimmed(file, out token, out string? error))
+            values.AddError("pair.token", $"{file} {error}.");
+        else if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            values.AddError("pair.token", $"{file} holds no token: that is one line of letters, digits and signs.");
+        if (values.Text("pair.url") is not { } text)
+        {
+            if (file is not null) values.AddError("pair.token", "It is for pair.url, which is missing.");
+            return null;
+        }
+
+        if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https")
+            return new PairSettings(url, token);
+        values.AddError("pair.url", "This is not an http or https URL.");
+        return null;
+    }
+}

@@ -1,0 +1,140 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using OpSync.Codec.OpStack;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Finds what may be a mistake in a rollup configuration and stops nobody from reading it: op-node's files have many keys that say
+/// nothing about blocks, so a key with a slip in it looks like one of them.</summary>
+internal static class RollupWarnings
+{
+    /// <summary>Keys that are compared, and letters of one: real files have some thirty short ones.</summary>
+    private const int KeysMax = 256, KeyLengthMax = 64;
+
+    /// <summary>The notes, each a sentence or two.</summary>
+    /// <param name="chain">What was read from it, or null if it could not be read: then only a key that resembles a known one is told.</param>
+    public static IReadOnlyList<string> Find(ReadOnlyMemory<byte> json, ChainSpec? chain)
+    {
+        if (json.Length > RollupConfig.SizeMax) return [];
+        try
+        {
+            using JsonDocument document = JsonDocument.Parse(json);
+            if (document.RootElement.ValueKind != JsonValueKind.Object) return [];
+            List<string> notes = [.. FindTypos(document.RootElement)];
+            if (chain is null) return notes;
+            if (FindOldKey(document.RootElement, chain) is { } old) notes.Add(old);
+            if (FindUnknownForks(document.RootElement) is { } unknown) notes.Add(unknown);
+            if (!IsVariant(document.RootElement) && FindMissing(document.RootElement, chain) is { } missing) notes.Add(missing);
+            if (LacksDenim(document.RootElement, chain)) notes.Add(NoDenim);
+            if (FindMilliseconds(chain) is { } late) notes.Add(late);
+            return notes;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return [];   // no JSON, or a key that is no Unicode: the reader says so
+        }
+    }
+
+    private const string NoDenim =
+        "No time is set for Denim, from which on Base has a block every 200 ms. Add it as \"base\": {\"denim\": SECONDS}, "
+        + "or name the network in place of the file: without it, new blocks are not followed.";
+
+    /// <summary>Who lists the block times need not name the fork.</summary>
+    private static bool LacksDenim(JsonElement root, ChainSpec chain)
+    {
+        bool hasForks = root.TryGetProperty("base", out JsonElement forks);
+        bool hasDenim = hasForks && forks.ValueKind == JsonValueKind.Object && forks.TryGetProperty("denim", out _);
+        return (hasForks || chain.ChainId is 8_453 or 84_532) && !hasDenim && chain.BlockTimes.Length == 1;
+    }
+
+    /// <summary>True for a fork from which on payloads have another layout.</summary>
+    public static bool ChangesLayout(Fork fork) => fork is Fork.Canyon or Fork.Ecotone or Fork.Isthmus;
+
+    /// <summary>Only a key that is missing can have been meant.</summary>
+    private static IEnumerable<string> FindTypos(JsonElement root)
+    {
+        string[] keys = [.. root.EnumerateObject().Take(KeysMax).Select(p => p.Name)];
+        string[] missing = [.. RollupConfig.OptionalKeys.Except(keys)];
+        if (missing.Length == 0) yield break;
+        foreach (string key in keys.Except(RollupConfig.OptionalKeys).Where(k => k.Length <= KeyLengthMax))
+        {
+            if (NameSuggester.Hint(key, missing) is { Length: > 0 } hint) yield return $"'{key}' is no known key and is ignored.{hint}";
+        }
+    }
+
+    private static string? FindOldKey(JsonElement root, ChainSpec chain)
+    {
+        const string old = RollupConfig.InteropKey;
+        string key = RollupConfig.KeyOf(Fork.Lagoon);
+        if (!root.TryGetProperty(old, out JsonElement value) || value.ValueKind != JsonValueKind.Number) return null;
+        bool isUsed = chain.Forks[Fork.Lagoon] == value.GetUInt64();
+        if (Has(root, key)) return isUsed ? null : $"{old} {value} is ignored, because {key} says {chain.Forks[Fork.Lagoon]}: it is the old name of the same key.";
+        return isUsed
+            ? $"{old} is taken for {key}, its name of today. Rename it: older versions of op-node wrote it, and new ones ignore it."
+            : $"{old} {value} is ignored. It is the old name of {key}, and Lagoon needs {RollupConfig.KeyOf(Fork.Karst)}, at the same time or before.";
+    }
+
+    /// <summary>Forks that op-node or a relative of it reads, and that change nothing in how a payload is read.</summary>
+    private static readonly string[] OtherForks =
+    [
+        "pectra_blob_schedule_time", "snow_time", "volta_time", "fourier_time", "cel2_time",
+        "mantle_base_fee_time", "mantle_everest_time", "mantle_euboea_time", "mantle_skadi_time", "mantle_limb_time", "mantle_arsia_time",
+    ];
+
+    /// <summary>Relatives have forks of their own in place of the newest ones.</summary>
+    private static bool IsVariant(JsonElement root) =>
+        Has(root, "volta_time") || Has(root, "mantle_skadi_time") || root.TryGetProperty("base", out _);
+
+    private static string? FindUnknownForks(JsonElement root)
+    {
+        string[] unknown =
+        [
+            .. root.EnumerateObject().Take(KeysMax)
+                .Where(p => p.Value.ValueKind == JsonValueKind.Number && p.Name.Length <= KeyLengthMax && p.Name.EndsWith("_time", StringComparison.Ordinal)).Select(p => p.Name)
+                .Except([.. RollupConfig.OptionalKeys, .. OtherForks, "block_time"]).Where(k => NameSuggester.Hint(k, RollupConfig.OptionalKeys).Length == 0),
+        ];
+        return unknown.Length == 0 ? null : $"{string.Join(", ", unknown)}: no fork that OpSync knows. If it changes blocks, those from then on are refused.";
+    }
+
+    /// <summary>What an op-node says of its chain, with null for the forks that it does not plan: it leaves those out.</summary>
+    public static byte[] NameUnplanned(byte[] json, ChainSpec chain)
+    {
+        JsonObject root = JsonNode.Parse(json)!.AsObject();
+        using JsonDocument document = JsonDocument.Parse(json);
+        if (IsVariant(document.RootElement)) return json;
+        foreach (Fork fork in ForksWithoutTime(document.RootElement, chain)) root[RollupConfig.KeyOf(fork)] = null;
+        return Encoding.UTF8.GetBytes(root.ToJsonString());
+    }
+
+    /// <summary>A fork needs all earlier ones, so those without a time are the newest. Regolith shows in no payload.</summary>
+    private static List<Fork> ForksWithoutTime(JsonElement root, ChainSpec chain)
+    {
+        List<Fork> missing = [];
+        for (Fork fork = Fork.Canyon; (int)fork < ForkSchedule.Count; fork++)
+        {
+            if (chain.Forks[fork] is null && !root.TryGetProperty(RollupConfig.KeyOf(fork), out _)) missing.Add(fork);
+        }
+
+        return missing;
+    }
+
+    private static string? FindMissing(JsonElement root, ChainSpec chain)
+    {
+        List<Fork> missing = ForksWithoutTime(root, chain);
+        if (missing.Count == 0) return null;
+        string refused = missing.Find(ChangesLayout) is var layout and not Fork.Bedrock
+            ? $" Without it, blocks from {layout} on are refused."
+            : "";
+        return $"No time is set for {string.Join(", ", missing)}. If the chain has planned it, add {string.Join(", ", missing.Select(RollupConfig.KeyOf))}; "
+            + $"if not, null says so.{refused}";
+    }
+
+    private static string? FindMilliseconds(ChainSpec chain)
+    {
+        Fork fork = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f).FirstOrDefault(f => chain.Forks[f] > RollupConfig.TimeMax);
+        return fork == Fork.Bedrock ? null : $"{RollupConfig.KeyOf(fork)} {chain.Forks[fork]} is beyond the year 5000. Times are in seconds, not milliseconds.";
+    }
+
+    private static bool Has(JsonElement root, string key) => root.TryGetProperty(key, out JsonElement value) && value.ValueKind == JsonValueKind.Number;
+}

@@ -1,0 +1,55 @@
+using OpSync.Gateway.Rpc;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Reads which RPC endpoints are asked for the blocks of a chain, and when.</summary>
+internal sealed class RpcEndpointConfigParser(SettingValues values)
+{
+    private const int EndpointsMax = 64;
+    private const double RateMax = 1e6;
+
+    /// <param name="others">Chains before this one.</param>
+    public IReadOnlyList<BlockEndpoint> Parse(
+        string at, IReadOnlyList<TrustedSourceSettings> sources, IEnumerable<ChainConfig> others)
+    {
+        string path = $"{at}.endpoints";
+        List<BlockEndpoint> endpoints = [];
+        foreach (BlockEndpoint endpoint in values.List(path, t => Read(t, sources)))
+        {
+            if (others.SelectMany(static c => c.Endpoints).Any(e => e.Key == endpoint.Key))
+                values.AddError(path, $"{endpoint.Address} is an endpoint of another chain too: each has one chain.");
+            else if (!endpoints.Exists(e => e.Key == endpoint.Key)) endpoints.Add(endpoint);
+        }
+
+        if (endpoints.Count > EndpointsMax) values.AddError(path, $"{endpoints.Count} endpoints are more than {EndpointsMax}.");
+        return endpoints;
+    }
+
+    public RpcEndpointLimits Limits() => new()
+    {
+        Rate = values.Has("fetch.endpointRate") ? values.Decimal("fetch.endpointRate", 1, RateMax) : null,
+    };
+
+    /// <summary>The endpoint of a URL. Its text stays out of the message: it may hold a key.</summary>
+    public static Uri Url(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
+            && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }
+            ? url
+            : throw new UsageException(
+                "An endpoint is no http, https, ws or wss URL. In a user or a password write %23 for # and %2F for /.");
+
+    private BlockEndpoint Read(string text, IReadOnlyList<TrustedSourceSettings> sources)
+    {
+        Uri url = Url(text);
+        bool isTrusted = sources.Any(s => url.IdnHost.Equals(s.Url.IdnHost, StringComparison.OrdinalIgnoreCase));
+        PeerPreference order = (values.Text("fetch.prefer") ?? "trusted") switch
+        {
+            "trusted" => isTrusted ? PeerPreference.First : PeerPreference.Usual,
+            "p2p" => PeerPreference.Last,
+            "fastest" => PeerPreference.Usual,
+            var other => throw new UsageException($"fetch.prefer '{other}' is not trusted, p2p or fastest."),
+        };
+        return new BlockEndpoint(url, order, sources.FirstOrDefault(s => s.Url == url)?.Headers ?? []);
+    }
+}

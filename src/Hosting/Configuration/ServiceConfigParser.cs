@@ -1,0 +1,404 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway;
+using OpSync.Gateway.Rpc;
+using OpSync.Gateway.Security;
+using OpSync.Hosting.Stores;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.Peers;
+using OpSync.Storage;
+using OpSync.Storage.Postgres;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Makes a plan of values; every mistake becomes a problem of the values. What a role does not use is not looked at.</summary>
+internal sealed class ServiceConfigParser(SettingValues values, Role role)
+{
+    private const int ChainsMax = 64;
+    private const int TokensMax = 256;
+
+    private readonly ClusterConfigParser _cluster = new(values);
+    private readonly RpcEndpointConfigParser _endpoints = new(values);
+    private readonly Dictionary<int, string> _chainNames = [];   // by their places in the list
+    private readonly Dictionary<string, ReadOnlyMemory<byte>> _rollups = [];   // what the files say, by their settings
+    private readonly List<string> _missing = [];
+
+    public ServiceConfig? Parse()
+    {
+        string dataDir = values.DataDir;
+        if (role == Role.Up && !values.Has("postgres") && !values.HasUnreadFile) InferChains(dataDir);
+        IReadOnlyList<ChainConfig> chains = Chains(dataDir);
+        NodeConfigParser nodeParser = new(values);
+        IReadOnlyDictionary<string, NodeSetup> nodes = role == Role.Gateway
+            ? new Dictionary<string, NodeSetup>() : nodeParser.Parse(chains);
+        SiloCluster? cluster = role == Role.Up ? null : _cluster.Cluster(role);
+        SiloSettings silo = Silo(chains, cluster);
+        LogLevel level = values.One<LogLevel?>("log.level", static t => Level(t)) ?? LogLevel.Information;
+        string keyFile = KeyFile(dataDir, cluster);
+        Uri? otlp = Url("otlp.endpoint");
+        GatewaySettings? gateway = role == Role.Silo ? null : Gateway(chains, otlp);
+        IPEndPoint? health = role == Role.Silo ? _cluster.HealthListen() : null;
+        PostgresOptions? postgres = Postgres();
+        if (role == Role.Up && postgres is null) WarnOfNetworkDisk(dataDir, chains);
+        return values.Problems.Count > 0 ? null : new ServiceConfig
+        {
+            Role = role,
+            DataDir = dataDir,
+            Postgres = cluster is null ? postgres
+                : postgres! with
+                {
+                    Manner = new MemberSettings(_cluster.Tls is not null, role == Role.Silo ? cluster.FastFailover : null),
+                },
+            Chains = chains,
+            Nodes = nodes,
+            NodeGroups = nodeParser.Groups,
+            Silo = silo,
+            KeyFile = keyFile,
+            HasKeyDir = role == Role.Silo && values.Has("p2p.keyDir"),
+            LogLevel = level,
+            JsonLogs = values.Switch("log.json"),
+            Gateway = gateway,
+            ClusterTls = _cluster.Tls,
+            ClusterSecret = role == Role.Silo ? values.Text("cluster.secret") : null,
+            HealthListen = health,
+            OtlpEndpoint = otlp,
+            Fingerprints = [.. values.Fingerprints(_chainNames, _rollups)],
+            Warnings = [.. values.Warnings.Select(static w => w.ToString())],
+            Missing = _missing,
+        };
+    }
+
+    /// <summary>What a silo has to know. A gateway has nothing of it but its cluster.</summary>
+    private SiloSettings Silo(IReadOnlyList<ChainConfig> chains, SiloCluster? cluster)
+    {
+        SiloSettings settings = new() { Chains = [], Identity = null!, Cluster = cluster };
+        if (role == Role.Gateway) return settings;
+        IReadOnlyList<Multiaddr> listen = P2pListen();
+        bool allowOnly = values.Switch("p2p.allowOnly");
+        if (allowOnly && !values.Has("p2p.allow"))
+            values.AddError("p2p.allowOnly", "Nobody could connect, and nobody would be dialled: name in p2p.allow who may.");
+        return settings with
+        {
+            Listen = listen,
+            Allow = Access("p2p.allow"),
+            Block = Access("p2p.block"),
+            AllowOnly = allowOnly,
+            Network = new NetworkConfigParser(values).Parse(chains, listen),
+            Peers = RateSettings.PeerOptions(values.Has("p2p.peerRate") ? values.Decimal("p2p.peerRate", 4, 1e6) : null),
+            Endpoints = _endpoints.Limits(),
+            Keys = new HeaderFile(values).ReadServers("fetch.headers"),
+            Webhooks = new WebhookConfigParser(values).Parse(chains, cluster?.ServiceId),
+            Pair = new PairConfigParser(values).Parse(),
+            Serve = RateSettings.ServeOptions(values.Decimal("p2p.serveRate", 20, 1e6)),
+            MemoryBudget = (long)values.Integer("memoryBudgetMib", 128, 32, 1 << 20) << 20,
+        };
+    }
+
+    private void WarnOfNetworkDisk(string dataDir, IEnumerable<ChainConfig> chains)
+    {
+        // The disk of a chain is not asked: it may hang.
+        string? warning = NetworkDisk.Warning(dataDir) ?? chains
+            .Select(static c => NetworkDisk.Warning(c.DataDir, new MountCheck().FormatOf(c.DataDir)))
+            .FirstOrDefault(static w => w is not null);
+        if (warning is not null) values.Warnings.Add(new ConfigProblem("dataDir", "", warning));
+    }
+
+    private string KeyFile(string dataDir, SiloCluster? cluster)
+    {
+        string fallback = Path.Combine(dataDir, IdentityFile.DefaultName);
+        string file = role == Role.Silo ? _cluster.KeyFile(fallback, cluster!.SiloName) : values.Text("p2p.key") ?? fallback;
+        if (values.Has("p2p.key") && Path.Exists(file))
+        {
+            try
+            {
+                IdentityFile.Load(file).Dispose();
+            }
+            catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)
+            {
+                values.AddError("p2p.key", e.Message);
+            }
+        }
+
+        return file;
+    }
+
+    private PostgresOptions? Postgres()
+    {
+        if (values.Text("postgres") is not { } connection)
+        {
+            if (role != Role.Up) values.AddError("postgres", "A cluster is held together by its database: name it, here or with OPSYNC_POSTGRES. One process alone runs with 'opsync up'.");
+            return null;
+        }
+
+        PostgresOptions options = new() { ConnectionString = connection, MigrateAtStart = !values.Has("postgresMigrate") || values.Switch("postgresMigrate") };
+        try
+        {
+            options.CheckConnectionString();
+        }
+        catch (DatabaseRefusedException e)
+        {
+            values.AddError("postgres", e.Message);
+        }
+
+        return options;
+    }
+
+    private List<ChainConfig> Chains(string dataDir)
+    {
+        List<ChainConfig> chains = [];
+        IReadOnlyList<int> entries = values.Entries("chains");
+        if (entries.Count == 0 && !values.HasUnreadFile && !values.Problems.Exists(static p => p.Path.StartsWith("chains", StringComparison.Ordinal))) values.AddError("chains", "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; on the command line --network or --rollup.");
+        if (entries.Count > ChainsMax) values.AddError("chains", $"{entries.Count} chains are more than {ChainsMax}.");
+        foreach (int i in entries.Take(ChainsMax))
+        {
+            string at = $"chains[{i}]";
+            if (Spec(at, out ReadOnlyMemory<byte>? rollup) is not { } spec) continue;
+            string name = values.Text($"{at}.name") ?? values.Text($"{at}.network")?.Replace('_', '-') ?? $"chain-{spec.ChainId}";
+            if (name.Length > 64 || name.Any(c => !char.IsAsciiLetterOrDigit(c) && c != '-') || name.All(char.IsAsciiDigit))
+            {
+                values.AddError($"{at}.name", $"'{name}' must be of letters, digits and dashes, with at least one that is no digit.");
+            }
+
+            if (chains.Find(c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate) values.AddError(at, $"Chain {spec.ChainId} '{name}' has the id or the name of another one, '{duplicate.Name}'.");
+            _chainNames[i] = name;
+            string directory = Path.GetFullPath(values.Text($"{at}.dataDir") ?? ChainDirectory.Of(dataDir, spec.ChainId));
+            if (chains.Find(c => c.DataDir == directory) is { } other) values.AddError($"{at}.dataDir", $"'{directory}' is the directory of chain '{other.Name}': each chain has its own.");
+            GatewayChain served = Served(at, name, spec, rollup);
+            FollowConfigParser follow = new(values);
+            RetentionPolicy? keep = follow.Keep(at);
+            chains.Add(new ChainConfig(
+                name, spec, directory, values.List($"{at}.peers", static t => NamedPeer.Read("Peer", t)), values.List(
+                    $"{at}.anchors", t => Anchor(t, spec)), served)
+            {
+                Keep = keep,
+                Receipts = follow.Receipts(at),
+                Following = follow.Parse(at, spec, rollup, served.Sources, Url($"{at}.l1"), keep),
+                Endpoints = _endpoints.Parse(at, served.Sources, chains),
+                Rollup = values.Has($"{at}.rollup") ? rollup : null,
+                RollupFile = values.Text($"{at}.rollup"),
+            });
+        }
+
+        return chains;
+    }
+
+    /// <summary>Names the chains that the data directory holds, if nobody did: all of them, or the one that other settings speak of.</summary>
+    private void InferChains(string dataDir)
+    {
+        IReadOnlyList<int> entries = values.Entries("chains");
+        if (entries.Count > 1 || (entries is [int first] && (values.Has($"chains[{first}].network") || values.Has($"chains[{first}].rollup")))) return;
+        IReadOnlyList<string> known = ChainDirectory.In(dataDir);
+        if (entries.Count == 1 && known.Count > 1) return;
+        for (int i = 0; i < known.Count; i++)
+        {
+            string at = $"chains[{(entries.Count == 1 ? entries[0] : i)}]";
+            try
+            {
+                (string? network, string? rollup) = ChainDirectory.NameOf(known[i]);
+                values.SetDerived(network is null ? $"{at}.rollup" : $"{at}.network", network ?? rollup!, known[i]);
+            }
+            catch (UsageException e)
+            {
+                values.AddError("chains", e.Message);
+            }
+        }
+    }
+
+    private static BlockId Anchor(string text, ChainSpec spec)
+    {
+        BlockId anchor = ValueParser.Block("Anchor", text);
+        return anchor.Number > spec.Genesis.Number || anchor == spec.Genesis
+            ? anchor
+            : throw new UsageException($"Anchor '{text}' is none of this chain, whose genesis block is {spec.Genesis}.");
+    }
+
+    private GatewayChain Served(string at, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
+    {
+        RollupConfigJson = rollup,   // it has keys that say nothing about blocks and that callers ask for all the same
+        Sources = new SourceConfigParser(values, role).Parse(at),
+        TrustPostedBlocks = values.Switch($"{at}.trustPosted"),
+    };
+
+    private ChainSpec? Spec(string at, out ReadOnlyMemory<byte>? rollup)
+    {
+        rollup = null;
+        try
+        {
+            string path = values.Has($"{at}.rollup") ? $"{at}.rollup" : $"{at}.network";
+            ChainSpec chain = ValueParser.Chain(values.Text($"{at}.network"), RollupFile(at), Warn, out rollup);
+            if (values.Has($"{at}.rollup") && rollup is { } rules) _rollups[path] = rules;
+            return chain;
+
+            void Warn(string note) => values.Warnings.Add(new ConfigProblem(path, values.SourceOf(path), note));
+        }
+        catch (UsageException e)
+        {
+            string path = values.Has($"{at}.network") ? $"{at}.network" : values.Has($"{at}.rollup") ? $"{at}.rollup" : at;
+            values.AddError(path, e.Message.Replace("--", "", StringComparison.Ordinal));
+            return null;
+        }
+    }
+
+    /// <summary>The rollup file of a chain. While it is missing, as on a disk that is mounted later, what it said at the last
+    /// start counts.</summary>
+    private string? RollupFile(string at)
+    {
+        string? file = values.Text($"{at}.rollup");
+        if (file is null || role != Role.Up || values.Has("postgres")
+            || TextFile.TryRead(file, out _, out string? error) || error != TextFile.Missing) return file;
+        IReadOnlyList<string> directories = values.Text($"{at}.dataDir") is { } own ? [own] : ChainDirectory.In(values.DataDir);
+        if (ChainDirectory.FindSavedRollup(directories, file) is not { } kept) return file;
+        string text = $"The rollup file '{file}' {error}. What it said at the last start counts until it is there.";
+        _missing.Add(text);
+        values.Warnings.Add(new ConfigProblem($"{at}.rollup", values.SourceOf($"{at}.rollup"), text));
+        return kept;
+    }
+
+    private IReadOnlyList<Multiaddr> P2pListen()
+    {
+        const string path = "p2p.listen";
+        if (!values.Has(path)) return [ValueParser.ListenAddress("/ip4/0.0.0.0/tcp/9223")];
+        return values.List(path) is ["none"] ? [] : values.List(path, static t => ValueParser.ListenAddress(t, "Address"));
+    }
+
+    private List<AccessEntry> Access(string path) => values.List(path, static t => AccessEntry.TryParse(t, out AccessEntry? entry)
+        ? entry : throw new UsageException($"'{t}' is neither a peer id nor an IP address nor a subnet such as 192.0.2.0/24."));
+
+    private static LogLevel Level(string text) =>
+        Enum.TryParse(text, ignoreCase: true, out LogLevel level) && level is >= LogLevel.Trace and <= LogLevel.Error
+            ? level : throw new UsageException($"'{text}' is not trace, debug, information, warning or error.");
+
+    private GatewaySettings Gateway(IReadOnlyList<ChainConfig> chains, Uri? otlp)
+    {
+        GatewayLimits defaults = new();
+        List<GatewayToken> tokens = Tokens();
+        JwtSecret? secret = null;
+        string? secretFile = values.Text("http.jwtSecret");
+        if (secretFile is not null && !TextFile.TryReadSecret(secretFile, out secret, out string? error))
+            values.AddError("http.jwtSecret", $"the file {error}.");
+        List<IPEndPoint> listen = HttpListen();
+        if (tokens.Count == 0 && secret is null && listen.Find(e => !IPAddress.IsLoopback(e.Address)) is { } open)
+        {
+            values.AddError("http.listen", $"{open} can be reached from other machines: configure a token first ('opsync token new'), or listen on 127.0.0.1.");
+        }
+
+        long blockBytes = (long)values.Integer("http.limits.blockBytesMib", 64, 16, 1 << 20) << 20;
+        int rpcBlocks = values.Integer("http.limits.rpcBlocks", 4, 1, 1_024);
+        return new GatewaySettings
+        {
+            Chains = [.. chains.Select(static c => c.Gateway)],
+            Listen = listen,
+            Tokens = tokens,
+            JwtSecret = secret,
+            Hosts = HttpHosts(),
+            CorsOrigins = CorsOrigins(),
+            OpenRead = values.Switch("http.openRead"),
+            OtlpEndpoint = otlp,
+            Limits = defaults with
+            {
+                AnonymousRate = values.Integer("http.limits.anonymousRate", defaults.AnonymousRate, 1, 1_000_000),
+                TokenRate = values.Integer("http.limits.tokenRate", defaults.TokenRate, 1, 1_000_000),
+                ConnectionsMax = values.Integer("http.limits.connections", defaults.ConnectionsMax, 16, 1_000_000),
+                BodyBytesMax = values.Integer("http.limits.bodyBytes", defaults.BodyBytesMax, 1 << 10, 16 << 20),
+                StreamsMax = values.Integer("http.limits.streams", defaults.StreamsMax, 1, 100_000),
+                CallerStreamsMax = values.Integer("http.limits.callerStreams", defaults.CallerStreamsMax, 1, 100_000),
+                SubscribersMax = values.Integer("http.limits.subscribers", defaults.SubscribersMax, 1, 100_000),
+                CallerSubscribersMax = values.Integer("http.limits.callerSubscribers", defaults.CallerSubscribersMax, 1, 100_000),
+                BlockBytesMax = blockBytes,
+                CallerBlockBytesMax = Math.Min(defaults.CallerBlockBytesMax, blockBytes),
+            },
+            RpcLimits = new RpcLimits
+            {
+                AnswersBytesMax = (long)values.Integer("http.limits.rpcAnswersMib", 96, 48, 1 << 20) << 20,
+                BlocksMax = rpcBlocks,
+                CallerBlocksMax = (rpcBlocks + 1) / 2,
+            },
+            Version = ServiceConfig.Version,
+        };
+    }
+
+    private IReadOnlyList<string> CorsOrigins()
+    {
+        const string path = "http.corsOrigins";
+        IReadOnlyList<string> origins = values.List(path);
+        foreach (string origin in origins.Where(static o => o != GatewaySettings.EveryOrigin && !IsOrigin(o)))
+            values.AddError(path, $"'{origin}' is no origin: scheme, host and port as in https://app.example, without a path or a slash; or *.");
+        return origins;
+
+        // Pages of browser extensions have schemes of their own.
+        static bool IsOrigin(string text) =>
+            Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Host.Length: > 0, UserInfo: "" } && text.Equals($"{uri.Scheme}://{uri.Authority}", StringComparison.OrdinalIgnoreCase);
+    }
+
+    private IReadOnlyList<string> HttpHosts()
+    {
+        const string path = "http.hosts";
+        IReadOnlyList<string> hosts = values.List(path);
+        foreach (string host in hosts.Where(static h => Uri.CheckHostName(h) == UriHostNameType.Unknown)) values.AddError(path, $"'{host}' is no host name; leave scheme and port out.");
+        return [.. hosts.Select(static h => h.TrimEnd('.'))];   // the final dot stands for the root of all names
+    }
+
+    private List<IPEndPoint> HttpListen()
+    {
+        const string path = "http.listen";
+        if (!values.Has(path)) return [new IPEndPoint(IPAddress.Loopback, GatewaySettings.DefaultPort)];
+        List<IPEndPoint> listen = values.List(path, static t => SettingValues.TryEndPoint(t, out IPEndPoint? endpoint)
+            ? endpoint : throw new UsageException($"'{t}' is not ADDRESS:PORT, for instance 127.0.0.1:8645 or [::1]:8645."));
+        if (values.List(path).Count == 0) values.AddError(path, "At least one address is needed.");
+        return listen;
+    }
+
+    private List<GatewayToken> Tokens()
+    {
+        List<GatewayToken> tokens = [];
+        IReadOnlyList<int> entries = values.Entries("http.tokens");
+        if (entries.Count > TokensMax) values.AddError("http.tokens", $"{entries.Count} tokens are more than {TokensMax}.");
+        foreach (int i in entries.Take(TokensMax))
+        {
+            string at = $"http.tokens[{i}]";
+            byte[] hash = TokenHash(at);
+            GatewayScopes scopes = GatewayScopes.None;
+            foreach (string text in values.List($"{at}.scopes"))
+            {
+                if (text is "read" or "sync" or "admin") scopes |= Enum.Parse<GatewayScopes>(text, ignoreCase: true);
+                else values.AddError($"{at}.scopes", $"'{text}' is not read, sync or admin.");
+            }
+
+            if (scopes == GatewayScopes.None) values.AddError($"{at}.scopes", "grants nothing: name read, sync or admin.");
+            string name = values.Text($"{at}.name") ?? $"token-{i}";
+            if (name.Length > 64 || tokens.Exists(t => t.Name == name)) values.AddError($"{at}.name", $"'{name}' must be unique and have at most 64 characters.");
+            tokens.Add(new GatewayToken(name, hash, scopes));
+        }
+
+        return tokens;
+    }
+
+    /// <summary>A hash counts more than a file with one. Without its file, no token has the hash: a mistake would keep the
+    /// former one valid.</summary>
+    private byte[] TokenHash(string at)
+    {
+        string path = $"{at}.hash";
+        string? text = values.Text(path), error = null;
+        if (text is null && values.Text($"{at}.hashFile") is { } file)
+        {
+            path = $"{at}.hashFile";
+            if (!TextFile.TryReadTrimmed(file, out text, out error))
+                values.Warnings.Add(new ConfigProblem(path, values.SourceOf(path), $"{file} {error}, so no token fits."));
+        }
+
+        byte[] hash = new byte[32];
+        if (error is null && !Hex.TryDecodeExact(text?.Replace("sha256:", "", StringComparison.Ordinal), hash))
+            values.AddError(path, "must be the SHA-256 of the token, 64 hex digits: 'opsync token new' prints it.");
+        return hash;
+    }
+
+    private Uri? Url(string path) => values.One(path, static t =>
+        Uri.TryCreate(t, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url : throw new UsageException(
+            "This is not an http or https URL. In a user or a password write %23 for # and %2F for /."));
+}

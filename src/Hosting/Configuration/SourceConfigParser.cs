@@ -1,0 +1,74 @@
+using OpSync.Gateway.Rpc;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Reads who is trusted to say what is safe and final on a chain.</summary>
+internal sealed class SourceConfigParser(SettingValues values, Role role)
+{
+    /// <summary>More of them make the word of most no safer.</summary>
+    private const int SourcesMax = 16;
+
+    public IReadOnlyList<TrustedSourceSettings> Parse(string at)
+    {
+        string path = $"{at}.source", headers = $"{at}.sourceHeaders";
+        SourceKind? kind = values.One<SourceKind?>($"{at}.sourceKind", static t => KindOf(t));
+        Uri[] urls = [.. Urls(path).DistinctBy(static u => u.AbsoluteUri)];
+        if (urls.Length > SourcesMax) values.AddError(path, $"{urls.Length} sources are more than {SourcesMax}.");
+        if (urls.Length > 1 && values.Has(headers))
+        {
+            values.AddError(
+                headers, "Several sources are named: put the headers of each below its URL, in the file of fetch.headers.");
+        }
+
+        Uri?[] originals = DuplicateSourceDetector.FindOriginals(urls);
+        WarnOfDuplicates(path, urls, originals);
+        if (urls.Length != 1)
+        {
+            // Several may be of different kinds, but all may follow a supernode.
+            SourceKind? all = kind == SourceKind.Supernode ? kind : null;
+            return [.. urls.Zip(originals, (u, first) => new TrustedSourceSettings(u, all) { Voice = first?.AbsoluteUri })];
+        }
+
+        // Silos once did without this file. One that has none leaves the source to the gateways, which name it to the silos.
+        if (role == Role.Silo && values.Text(headers) is { } file && !File.Exists(file)) return [];
+        return [new TrustedSourceSettings(urls[0], kind) { Headers = new HeaderFile(values).Read(headers) }];
+    }
+
+    private void WarnOfDuplicates(string path, Uri[] urls, Uri?[] originals)
+    {
+        foreach ((Uri url, Uri? first) in urls.Zip(originals))
+        {
+            if (first is null) continue;
+            values.Warnings.Add(new ConfigProblem(
+                path, values.SourceOf(path), $"{url.Authority} speaks with the same voice as {first.Authority}: they stand in "
+                    + "for each other, and have one vote together on what is safe."));
+        }
+    }
+
+    /// <param name="name">What a mistake begins with.</param>
+    public static SourceKind KindOf(string text, string name = "") => text switch
+    {
+        "opNode" => SourceKind.OpNode,
+        "execution" => SourceKind.Execution,
+        "supernode" => SourceKind.Supernode,
+        _ => throw new UsageException($"{name}'{text}' is not opNode, execution or supernode."),
+    };
+
+    private IEnumerable<Uri> Urls(string path)
+    {
+        List<string> texts = [];
+        foreach (string text in values.List(path))
+        {
+            // A comma in a path or a password is none between two URLs.
+            if (texts.Count == 0 || text.Contains("://", StringComparison.Ordinal)) texts.Add(text);
+            else texts[^1] += "," + text;
+        }
+
+        foreach (string text in texts)
+        {
+            if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url is { Scheme: "http" or "https", Host.Length: > 0 })
+                yield return url;
+            else values.AddError(path, "is no http or https URL. In a user or a password write %23 for # and %2F for /.");
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using System.Runtime.InteropServices;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Tells what keeps nothing from files: a pipe, a terminal, /dev/null.</summary>
+internal static partial class SpecialFile
+{
+    /// <summary>True if something is there, and it is no file.</summary>
+    public static bool Is(string path)
+    {
+        if (!OperatingSystem.IsLinux()) return path.StartsWith("/dev/", StringComparison.Ordinal);
+
+        // See statx(2): STATX_TYPE asks for the type, which stands in the upper bits of stx_mode.
+        const int CurrentDirectory = -100, ModeAt = 28, Size = 256;
+        const uint Type = 1;
+        const ushort TypeMask = 0xf000, Regular = 0x8000;
+        Span<byte> status = stackalloc byte[Size];
+        return GetStatus(CurrentDirectory, path, 0, Type, ref MemoryMarshal.GetReference(status)) == 0
+            && (MemoryMarshal.Read<ushort>(status[ModeAt..]) & TypeMask) != Regular;
+    }
+
+    /// <summary>Gives a file to whom a directory belongs, where this process may do so.</summary>
+    public static void GiveToOwnerOf(string directory, string file)
+    {
+        const int CurrentDirectory = -100, OwnerAt = 20, Size = 256;
+        const uint Owner = 8, SameGroup = uint.MaxValue;
+        Span<byte> status = stackalloc byte[Size];
+        if (OperatingSystem.IsLinux() && GetStatus(CurrentDirectory, directory, 0, Owner, ref status[0]) == 0)
+            _ = ChangeOwner(file, MemoryMarshal.Read<uint>(status[OwnerAt..]), SameGroup);
+    }
+
+    [LibraryImport("libc", EntryPoint = "lchown", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int ChangeOwner(string path, uint owner, uint group);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int GetStatus(int directory, string path, int flags, uint wanted, ref byte status);
+}

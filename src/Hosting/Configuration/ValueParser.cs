@@ -1,0 +1,93 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Storage;
+using OpSync.Storage.Postgres;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Parses the values that settings and flags share. Errors quote the invalid value.</summary>
+internal static class ValueParser
+{
+    public static PostgresOptions Database(string connection)
+    {
+        PostgresOptions options = new() { ConnectionString = connection };
+        try
+        {
+            options.CheckConnectionString();
+            return options;
+        }
+        catch (DatabaseRefusedException e)
+        {
+            throw new UsageException(e.Message);
+        }
+    }
+
+    /// <param name="warn">Is told of what may be a mistake in the rollup file.</param>
+    public static ChainSpec Chain(string? network, string? rollup, Action<string>? warn = null) => Chain(network, rollup, warn, out _);
+
+    /// <summary>The same, with the rollup configuration that callers get; null where it is made of the chain.</summary>
+    public static ChainSpec Chain(string? network, string? rollup, Action<string>? warn, out ReadOnlyMemory<byte>? json)
+    {
+        json = null;
+        if (network is not null && rollup is not null) throw new UsageException("Give either --network or --rollup, not both.");
+        if (network is not null)
+        {
+            network = SuperchainRegistry.FullName(network);
+            if (!SuperchainRegistry.TryGet(network, out ChainSpec? known, out ReadOnlyMemory<byte> rules))
+            {
+                throw new UsageException(
+                    $"Unknown network '{network}'. Known networks: {string.Join(", ", SuperchainRegistry.Names)}. "
+                    + "For another chain, for instance Mantle or opBNB, give --rollup FILE.");
+            }
+
+            json = rules;
+            if (NetworkWarnings.Find(network, known) is { } note) warn?.Invoke(note);
+            return known;
+        }
+
+        if (rollup is null) throw new UsageException("Give --network NAME or --rollup FILE.");
+        RollupFile file = RollupFile.Read(rollup);
+        json = file.Json;
+        if (warn is not null)
+        {
+            foreach (string note in file.Notes) warn(note);
+        }
+
+        return file.Chain;
+    }
+
+    /// <summary>Name of the known network that a data directory belongs to, or null.</summary>
+    public static string? NetworkOf(ChainIdentity identity) => SuperchainRegistry.Names.FirstOrDefault(name =>
+        SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _) && chain.ChainId == identity.ChainId && chain.Genesis.Hash == identity.GenesisHash);
+
+    /// <summary>The same by the chain id alone, for clients that do not tell their genesis block; or null.</summary>
+    public static string? NetworkOf(ulong chainId) => SuperchainRegistry.Names.FirstOrDefault(
+        name => SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _) && chain.ChainId == chainId);
+
+    /// <summary>The items of a list: given one by one, or with commas between them.</summary>
+    public static string[] Items(IEnumerable<string>? given) =>
+        [.. (given ?? []).SelectMany(static t => t.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))];
+
+    public static BlockId Block(string option, string text) => BlockArgumentParser.TryBlock(text, out BlockId block)
+        ? block
+        : throw new UsageException($"{option} '{text}' is not NUMBER:HASH, for instance 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
+
+    /// <summary>An address of this machine to listen on.</summary>
+    public static Multiaddr ListenAddress(string text, string option = "--listen") => Multiaddr.TryParse(text, out Multiaddr? address) && address is { TcpPort: not null, IpAddress: not null }
+        ? address
+        : throw new UsageException($"{option} '{text}' must be a TCP multiaddr of an IP address, for instance /ip4/0.0.0.0/tcp/9223.");
+
+    /// <summary>A multiaddr; with <paramref name="needsPeer"/> it must end in /p2p/ID.</summary>
+    public static Multiaddr Address(string option, string text, bool needsPeer)
+    {
+        if (!Multiaddr.TryParse(text, out Multiaddr? address) || !address.CanBeDialled)
+        {
+            throw new UsageException($"{option} '{text}' is not a TCP multiaddr, for instance /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA... or /dnsaddr/peers.example/p2p/16Uiu2HA...");
+        }
+
+        return !needsPeer || address.PeerId is not null
+            ? address
+            : throw new UsageException($"{option} '{text}' does not name the peer: it must end in /p2p/PEER-ID, so that nobody else can answer in its place.");
+    }
+}

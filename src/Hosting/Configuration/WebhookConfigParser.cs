@@ -1,0 +1,33 @@
+using OpSync.Silo.Monitoring;
+
+namespace OpSync.Hosting.Configuration;
+
+/// <summary>Reads who hears of incidents, and who of signs of life.</summary>
+internal sealed class WebhookConfigParser(SettingValues values)
+{
+    private const string Path = "alerts.webhook", HeartbeatPath = "alerts.heartbeat", PagePath = "alerts.page";
+    private const int UrlsMax = 16;
+
+    /// <param name="service">Name of the service, if it is known already.</param>
+    public WebhookSettings Parse(IEnumerable<ChainConfig> chains, string? service)
+    {
+        Uri? heartbeat = values.One(HeartbeatPath, static t => Read(t, "This"));
+        Uri? page = values.One(PagePath, static t => Read(t, "This"));
+        if (!values.Has(Path)) return new WebhookSettings { Heartbeat = heartbeat };
+        List<Uri> urls = values.List(Path, static t => Read(t, "One"));
+        if (urls.Count > UrlsMax) values.AddError(Path, $"{urls.Count} are more than {UrlsMax}.");
+        return new WebhookSettings
+        {
+            Urls = urls,
+            Heartbeat = heartbeat,
+            Page = page,
+            Service = service ?? new ClusterConfigParser(values).Service,
+            Chains = chains.DistinctBy(static c => c.Spec.ChainId).ToDictionary(static c => c.Spec.ChainId, static c => c.Name),
+        };
+    }
+
+    /// <summary>Reads a URL. Its text stays out of the message: such URLs are secrets.</summary>
+    private static Uri Read(string text, string which) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url : throw new UsageException(
+            $"{which} is no http or https URL. In a user or a password write %23 for # and %2F for /.");
+}

@@ -1,0 +1,57 @@
+using System.Security.Cryptography;
+using System.Text;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Identity;
+using OpSync.Storage;
+
+namespace OpSync.Hosting;
+
+/// <summary>The libp2p identity of a process: the key file named, or one in the data directory that is made on first use.</summary>
+internal static class IdentityFile
+{
+    public const string DefaultName = DataPaths.KeyName;
+
+    public static PeerIdentity Load(string path) => PeerIdentity.TryLoad(path, out PeerIdentity? identity, out KeyFileFault fault)
+        ? identity
+        : throw new UsageException($"The key file '{path}' cannot be used: {Explain(path, fault)}. Make one with 'opsync key new --out FILE'.");
+
+    public static PeerIdentity LoadOrCreate(string path)
+    {
+        if (Path.Exists(path)) return Load(path);
+        PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
+        identity.Save(path);
+        return identity;
+    }
+
+    /// <summary>Keys to seal stored secrets with. Silos of a cluster have the same ones if all identities lie in one
+    /// directory, or if they are given a text.</summary>
+    public static IReadOnlyList<byte[]> SecretKeys(Role role, string? keyDir, string? clusterSecret, PeerIdentity own)
+    {
+        const string purpose = "opsync stored secrets";
+        if (role == Role.Up) return [own.DeriveKey(purpose)];
+        List<byte[]> keys = [];
+        if (clusterSecret is { } text)
+        {
+            (byte[] secret, byte[] use) = (Encoding.UTF8.GetBytes(text), Encoding.UTF8.GetBytes(purpose));
+            keys.Add(HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, 32, info: use));
+        }
+
+        if (keyDir is null) return keys;
+        foreach (string path in Directory.GetFiles(keyDir, "opsync-silo-*.key"))
+        {
+            using PeerIdentity one = Load(path);
+            keys.Add(one.DeriveKey(purpose));
+        }
+
+        return keys;
+    }
+
+    private static string Explain(string path, KeyFileFault fault) => fault switch
+    {
+        KeyFileFault.NotFound => "it does not exist",
+        KeyFileFault.Unreadable when Directory.Exists(path) => "it is a directory, not a file",
+        KeyFileFault.Unreadable => "it cannot be read, or is longer than any key",
+        KeyFileFault.UnsupportedType => "its key is neither secp256k1 nor Ed25519",
+        _ => "it holds neither 64 hex digits nor a private key of libp2p in base64",
+    };
+}

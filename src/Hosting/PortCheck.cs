@@ -1,0 +1,65 @@
+using System.Net;
+using System.Net.Sockets;
+using OpSync.Hosting.Configuration;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Storage;
+using OpSync.Storage.Postgres;
+
+namespace OpSync.Hosting;
+
+/// <summary>Binds each configured address once before anything starts, so that one that cannot be had is one line with its setting.</summary>
+internal static class PortCheck
+{
+    /// <exception cref="IOException">Names the first that cannot be had, and what to do; or says that the service runs
+    /// already.</exception>
+    public static async Task CheckAsync(ServiceConfig plan, CancellationToken cancellationToken)
+    {
+        try
+        {
+            Check(plan);
+        }
+        catch (IOException) when (plan is { Role: Role.Up, Postgres: { } database })
+        {
+            // Only now: the lock of a process that was just killed lasts longer than its ports.
+            if (await PostgresSchemaLock.IsTakenAsync(database, cancellationToken)) throw RunsAlready("this database");
+            throw;
+        }
+    }
+
+    private static IOException RunsAlready(string store) => new(
+        $"OpSync runs already with {store}. 'opsync status' shows how it stands. It takes a change of its configuration over "
+            + "by itself.");
+
+    /// <summary>The same without a question to the database.</summary>
+    public static void Check(ServiceConfig plan)
+    {
+        if (plan is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(plan.DataDir)) throw RunsAlready(plan.DataDir);
+        foreach (IPEndPoint endpoint in plan.Gateway?.Listen ?? []) Check(endpoint, "http.listen");
+        if (plan.HealthListen is { } health) Check(health, "health.listen");
+        foreach (Multiaddr address in plan.Silo.Listen) Check(address, "p2p.listen");
+        if (plan.Silo.Network.ClientListen is { } own) Check(own, "eth.listen");
+    }
+
+    private static void Check(Multiaddr address, string setting) =>
+        Check(new IPEndPoint(address.IpAddress!, address.TcpPort!.Value), setting);
+
+    private static void Check(IPEndPoint endpoint, string setting)
+    {
+        using Socket socket = new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(endpoint);
+        }
+        catch (SocketException e)
+        {
+            string reason = e.SocketErrorCode switch
+            {
+                SocketError.AddressAlreadyInUse => "another program has this port",
+                SocketError.AddressNotAvailable => "this machine does not have this address",
+                SocketError.AccessDenied => "this port needs more rights",
+                _ => e.Message,
+            };
+            throw new IOException($"Cannot listen on {endpoint}: {reason}. Set {setting} ({SettingTable.Find(setting)!.Flag}) to another one.", e);
+        }
+    }
+}

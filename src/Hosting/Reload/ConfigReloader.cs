@@ -1,0 +1,231 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.Monitoring;
+using OpSync.Silo.Nodes;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Hosting.Reload;
+
+/// <summary>Has the process go on with its configuration as the files say it now.</summary>
+/// <remarks>
+/// <code>
+/// files ──► PlanSource ──► UpPlanner ──► PlanChanges.Find ──► one step after the other, by the calls of commands
+///                              └── a mistake changes nothing, and is a trouble
+/// </code>
+/// </remarks>
+internal sealed class ConfigReloader(
+    ServiceConfig started, IServiceProvider services, IGrainFactory grains, TimeProvider time, ILogger<ConfigReloader> log)
+    : BackgroundService
+{
+    private const int LoggedNamesMax = 20, NodeConcurrencyMax = 16;
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2), ReportInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Whoever writes a file is done by then.</summary>
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>The disk of one chain may hang.</summary>
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly List<ConfigChange> _steps = [];   // until each is done
+    private readonly ConcurrentDictionary<string, Task> _rollupWrites = [];   // by directory: a disk that hangs keeps one thread
+    private ServiceConfig? _running;                        // null for what the process was started with
+    private ConfigReloadStatus _status = new("", null, [], [.. started.Missing]);
+    private ConfigReloadStatus? _lastReported;
+    private long _reportedAt, _readAt;
+    private string? _fault;
+    private bool _hasFailed;   // since the last look began
+
+    private ConfigSource Source => started.Source!;
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Loop.RunPeriodicAsync(PeriodMin, time, ReconcileAsync, LogFailure, stoppingToken);
+
+    /// <summary>Says once what keeps a change from being done. It is tried again and again.</summary>
+    private void LogFailure(Exception fault)
+    {
+        if (fault.Message != _fault) LogMessages.Warning(log, $"The configuration waits, and is tried again: {fault.Message}");
+        (_fault, _hasFailed) = (fault.Message, true);
+    }
+
+    private async Task ReconcileAsync(CancellationToken stop)
+    {
+        await Source.ReloadRequested.WaitAsync(Period, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool isRequested = Source.ReloadRequested.IsCompleted;   // whoever asks has written everything
+        if (Source.HasChanged())
+        {
+            if (!isRequested)
+            {
+                do await Task.Delay(DebounceDelay, time, stop);
+                while (Source.HasChanged());
+            }
+
+            Read();
+        }
+        else if (_status.Error is not null && time.GetElapsedTime(_readAt) >= ReportInterval)
+        {
+            Read(isRetry: true);   // a mistake may pass by itself: a certificate that was not valid yet
+        }
+
+        // Nodes are set up together, once those that leave have left: one of these may have the same client. A group comes later,
+        // since it may have the name of such a node.
+        _hasFailed = false;
+        ParallelOptions parallel = new() { MaxDegreeOfParallelism = NodeConcurrencyMax }, sequential = new() { MaxDegreeOfParallelism = 1 };
+        foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
+        {
+            await Parallel.ForEachAsync(
+                phase, phase.First() is ConfigChange.Node ? parallel : sequential, async (step, _) => await TryAsync(step, stop));
+        }
+
+        if (!_hasFailed) _fault = null;
+        await ReportStatusAsync(stop);
+    }
+
+    /// <summary>Does one step. If it fails, the others are done all the same: the disk of one chain may be away.</summary>
+    private async Task TryAsync(ConfigChange step, CancellationToken stop)
+    {
+        try
+        {
+            if (step.AppliesAfterClientRestart && !await RenewAsync(step)) return;
+            if (!step.AppliesAfterClientRestart) await ApplyAsync(step);
+            lock (_steps) _steps.Remove(step);
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested)
+        {
+            lock (_steps) LogFailure(e);
+        }
+    }
+
+    private static int PhaseOf(ConfigChange step) => step switch
+    {
+        ConfigChange.Node { Setup: null } => 1,
+        ConfigChange.Node => 2,
+        ConfigChange.Group => 3,
+        _ => 0,
+    };
+
+    /// <summary>Gives the new secret to clients that refuse the former one.</summary>
+    /// <returns>True if no others can follow.</returns>
+    private async Task<bool> RenewAsync(ConfigChange step)
+    {
+        ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
+        if (step is ConfigChange.Node(var node, { } setup)) return await applier.RenewAsync(node, setup);
+        NodeGroup group = ((ConfigChange.Group)step).Current!;
+        foreach (string name in (await grains.GetNodeRegistry().List()).Where(group.Has))
+            await applier.RenewAsync(name, group.SetupOf(name));
+        return false;   // others are started later
+    }
+
+    private void Read(bool isRetry = false)
+    {
+        _readAt = time.GetTimestamp();
+        ServiceConfig? read = Source.Read(out string errors);
+        if (errors.Length > 0 && !(isRetry && errors == _status.Error))
+        {
+            LogMessages.Warning(log, $"{Source.Name} has a mistake. The former configuration stays in use. {errors}");
+            _status = _status with { Error = errors };
+        }
+
+        if (read is not { } wanted) return;
+        foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
+        ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
+        _running = changes.Plan;
+        foreach (ConfigChange step in changes.Steps)
+        {
+            int at = _steps.FindIndex(s => s.Subject == step.Subject);
+            if (at < 0) _steps.Add(step);
+            else _steps[at] = step.After(_steps[at]);
+        }
+
+        _status = new ConfigReloadStatus(
+            "", errors.Length > 0 ? errors : null, [.. changes.Restart], [.. wanted.Missing]);
+        string names = string.Join(", ", changes.Names.Take(LoggedNamesMax));
+        if (changes.Names.Count > LoggedNamesMax) names += $" and {changes.Names.Count - LoggedNamesMax} more";
+        LogMessages.Note(log, names.Length > 0 ? $"{Source.Name} has changed, and counts as it is now: {names}."
+            : $"{Source.Name} was read again. Nothing that counts at once has changed.");
+        if (changes.Restart is not [])
+            LogMessages.Warning(log, $"Changed, and counts after a restart: {string.Join(", ", changes.Restart)}.");
+    }
+
+    private async Task ApplyAsync(ConfigChange change)
+    {
+        switch (change)
+        {
+            case ConfigChange.Certificate(var renewed):
+                started.ClusterTls!.Update(renewed);
+                break;
+            case ConfigChange.Others(var others):
+                services.GetService<SiloSettings>()?.Reload(others);
+                break;
+            case ConfigChange.Keys(var keys):
+                services.GetService<SiloSettings>()?.Keys.Reload(keys);
+                break;
+            case ConfigChange.Alerts(var alerts):
+                services.GetService<WebhookNotifier>()?.Reload(alerts);
+                break;
+            case ConfigChange.Access(var access):
+                services.GetRequiredService<GatewaySettings>().Update(access);
+                break;
+            case ConfigChange.Chain chain when started.Role != Role.Gateway:
+                await ApplyAsync(chain, services.GetRequiredService<ConfigApplier>());
+                break;
+            case ConfigChange.Node(var name, null):
+                await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
+                break;
+            case ConfigChange.Node(var name, var setup):
+                await services.GetRequiredService<ConfigApplier>().SetAsync(name, setup);
+                break;
+            case ConfigChange.Group(var previous, null):
+                await services.GetRequiredService<NodeFinders>().EndAsync(previous!.Name);
+                foreach (string name in (await grains.GetNodeRegistry().List()).Where(previous.Has).Except(_running!.Nodes.Keys))
+                    await services.GetRequiredService<ConfigApplier>().RemoveAsync(name);
+                break;
+            case ConfigChange.Group(_, var now):
+                await services.GetRequiredService<NodeFinders>().BeginAsync(now);
+                break;
+        }
+    }
+
+    private async Task ApplyAsync(ConfigChange.Chain change, ConfigApplier applier)
+    {
+        (ChainConfig previous, ChainConfig now) = change;
+
+        // An endpoint with another key or rate is left and connected anew.
+        BlockEndpoint[] renewed = [.. now.Endpoints.Where(e => previous.Endpoints.Any(f => f.Key == e.Key
+            && (change.HasOtherRate || f.Order != e.Order || !f.Headers.SequenceEqual(e.Headers))))];
+        ServedChain served = services.GetRequiredService<ChainRegistry>().Get(now.Spec.ChainId);
+        ServedChain less = (now with { Endpoints = [.. now.Endpoints.Except(renewed)] }).On(served.Store);
+        served.Reload(less);
+        foreach (string id in previous.On(served.Store).ConfiguredSourceIds.Except(less.ConfiguredSourceIds)) await applier.ForgetAsync(now, id);
+        served.Reload(now.On(served.Store));
+        await applier.ConfigureAsync(now);
+        await grains.GetHeads(now.Spec.ChainId).Poke();
+        if (started.Postgres is not null || now.Rollup is not { } rules) return;
+
+        // Commands go by the copy beside the blocks, and so does a start without the file.
+        string directory = started.Chains.First(c => c.Name == now.Name).DataDir;
+        if (_rollupWrites.GetValueOrDefault(directory) is { IsCompleted: false } hanging) await hanging.WaitAsync(DiskTimeout, time);
+        _rollupWrites[directory] = Task.Run(() => ChainDirectory.SaveRollup(directory, rules, now.RollupFile));
+        await _rollupWrites[directory].WaitAsync(DiskTimeout, time);
+    }
+
+    /// <summary>Says in the status what does not count, and once when it is over.</summary>
+    private async Task ReportStatusAsync(CancellationToken stop)
+    {
+        if (_status.IsHealthy ? _lastReported is null : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval) return;
+        await grains.GetHealthMonitor().ReportConfiguration(_status with { Process = started.ProcessName }).WaitAsync(stop);
+        (_lastReported, _reportedAt) = (_status.IsHealthy ? null : _status, time.GetTimestamp());
+    }
+}

@@ -1,0 +1,39 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Nodes;
+
+namespace OpSync.Hosting.Reload;
+
+/// <summary>Finds the nodes of each entry that stands for a node at each address of a name. Entries come and go.</summary>
+internal sealed class NodeFinders(ServiceConfig plan, IServiceProvider services) : IHostedService
+{
+    private readonly Dictionary<string, DnsNodeDiscovery> _finders = [];
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        foreach (NodeGroup group in plan.NodeGroups) await BeginAsync(group);
+    }
+
+    public async Task BeginAsync(NodeGroup group)
+    {
+        await EndAsync(group.Name);
+        DnsNodeDiscovery finder = ActivatorUtilities.CreateInstance<DnsNodeDiscovery>(
+            services, group, (Func<string, CancellationToken, Task<IPAddress[]>>)DnsNodeDiscovery.ResolveAsync);
+        _finders.Add(group.Name, finder);
+        await finder.StartAsync(CancellationToken.None);
+    }
+
+    public async Task EndAsync(string name)
+    {
+        if (!_finders.Remove(name, out DnsNodeDiscovery? finder)) return;
+        await finder.StopAsync(CancellationToken.None);
+        finder.Dispose();
+    }
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        foreach (string name in _finders.Keys.ToArray()) await EndAsync(name);
+    }
+}

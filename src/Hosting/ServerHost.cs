@@ -1,0 +1,204 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Systemd;
+using Microsoft.Extensions.Logging;
+using OpSync.Gateway.Hosting;
+using OpSync.Hosting.Cluster;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Reload;
+using OpSync.Hosting.Stores;
+using OpSync.Libp2p.Identity;
+using OpSync.Silo.Hosting;
+using OpSync.Silo.Monitoring;
+
+namespace OpSync.Hosting;
+
+/// <summary>The process of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>.</summary>
+internal static class ServerHost
+{
+    /// <summary>From the signal to the end of the process there are 10 s: what is under way ends, what was fetched is stored.</summary>
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>A service that ends by its own doing has this long. Then it ends all the same: a disk that hangs must not keep
+    /// half of it alive.</summary>
+    private static readonly TimeSpan EndTimeout = StopTimeout + TimeSpan.FromSeconds(4);
+
+    /// <summary>Runs until <paramref name="cancellationToken"/> says stop.</summary>
+    /// <param name="onStarted">Gets the application once it runs.</param>
+    /// <exception cref="IOException">A part of it has failed, so that the whole had to end.</exception>
+    public static async Task RunAsync(
+        ServiceConfig plan, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? onStarted = null)
+    {
+        TaskCompletionSource<string> failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task run = RunAsync(plan, console, onStarted, failed, cancellationToken);
+        if (await Task.WhenAny(run, failed.Task) == failed.Task)
+        {
+            await Task.WhenAny(run, Task.Delay(EndTimeout, CancellationToken.None));
+            throw new IOException(await failed.Task);
+        }
+
+        await run;
+    }
+
+    /// <param name="failed">Gets why the service ends by its own doing.</param>
+    private static async Task RunAsync(
+        ServiceConfig plan, IHostConsole console, Action<WebApplication>? onStarted, TaskCompletionSource<string> failed, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();   // told to stop before it began
+        await PortCheck.CheckAsync(plan, cancellationToken);
+        if (plan.Silo.Cluster is not null) await ClusterPreflight.CheckAsync(plan, console.WriteNotice, cancellationToken);
+        await using ServerStores? stores = plan.Role == Role.Gateway ? null : await ServerStores.OpenAsync(plan, cancellationToken);
+        using FileStream? identityLock = plan.Role == Role.Silo && !plan.HasKeyDir ? LockIdentity(plan) : null;
+        using PeerIdentity? identity = stores is null ? null : LoadIdentity(plan);
+        await using WebApplication app = Build(plan, console, stores, identity, cancellationToken);
+        app.Services.GetService<SiloPorts>()?.Check();
+        foreach (string notice in stores?.Notices ?? [])
+            LogMessages.Warning(app.Services.GetRequiredService<ILogger<ServiceConfig>>(), notice);
+        if (plan is { Role: Role.Silo, HasKeyDir: false, ClusterSecret: null })
+        {
+            LogMessages.Warning(
+                app.Services.GetRequiredService<ILogger<ServiceConfig>>(),
+                "The secrets of nodes that are added by command lie in the database as they are. "
+                    + "Give all silos one cluster.secret.");
+        }
+
+        try
+        {
+            await app.StartAsync(cancellationToken);
+        }
+        catch when (cancellationToken.IsCancellationRequested)
+        {
+            // What has started ends as it would later. What has not may complain that it cannot be stopped.
+            await StopAsync(app).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return;
+        }
+        catch (Exception e)
+        {
+            // A silo that is a member already must leave. Otherwise the others call it until they notice that it is gone.
+            bool hasEnded = e is OperationCanceledException && app.Lifetime.ApplicationStopping.IsCancellationRequested;
+            if (hasEnded) failed.SetResult(await BackgroundServiceSupervisor.WaitForExitAsync(app, CancellationToken.None));
+            await StopAsync(app).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        await AnnounceAsync(app, console);
+        new SystemdNotifier().Notify(ServiceState.Ready);   // says nothing where nobody asked to be told
+        onStarted?.Invoke(app);
+        Task<string> end = BackgroundServiceSupervisor.WaitForExitAsync(app, cancellationToken), lost = LostAsync(stores, cancellationToken);
+        Task<string> first = await Task.WhenAny(end, lost);
+        if (first.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested) failed.SetResult(await first);
+        await StopAsync(app);
+    }
+
+    private static async Task<string> LostAsync(ServerStores? stores, CancellationToken cancellationToken)
+    {
+        await (stores?.Lost ?? Task.Delay(Timeout.Infinite, cancellationToken)).WaitAsync(cancellationToken);
+        return "Another OpSync process took the database while it could not be reached; this one has stopped.";
+    }
+
+    private static async Task StopAsync(WebApplication app)
+    {
+        using CancellationTokenSource stop = new(StopTimeout);
+        await app.StopAsync(stop.Token);
+    }
+
+    /// <summary>Two silos with one identity would take each other's connections. Nothing else keeps them apart on one machine.</summary>
+    private static FileStream LockIdentity(ServiceConfig plan)
+    {
+        string path = plan.KeyFile + ".lock";
+        try
+        {
+            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, 1);
+        }
+        catch (IOException e) when (File.Exists(path))
+        {
+            throw new IOException($"The identity {plan.KeyFile} is in use by another silo. Give each silo a key of its own: --p2p-key, --p2p-key-dir or --data-dir.", e);
+        }
+    }
+
+    /// <summary>A key of the cluster's is made with care and kept; only a process that looks after itself makes one.</summary>
+    private static PeerIdentity LoadIdentity(ServiceConfig plan) => plan.HasKeyDir ? IdentityFile.Load(plan.KeyFile) : IdentityFile.LoadOrCreate(plan.KeyFile);
+
+    /// <summary>The host of a plan, over what it keeps; a gateway keeps nothing and has no identity.</summary>
+    /// <param name="stop">Says that the process stops, perhaps before it has started.</param>
+    internal static WebApplication Build(
+        ServiceConfig plan, IHostConsole console, ServerStores? stores, PeerIdentity? identity, CancellationToken stop = default)
+    {
+        stop.ThrowIfCancellationRequested();
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "opsync" });
+        bool isStopping = false;
+        console.AddLogging(builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
+        builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
+        builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
+        if (stores is not null)
+        {
+            builder.AddOpSyncSilo(plan.Silo with
+            {
+                Chains = stores.Chains,
+                State = stores.State,
+                Database = stores.Database,
+                Identity = identity!,
+                SecretKeys = IdentityFile.SecretKeys(
+                    plan.Role, plan.HasKeyDir ? Path.GetDirectoryName(plan.KeyFile) : null, plan.ClusterSecret, identity!),
+            });
+        }
+
+        if (plan.Gateway is { } gateway)
+        {
+            builder.AddOpSyncGateway(stores is null ? gateway with { Cluster = GatewayPart(plan.Silo.Cluster!, plan) }
+                : gateway with { Identity = identity?.Id.ToString() });
+        }
+        else
+        {
+            builder.AddSiloHealthServer(plan);
+        }
+
+        if (stores is not null)
+        {
+            builder.Services.AddSingleton(plan);
+            builder.Services.AddSingleton<ConfigApplier>();
+            builder.Services.AddHostedService<StartupConfigService>();
+            builder.Services.AddSingleton<NodeFinders>();
+            builder.Services.AddHostedService(static s => s.GetRequiredService<NodeFinders>());
+        }
+
+        if (plan.Source is not null)
+            builder.Services.AddHostedService(s => ActivatorUtilities.CreateInstance<ConfigReloader>(s, plan));
+
+        builder.Services.TryAddSingleton<CertificateExpiryTracker>();
+        builder.Services.AddHostedService(s => new CertificateExpiryReporter(
+            plan.ClusterTls, s.GetRequiredService<CertificateExpiryTracker>(), s.GetRequiredService<IGrainFactory>(),
+            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<CertificateExpiryReporter>>()));
+        WebApplication app = builder.Build();
+        app.Lifetime.ApplicationStopping.Register(() => isStopping = true);
+        return plan.Gateway is null ? app.UseSiloHealthServer() : app.UseOpSyncGateway();
+    }
+
+    private static GatewayCluster GatewayPart(SiloCluster cluster, ServiceConfig plan) => new()
+    {
+        ClusterId = cluster.ClusterId,
+        ServiceId = cluster.ServiceId,
+        ConnectionString = plan.Postgres!.CompleteConnectionString(),
+        FastFailover = cluster.FastFailover,
+        Tls = cluster.Tls,
+    };
+
+    /// <summary>Where it can be reached, for whoever started it.</summary>
+    private static async Task AnnounceAsync(WebApplication app, IHostConsole console)
+    {
+        List<(string, string)> addresses = [];
+        foreach (string address in app.Urls)
+            addresses.Add(("browser", address));
+        if (app.Services.GetService<SiloAddresses>() is { } silo)
+        {
+            foreach (OpSync.Libp2p.Multiaddrs.Multiaddr address in silo.Listen) addresses.Add(("op-node, OpSync", address.ToString()));
+            if (silo.Record is { } record) addresses.Add(("discovery", record));
+            if (silo.Enode is { } enode) addresses.Add(("execution clients", enode));
+        }
+
+        console.WriteAddresses(addresses);
+        await Console.Out.FlushAsync();
+    }
+}

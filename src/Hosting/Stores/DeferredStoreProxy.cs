@@ -1,0 +1,85 @@
+using System.Reflection;
+using OpSync.Silo.StateSync;
+using OpSync.Storage;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Hosting.Stores;
+
+/// <summary>The store of a chain that could not be opened at the start: its disk is not there or hangs, or a file is
+/// damaged. Other chains need the service all the same. Until it can be opened, which is tried again and again, whoever uses
+/// it hears why not.</summary>
+internal class DeferredStoreProxy : DispatchProxy
+{
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10), CloseMax = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _lock = new();
+    private ChainIdentity _chain;
+    private Func<Task<ChainStore>> _open = null!;
+    private Task _opening = Task.CompletedTask;
+    private long _triedAt = TimeProvider.System.GetTimestamp();
+    private volatile ChainStore? _store;
+    private volatile string _reason = "";
+
+    /// <param name="open">Opens it.</param>
+    /// <param name="first">The first try, which has failed or goes on.</param>
+    /// <param name="reason">What to say while it goes on.</param>
+    public static ChainStore Create(ChainIdentity chain, Func<Task<ChainStore>> open, Task<ChainStore> first, string reason)
+    {
+        IBlockStore store = Create<IBlockStore, DeferredStoreProxy>();
+        var proxy = (DeferredStoreProxy)(object)store;
+        (proxy._chain, proxy._open, proxy._reason) = (chain, open, reason);
+        proxy._opening = proxy.AwaitOpenAsync(first);
+        StateTries tries = new((make, cancellationToken) => proxy.Find() is { } found
+            ? found.Tries.FindAsync(make, cancellationToken).AsTask() : throw new StoreUnavailableException(proxy._reason));
+        return new ChainStore(store, tries, store);
+    }
+
+    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+    {
+        switch (targetMethod!.Name)
+        {
+            case "get_" + nameof(IBlockStore.ChainId): return _chain.ChainId;
+            case "get_" + nameof(IBlockStore.GenesisHash): return _chain.GenesisHash;
+            case nameof(IAsyncDisposable.DisposeAsync): return CloseAsync();
+        }
+
+        if (Find() is { } found)
+            return targetMethod.Invoke(found.Blocks, BindingFlags.DoNotWrapExceptions, null, args, null);
+        if (targetMethod.Name == "get_" + nameof(IBlockStore.Receipts)) return null;
+        return targetMethod.Name == nameof(IBlockStore.GetUsageAsync)
+            ? ValueTask.FromResult(new StoreUsage(0, 0, null, _reason) { IsReadOnly = true })
+            : throw new StoreUnavailableException(_reason);
+    }
+
+    /// <summary>The store if it is open. Else tries to open it, if the last time is a while ago. Nobody waits for that: the disk
+    /// may hang.</summary>
+    private ChainStore? Find()
+    {
+        if (_store is { } open) return open;
+        lock (_lock)
+        {
+            if (_opening.IsCompleted && TimeProvider.System.GetElapsedTime(_triedAt) >= RetryAfter)
+                (_triedAt, _opening) = (TimeProvider.System.GetTimestamp(), AwaitOpenAsync(Task.Run(_open)));
+        }
+
+        return _store;
+    }
+
+    private async Task AwaitOpenAsync(Task<ChainStore> opening)
+    {
+        try
+        {
+            _store = await opening;
+        }
+        catch (Exception e)
+        {
+            _reason = e.Message;
+        }
+    }
+
+    private async ValueTask CloseAsync()
+    {
+        await _opening.WaitAsync(CloseMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_store is { } open) await open.DisposeAsync();
+    }
+}

@@ -1,0 +1,198 @@
+using System.Text;
+using OpSync.Storage;
+using OpSync.Storage.Schema;
+
+namespace OpSync.Hosting.Stores;
+
+/// <summary>Where a backup or a restore grows, on the disk of its final place, so that it appears there whole. What an earlier
+/// one left when it was killed is cleaned up first: it is known by the mark in it, and what somebody else keeps under the same
+/// name stays.</summary>
+/// <remarks>
+/// <code>
+/// DIR.partial/       grows, and becomes DIR
+/// DIR/.partial/      if DIR is there already: it may be the root of a disk, which no other directory can replace
+///   .running         locked while somebody writes here
+///   .moved           the names that are being moved up
+/// </code>
+/// </remarks>
+internal sealed class StagingDirectory : IDisposable
+{
+    private const string Partial = StagingMarkers.Partial, Running = StagingMarkers.Running, Moved = StagingMarkers.Moved;
+
+    /// <summary>What a file system puts into the root of a disk.</summary>
+    private const string LostAndFound = "lost+found";
+
+    /// <summary>Bytes that scratch files leave free, or a twentieth of a small disk.</summary>
+    private const long ReservedBytes = 1_000_000_000;
+
+    private readonly string _target;
+    private readonly bool _isInside;
+    private readonly FileStream _lockFile;
+
+    private StagingDirectory(string target, bool isInside, string location, FileStream lockFile) =>
+        (_target, _isInside, Location, _lockFile) = (target, isInside, location, lockFile);
+
+    public string Location { get; }
+
+    /// <summary>Makes one for a new directory, or for an empty one.</summary>
+    /// <exception cref="UsageException">The target, or the place where the copy would grow, has something of others.</exception>
+    public static StagingDirectory For(string target)
+    {
+        string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(target));
+        if (File.Exists(path)) throw new UsageException($"'{target}' is a file. Name another directory.");
+        bool isInside = Directory.Exists(path);
+        string location = isInside ? Path.Combine(path, Partial) : path + Partial;
+        if (isInside && !Directory.Exists(location) && EntriesOf(path).Length > 0) throw NotEmpty(target);
+        StagingDirectory copy = new(path, isInside, location, AcquireLock(location));
+        try
+        {
+            copy.RollBackMove();
+            if (isInside && EntriesOf(path).Length > 0) throw NotEmpty(target);
+            copy.Clear();
+            return copy;
+        }
+        catch
+        {
+            copy.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Deletes the scratch files that killed backups have left in a directory.</summary>
+    public static void DeleteLeftovers(string location)
+    {
+        foreach (string old in Directory.GetDirectories(location, "backup-*" + Partial)) DeleteIfAbandoned(old);
+    }
+
+    /// <summary>A new directory for scratch files with some room. What a killed process left there is deleted.</summary>
+    /// <param name="candidates">Where it may be, the best first.</param>
+    public static StagingDirectory In(IEnumerable<string> candidates, long requiredBytes)
+    {
+        string tried = "";
+        foreach (string location in candidates)
+        {
+            try
+            {
+                DeleteLeftovers(location);
+                // A slow reader may take hours for it, and the service writes meanwhile.
+                DriveInfo disk = new(location);
+                long free = Math.Max(0, disk.AvailableFreeSpace - Math.Min(ReservedBytes, disk.TotalSize / 20));
+                if (free > requiredBytes)
+                {
+                    string path = Path.Combine(location, $"backup-{Environment.ProcessId}{Partial}");
+                    return new StagingDirectory(path, isInside: false, path, AcquireLock(path));
+                }
+
+                tried += $" {location} has {free / 1e6:N1} MB.";
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                tried += $" {location} takes no files.";
+            }
+        }
+
+        throw new IOException(
+            $"The copy of the databases needs {requiredBytes / 1e6:N1} MB for a while.{tried} Name a directory with room in TMPDIR.");
+    }
+
+    /// <summary>Puts what was written in its place.</summary>
+    public void Finish()
+    {
+        foreach (string directory in (string[])[Location, .. Directory.GetDirectories(Location, "*", SearchOption.AllDirectories)])
+            DirectorySync.Flush(directory);
+        if (!_isInside)
+        {
+            _lockFile.Dispose();
+            Directory.Move(Location, _target);
+            File.Delete(Path.Combine(_target, Running));   // not before: without it, nobody knew what a killed run has left
+            DirectorySync.Flush(Path.GetDirectoryName(_target)!);
+            return;
+        }
+
+        if (EntriesOf(_target).Length > 0) throw NotEmpty(_target);   // a service may have started there meanwhile
+        string[] entries = EntriesOf(Location);
+        using (FileStream list = File.Create(Path.Combine(Location, Moved)))
+        {
+            list.Write(Encoding.UTF8.GetBytes(string.Concat(entries.Select(static e => e + "\n"))));
+            DiskSync.Flush(list);
+        }
+
+        DirectorySync.Flush(Location);
+        foreach (string name in entries) Directory.Move(Path.Combine(Location, name), Path.Combine(_target, name));
+        DirectorySync.Flush(_target);
+    }
+
+    public void Dispose()
+    {
+        _lockFile.Dispose();
+        if (StagingMarkers.IsPartlyRestored(_target)) return;   // what is still here belongs to what has moved
+        if (Directory.Exists(Location)) Directory.Delete(Location, recursive: true);
+    }
+
+    private static FileStream AcquireLock(string location)
+    {
+        if (Directory.Exists(location) && !IsOurs(location))
+        {
+            throw new UsageException(
+                $"'{location}' is in the way: a copy grows there, and OpSync did not make what it holds. "
+                + "Move it, or name another directory.");
+        }
+
+        Directory.CreateDirectory(location);
+        string file = Path.Combine(location, Running);
+        try
+        {
+            return new FileStream(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, 1);
+        }
+        catch (IOException e) when (File.Exists(file))
+        {
+            throw new IOException($"Another backup or restore writes to {location} now.", e);
+        }
+    }
+
+    /// <summary>True if a run before this one has left its mark, or nothing at all.</summary>
+    private static bool IsOurs(string location) =>
+        File.Exists(Path.Combine(location, Running)) || !Directory.EnumerateFileSystemEntries(location).Any();
+
+    private static void DeleteIfAbandoned(string location)
+    {
+        if (!IsOurs(location)) return;
+        try
+        {
+            using (AcquireLock(location)) Directory.Delete(location, recursive: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Somebody still writes there, or it is another user's.
+        }
+    }
+
+    /// <summary>Undoes the last step of one that was killed in it. If there is more than that step left, a service has run there
+    /// since.</summary>
+    private void RollBackMove()
+    {
+        string list = Path.Combine(Location, Moved);
+        if (!_isInside || !File.Exists(list)) return;
+        string[] moved = File.ReadAllLines(list), present = EntriesOf(_target);
+        if (present.Except(moved).Any()) return;
+        foreach (string name in present) Delete(Path.Combine(_target, name));
+    }
+
+    private void Clear()
+    {
+        foreach (string name in Directory.GetFileSystemEntries(Location).Where(static e => Path.GetFileName(e) != Running))
+            Delete(name);
+    }
+
+    private static void Delete(string path)
+    {
+        if (Directory.Exists(path)) Directory.Delete(path, recursive: true);
+        else File.Delete(path);
+    }
+
+    private static string[] EntriesOf(string directory) =>
+        [.. Directory.GetFileSystemEntries(directory).Select(static e => Path.GetFileName(e)!)
+            .Where(static n => n is not (Partial or Running or Moved or LostAndFound))];
+
+    private static UsageException NotEmpty(string target) => new($"'{target}' is not empty. Name another directory.");
+}

@@ -1,0 +1,116 @@
+using System.Buffers;
+using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Devp2p.Eth;
+using OpSync.Libp2p.Protocols.RequestResponse;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>Blocks that an execution client gives as headers and bodies, in the form in which peers give them.</summary>
+/// <remarks>
+/// <code>
+/// headers ──► bodies, 2 MiB at a time ──► each joined with the header whose transactions it has
+/// </code>
+/// </remarks>
+internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadReservation reservation, TimeSpan timeout) : IDisposable
+{
+    private readonly Queue<(int Index, PlainBlock Block)> _ready = [];
+    private EthReply? _headersReply;
+    private HeaderInfo[] _headers = [];
+    private int _nextBody;   // bodies before this place have come, or are lacking
+
+    /// <summary>Headers that came.</summary>
+    public int Count => _headers.Length;
+
+    /// <summary>Height of the block at a place in the query.</summary>
+    public ulong NumberOf(int index) => _headers[index].Number;
+
+    /// <summary>Asks for the headers. Nothing else may be called before.</summary>
+    public async ValueTask<FetchOutcome> BeginAsync(CancellationToken cancellationToken)
+    {
+        _headersReply = await peer.GetHeadersAsync(query, timeout, cancellationToken).ConfigureAwait(false);
+        if (_headersReply is not { Outcome: EthOutcome.Ok, Items: { } items }) return FetchOutcomes.From(_headersReply.Outcome);
+        if (!query.TryMatch(items, out HeaderInfo[]? headers)) return FetchOutcome.Malformed;
+        _headers = headers;
+        return headers.Length == 0 ? FetchOutcome.NotFound : FetchOutcome.Good;
+    }
+
+    /// <summary>The block at a place in the query.</summary>
+    /// <param name="index">Ascends from call to call.</param>
+    public async ValueTask<(FetchOutcome Outcome, PlainBlock? Block)> TakeAsync(int index, CancellationToken cancellationToken)
+    {
+        while (_ready.TryPeek(out (int Index, PlainBlock Block) next) && next.Index < index)
+            _ready.Dequeue().Block.Buffer.Dispose();
+        if (index < Count && _headers[index].HasUnknownForkFields) return (FetchOutcome.Good, WriteLaterFork());
+        if (_ready.Count == 0 && _nextBody <= index && index < Count)
+        {
+            _nextBody = index;
+            FetchOutcome outcome = await RequestBodiesAsync(cancellationToken).ConfigureAwait(false);
+            if (outcome != FetchOutcome.Good) return (outcome, null);
+        }
+
+        return _ready.TryPeek(out (int Index, PlainBlock Block) found) && found.Index == index
+            ? (FetchOutcome.Good, _ready.Dequeue().Block) : (FetchOutcome.NotFound, null);
+    }
+
+    public void Dispose()
+    {
+        foreach ((_, PlainBlock block) in _ready) block.Buffer.Dispose();
+        _ready.Clear();
+        _headersReply?.Dispose();
+    }
+
+    private async ValueTask<FetchOutcome> RequestBodiesAsync(CancellationToken cancellationToken)
+    {
+        Hash32[] hashes = [.. _headers.Skip(_nextBody).TakeWhile(static h => !h.HasUnknownForkFields).Select(static h => h.Hash)];
+        using EthReply reply = await peer.GetBodiesAsync(hashes, timeout, cancellationToken).ConfigureAwait(false);
+        if (reply is not { Outcome: EthOutcome.Ok, Items: { } bodies }) return FetchOutcomes.From(reply.Outcome);
+        BodyMatcher matcher = new([.. Enumerable.Range(_nextBody, hashes.Length).Select(i => _headersReply!.Items![i])]);
+        bool isContiguous = bodies.Count > 0 && matcher.IsWithoutGap(bodies[bodies.Count - 1].Span, bodies.Count);
+        bool isForeign = false;
+        for (int i = 0; i < bodies.Count; i++)
+        {
+            int headerIndex = i;
+            if (!(isContiguous ? matcher.TryJoin(i, bodies[i].Span, out JoinedBlock block)
+                : matcher.TryTake(bodies[i].Span, out headerIndex, out block)))
+            {
+                // A body that cannot be read is no lie: our own rules may lack a fork.
+                isForeign = matcher.IsUnrequested(bodies[i].Span);
+                break;
+            }
+
+            _ready.Enqueue((_nextBody + headerIndex, Write(block)));
+        }
+
+        long missing = _ready.Sum(static r => (long)r.Block.Buffer.Memory.Length) - reservation.Lease.Count;
+        if (missing > 0) await reservation.ExtendAsync((int)missing, cancellationToken).ConfigureAwait(false);
+        return _ready.Count > 0 ? FetchOutcome.Good : isForeign ? FetchOutcome.Malformed : FetchOutcome.NotFound;
+    }
+
+    /// <summary>Stands for a block that has no form here: whoever checks it says so, and blames nobody.</summary>
+    private static PlainBlock WriteLaterFork()
+    {
+        PooledResponse buffer = PooledResponse.Rent(PayloadResponse.EncodedSizeMax(0));
+        Span<byte> head = ((IMemoryOwner<byte>)buffer).Memory.Span;
+        PayloadResponse.WritePlainHead(PayloadVersion.V4, head);
+        PayloadResponse.MarkLaterFork(head);
+        return new PlainBlock(buffer, PayloadByNumber.ResponseHeaderSize);
+    }
+
+    private static PlainBlock Write(JoinedBlock block)
+    {
+        int size = block.SszSize;
+        PooledResponse buffer = PooledResponse.Rent(PayloadResponse.EncodedSizeMax(size));
+        Span<byte> bytes = ((IMemoryOwner<byte>)buffer).Memory.Span;
+        PayloadResponse.WritePlainHead(block.Version, bytes);
+        block.WriteSsz(bytes.Slice(PayloadByNumber.ResponseHeaderSize, size));
+        return new PlainBlock(buffer, PayloadByNumber.ResponseHeaderSize + size);
+    }
+}
+
+/// <summary>A block as a plain response, in a buffer with room to pack it. Whoever has it gives the buffer back.</summary>
+internal readonly record struct PlainBlock(PooledResponse Buffer, int Size)
+{
+    public ReadOnlySpan<byte> Bytes => Buffer.Memory.Span[..Size];
+}

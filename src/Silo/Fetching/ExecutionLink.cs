@@ -1,0 +1,225 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
+using OpSync.Devp2p.Eth;
+using OpSync.Devp2p.Records;
+using OpSync.Devp2p.Rlpx;
+using OpSync.Libp2p.Swarms;
+using OpSync.Silo.Peers;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>The link to one execution client: keeps it connected, and asks it for headers and bodies.</summary>
+internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkContext context) : SourceLink(key, context)
+{
+    /// <summary>Blocks in one request. op-geth asks others for as many.</summary>
+    private const int SpanMax = 128;
+
+    private const int AgentLengthMax = 64;
+
+    private volatile EnodeUrl[] _addresses = [];
+    private volatile Connected? _connected;
+    private volatile string _problem = "not connected yet";
+    private int _chainGuess;        // the chain to name to a client that waits for us to speak first
+    private TimeSpan _redialDelay;    // until one of its addresses may be dialled again
+
+    private sealed record Connected(ExecutionNetwork.Member Member, EthPeer Peer);
+
+    public override bool RespondsInOneBatch => true;
+
+    protected override LinkState State => _connected is { Peer.End: null } connection
+        ? new LinkState(
+            true, "", Identified: true, [connection.Member.ChainId], Truncate(connection.Peer.ClientName), MayGrantMore: true,
+            [connection.Member.ChainId], Site)
+        : new LinkState(false, _problem, Identified: false, [], "");
+
+    public override void Connect(IReadOnlyList<string> addresses)
+    {
+        _addresses = [.. addresses.Select(static a => EnodeUrl.TryParse(a, out EnodeUrl? url) ? url : null).OfType<EnodeUrl>()];
+        Maintain();
+    }
+
+    public override int SpanBlocksMax(ulong chainId) => SpanMax;
+
+    /// <summary>Half of what an answer may have, as blocks differ in size.</summary>
+    public override int SpanBytesMax => 1 << 20;
+
+    public override async IAsyncEnumerable<SpanPart> Request(
+        RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (_connected is not { } connection || connection.Member.ChainId != range.ChainId)
+        {
+            yield return SpanPart.EndAll(FetchOutcome.NotAsked);
+            yield break;
+        }
+
+        long started = Time.GetTimestamp();
+        using ExecutionBlocks blocks = new(connection.Peer, new HeadersQuery(first, null, count), reservation, Options.ReadTimeout);
+        FetchOutcome outcome = await blocks.BeginAsync(cancellationToken).ConfigureAwait(false);
+        for (int i = 0; outcome is FetchOutcome.Good or FetchOutcome.NotFound && i < blocks.Count; i++)
+        {
+            (outcome, PlainBlock? block) = await blocks.TakeAsync(i, cancellationToken).ConfigureAwait(false);
+            if (block is { } found)
+            {
+                TimeSpan elapsed = Time.GetElapsedTime(started) - reservation.Waited;
+                yield return new SpanPart(found.Buffer, elapsed, elapsed, PlainSize: found.Size);
+            }
+            else if (outcome == FetchOutcome.NotFound)
+            {
+                yield return SpanPart.Gap(outcome);
+            }
+        }
+
+        yield return SpanPart.EndAll(outcome == FetchOutcome.Good ? FetchOutcome.NotFound : outcome);
+    }
+
+    public override async Task<PeerResponse> QueryAsync(
+        ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken)
+    {
+        if (_connected is not { } connection || connection.Member.ChainId != chain.ChainId) return new PeerResponse(FetchOutcome.NotAsked);
+        return request switch
+        {
+            GetHeadersRequest headers => await GetHeadersAsync(connection.Peer, headers, cancellationToken).ConfigureAwait(false),
+            GetBlockRequest block => await GetBlocksAsync(
+                connection.Peer, new HeadersQuery(block.Number, block.Hash, 1), chain, reservation, cancellationToken).ConfigureAwait(false),
+            GetAncestorsRequest ancestors => await GetBlocksAsync(
+                connection.Peer, new HeadersQuery(0, ancestors.Hash, Math.Min(ancestors.Count, SpanMax), IsDownwards: true), chain, reservation,
+                cancellationToken).ConfigureAwait(false),
+            GetReceiptsRequest receipts =>
+                await GetReceiptsAsync(connection.Peer, receipts, reservation, cancellationToken).ConfigureAwait(false),
+            _ => new PeerResponse(FetchOutcome.Unsupported),
+        };
+    }
+
+    protected override void OnStopped()
+    {
+        _connected?.Peer.Close(EndCause.Closed, DisconnectReason.Requested);
+        network.RemoveLink(this);
+    }
+
+    private string? Site => Array.Find(_addresses, static a => IPAddress.TryParse(a.Host, out _)) is { } url
+        ? AddressScope.Subnet(IPAddress.Parse(url.Host)).ToString() : null;
+
+    private static string Truncate(string text) => text.Length > AgentLengthMax ? text[..AgentLengthMax] : text;
+
+    private async Task<PeerResponse> GetHeadersAsync(EthPeer peer, GetHeadersRequest request, CancellationToken cancellationToken)
+    {
+        HeadersQuery query = new(request.Number, null, request.Count, IsDownwards: true);
+        using EthReply reply = await peer.GetHeadersAsync(query, request.TimeLimit, cancellationToken).ConfigureAwait(false);
+        if (reply is not { Outcome: EthOutcome.Ok, Items: { } items }) return new PeerResponse(FetchOutcomes.From(reply.Outcome));
+        if (!query.TryMatch(items, out HeaderInfo[]? headers)) return new PeerResponse(FetchOutcome.Malformed);
+
+        // A block of another fork is no lie.
+        if (headers.Length == 0 || (request.Hash is { } hash && headers[0].Hash != hash))
+            return new PeerResponse(FetchOutcome.NotFound);
+        return new PeerResponse(
+            FetchOutcome.Good, new HeadersResponse(
+                [.. headers.Select(static h => h.Hash)], headers[^1].ParentHash, HasMore: headers.Length < request.Count));
+    }
+
+    private static async Task<PeerResponse> GetReceiptsAsync(
+        EthPeer peer, GetReceiptsRequest request, ReadReservation reservation, CancellationToken cancellationToken)
+    {
+        Hash32[] hashes = [.. request.Blocks.Select(static b => b.Block.Hash)];
+        using EthReply reply = await peer.GetReceiptsAsync(hashes, request.TimeLimit, cancellationToken).ConfigureAwait(false);
+        if (reply is not { Outcome: EthOutcome.Ok, Items: { } items }) return new PeerResponse(FetchOutcomes.From(reply.Outcome));
+        ReadOnlyMemory<byte>[] lists = [.. Enumerable.Range(0, items.Count).Select(i => items[i])];
+        long missing = lists.Sum(static l => (long)l.Length) - reservation.Lease.Count;
+        if (missing > 0) await reservation.ExtendAsync((int)missing, cancellationToken).ConfigureAwait(false);
+        return FetchOutcomes.From(request.Check(lists));
+    }
+
+    private async Task<PeerResponse> GetBlocksAsync(
+        EthPeer peer, HeadersQuery query, ChainSpec chain, ReadReservation reservation, CancellationToken cancellationToken)
+    {
+        using ExecutionBlocks blocks = new(peer, query, reservation, Options.ReadTimeout);
+        FetchOutcome outcome = await blocks.BeginAsync(cancellationToken).ConfigureAwait(false);
+        List<CheckedBlock> found = [];
+        while (outcome == FetchOutcome.Good && found.Count < blocks.Count)
+        {
+            (outcome, PlainBlock? block) = await blocks.TakeAsync(found.Count, cancellationToken).ConfigureAwait(false);
+            if (block is not { } plain) break;
+            byte[] wire = PayloadResponse.Pack(plain.Bytes);
+            plain.Buffer.Dispose();
+            PeerResponse one = FetchOutcomes.From(new GetBlockRequest(blocks.NumberOf(found.Count)).Check(wire, chain), isOwnForm: false);
+            outcome = one.Outcome;
+            if (one.Value is CheckedBlock[] and [var good]) found.Add(good);
+        }
+
+        return found.Count > 0 ? new PeerResponse(FetchOutcome.Good, found.ToArray()) : new PeerResponse(outcome);
+    }
+
+    protected override async Task<TimeSpan?> ReachAsync()
+    {
+        if (_connected?.Peer.End is { } end) _problem = Describe(end);
+        _connected = Find() ?? await DialAsync().ConfigureAwait(false);
+        return _connected is null ? _redialDelay : null;
+    }
+
+    /// <summary>A connection that is there already, whoever dialled.</summary>
+    private Connected? Find()
+    {
+        foreach (ExecutionNetwork.Member member in network.Members)
+        {
+            if (member.Node.Peers.FirstOrDefault(p => p.End is null && ExecutionKey.Of(p.Key.Id) == Key) is { } peer)
+                return new Connected(member, peer);
+        }
+
+        return null;
+    }
+
+    /// <summary>A name service that is silent keeps no address that is known from being dialled.</summary>
+    private async Task<IPEndPoint[]> ResolveAsync(EnodeUrl[] urls)
+    {
+        Task<IPEndPoint[]>[] lookups = [.. urls.Select(u => network.ResolveAsync(u, Stopped))];
+        Task all = Task.WhenAll(lookups);
+        await all.WaitAsync(TimeSpan.FromSeconds(2), Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        IPEndPoint[] found = await JoinAsync(lookups.Where(static l => l.IsCompletedSuccessfully)).ConfigureAwait(false);
+        return found is [] ? await JoinAsync(lookups).ConfigureAwait(false) : found;
+
+        static async Task<IPEndPoint[]> JoinAsync(IEnumerable<Task<IPEndPoint[]>> some) =>
+            [.. (await Task.WhenAll(some).ConfigureAwait(false)).SelectMany(static a => a)];
+    }
+
+    /// <summary>Dials the client at each address of each name: one of a family that it does not listen on leads
+    /// nowhere.</summary>
+    private async Task<Connected?> DialAsync()
+    {
+        _redialDelay = TimeSpan.Zero;
+        EnodeUrl[] urls = network.Members.Count > 0 ? _addresses : [];
+        IPEndPoint[] addresses = await ResolveAsync(urls).ConfigureAwait(false);
+        if (addresses is [])
+        {
+            if (urls is [.., var last]) _problem = $"{last.Host} has no address";
+            return null;
+        }
+
+        ExecutionNetwork.Member member = network.Members[_chainGuess % network.Members.Count];
+        ConnectResult? result = await network.DialAsync(member, urls[0].PublicKey, addresses, Stopped).ConfigureAwait(false);
+        _redialDelay = addresses.Max(network.CooldownOf);
+        if (result is null) return null;
+        if (result.Peer is not null) return Find();
+        _problem = Describe(result.End!);
+        Log.DialFailed(Logger, Key.Value, _problem);
+        if (result.End!.Cause == EndCause.OtherChain) _chainGuess++;
+        return null;
+    }
+
+    private static string Describe(ConnectionEnd end) => end switch
+    {
+        { Reason: DisconnectReason.TooManyPeers } => "has too many peers; it is asked again later",
+        { Cause: EndCause.Unreachable } => "cannot be reached",
+        { Cause: EndCause.TooSlow } => "does not answer in time",
+        { Cause: EndCause.BadHandshake } => "another node answers at this address, or none that speaks devp2p",
+        { Cause: EndCause.NoCommonProtocol } => "does not speak eth/69",
+        { Cause: EndCause.OtherChain } => "is of another chain",
+        { Cause: EndCause.OtherForks } => "follows other forks: one of the two lacks an upgrade",
+        { Reason: { } reason } => $"hung up: {reason}",
+        _ => $"hung up: {end.Cause}",
+    };
+}

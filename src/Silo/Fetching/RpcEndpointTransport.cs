@@ -1,0 +1,28 @@
+using Microsoft.Extensions.Options;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Http;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>The RPC endpoints that the configuration names.</summary>
+internal sealed class RpcEndpointTransport(
+    JsonRpcClient rpc, ChainRegistry chains, IOptions<RpcEndpointLimits> limits, TimeProvider time) : ITransport
+{
+    public bool Has(PeerKey source) => Find(source) is not null;
+
+    public SourceLink? Link(PeerKey source, LinkContext context) => Find(source) is not var (endpoint, chain) ? null
+        : new EndpointLink(
+            endpoint, chain.Spec, new RpcSyncClient(rpc, endpoint, chain.Spec, limits.Value, time),
+            new RpcSyncClient(rpc, endpoint, chain.Spec, limits.Value.OfReaders, time), context);
+
+    private (BlockEndpoint Endpoint, ServedChain Chain)? Find(PeerKey source)
+    {
+        foreach (ServedChain chain in chains.Chains)
+        {
+            if (chain.Endpoints.FirstOrDefault(e => e.Key == source) is { } endpoint) return (endpoint, chain);
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,126 @@
+using System.Globalization;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
+using OpSync.Contracts.Fetching;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Http;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>How an endpoint gives receipts.</summary>
+internal enum ReceiptFetchMethod
+{
+    /// <summary>Those of a block, by its hash.</summary>
+    ByHash,
+
+    /// <summary>Those of a block, by its number only.</summary>
+    ByNumber,
+
+    /// <summary>Those of one transaction at a time: it does not know <c>eth_getBlockReceipts</c>.</summary>
+    ByTransaction,
+}
+
+/// <summary>Asks an RPC endpoint for receipts, and in which block a transaction is.</summary>
+internal static class RpcReceipts
+{
+    /// <summary>Asks for receipts, and brings them into the form in which execution clients send them to each other.</summary>
+    public static async Task<PeerResponse> FetchAsync(
+        RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            ReceiptFetchMethod method = client.ReceiptMethod;
+            PeerResponse response = method == ReceiptFetchMethod.ByTransaction
+                ? await FetchByTransactionAsync(client, request, budget, cancellationToken).ConfigureAwait(false)
+                : await FetchByBlockAsync(client, request, method, budget, cancellationToken).ConfigureAwait(false);
+            if (response.Outcome != FetchOutcome.Unsupported) return response;
+
+            // After the last way the first one is tried again next time: it may have been upgraded.
+            client.ReceiptMethod = method == ReceiptFetchMethod.ByTransaction ? ReceiptFetchMethod.ByHash : method + 1;
+            if (method == ReceiptFetchMethod.ByTransaction) return response;
+        }
+    }
+
+    /// <summary>Asks in which block a transaction is. It is a claim.</summary>
+    public static async Task<PeerResponse> FindAsync(
+        RpcSyncClient client, GetTransactionBlockRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        string call = RpcSyncClient.Call(0, "eth_getTransactionByHash", $"\"{request.Transaction}\"");
+        using RpcBlocks response = await client.SendAsync([call], budget, cancellationToken).ConfigureAwait(false);
+        JsonElement result = default;
+        if ((response.Problem ?? response.Read(0, out result)) is { } problem) return ToFailure(problem);
+        return Hash32.TryParse(result.Member("blockHash").Text(), out Hash32 block)
+            ? new PeerResponse(FetchOutcome.Good, block) : new PeerResponse(FetchOutcome.NotFound);
+    }
+
+    private static async Task<PeerResponse> FetchByBlockAsync(
+        RpcSyncClient client, GetReceiptsRequest request, ReceiptFetchMethod method, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        string[] calls =
+        [
+            .. request.Blocks.Take(client.BatchMax).Select((b, i) => RpcSyncClient.Call(
+                i, "eth_getBlockReceipts", method == ReceiptFetchMethod.ByHash ? $"\"{b.Block.Hash}\"" : Quantity(b.Block.Number))),
+        ];
+        (RpcBlocks responses, int count) = await client.SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
+        using RpcBlocks disposed = responses;
+        if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
+        List<ReadOnlyMemory<byte>> lists = [];
+        for (int i = 0; i < count; i++)
+        {
+            CallProblem? problem = responses.Read(i, out JsonElement result);
+            if (problem is null && ReceiptJson.Read(result, out Receipt[] receipts) is null)
+                lists.Add(ReceiptList.Write(receipts));
+            else if (i == 0 && problem?.Fault != CallFault.NotFound)
+                return problem is null ? new PeerResponse(FetchOutcome.Failed) : ToFailure(problem);
+        }
+
+        return FetchOutcomes.From(request.Check(lists));
+    }
+
+    /// <summary>Asks for the first block: what transactions it has, and then for the receipt of each.</summary>
+    private static async Task<PeerResponse> FetchByTransactionAsync(
+        RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        Hash32[] transactions;
+        string blockCall = RpcSyncClient.Call(0, "eth_getBlockByHash", $"\"{request.Blocks[0].Block.Hash}\",false");
+        using (RpcBlocks block = await client.SendAsync([blockCall], budget, cancellationToken).ConfigureAwait(false))
+        {
+            JsonElement found = default;
+            if ((block.Problem ?? block.Read(0, out found)) is { } missing) return ToFailure(missing);
+            transactions =
+            [
+                .. found.Member("transactions").Items()
+                    .Select(static t => Hash32.TryParse(t.Text(), out Hash32 hash) ? hash : default),
+            ];
+        }
+
+        List<Receipt> receipts = [];
+        while (receipts.Count < transactions.Length)
+        {
+            string[] next =
+            [
+                .. transactions.Skip(receipts.Count).Select(
+                    static (t, i) => RpcSyncClient.Call(i, "eth_getTransactionReceipt", $"\"{t}\"")),
+            ];
+            (RpcBlocks responses, int count) = await client.SendSomeAsync(next, budget, cancellationToken).ConfigureAwait(false);
+            using RpcBlocks disposed = responses;
+            if (responses.Problem is { } batchProblem) return ToFailure(batchProblem);
+            for (int i = 0; i < count; i++)
+            {
+                if (responses.Read(i, out JsonElement result) is { } problem) return ToFailure(problem);
+                if (ReceiptJson.ReadOne(result, out Receipt receipt) is not null) return new PeerResponse(FetchOutcome.Failed);
+                receipts.Add(receipt);
+            }
+        }
+
+        return FetchOutcomes.From(request.Check([ReceiptList.Write(receipts)]));
+    }
+
+    private static string Quantity(ulong number) => $"\"0x{number.ToString("x", CultureInfo.InvariantCulture)}\"";
+
+    private static PeerResponse ToFailure(CallProblem problem) => new(
+        RpcSyncClient.IsUnknownMethod(problem) ? FetchOutcome.Unsupported : FetchOutcomes.From(problem.Fault),
+        RetryAfter: problem.RetryAfter, Problem: problem.Text);
+}

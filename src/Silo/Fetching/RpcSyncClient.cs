@@ -1,0 +1,350 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using OpSync.Codec.Bulk;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.StateSync;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>Asks one RPC endpoint for blocks and headers, many in one call, and gives them in the form in which peers send
+/// them.</summary>
+/// <remarks>
+/// <code>
+/// heights ──► EndpointPace ──► eth_getBlockByNumber, in batches ──► blocks, encoded anew ──► checked like those of a peer
+///                 ▲                          │
+///                 └── slower, smaller batches ◄── "too many requests", "batch too large"
+/// </code>
+/// </remarks>
+internal sealed class RpcSyncClient(
+    JsonRpcClient rpc, BlockEndpoint endpoint, ChainSpec chain, RpcEndpointLimits limits, TimeProvider time)
+{
+    /// <summary>Bytes of one answer. The largest block has 20 MiB in JSON.</summary>
+    private const int ResponseBytesMax = 48 << 20;
+
+    /// <summary>Longest wait for the token bucket. Whoever would wait longer hears that the endpoint is busy, and asks
+    /// elsewhere.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A change of the limit by less than this part is not worth telling.</summary>
+    private const double LimitChangeMin = 0.1;
+
+    private readonly SourceEndpoint _endpoint = new(endpoint.Url, SourceKind.Execution, endpoint.Headers);
+    private readonly EndpointRateController _rate = new(limits, TimeSpan.Zero);   // under its own lock
+    private readonly long _start = time.GetTimestamp();
+    private double? _reportedLimit;
+
+    /// <summary>Most calls that the endpoint takes at once, as far as known.</summary>
+    public int BatchMax
+    {
+        get
+        {
+            lock (_rate) return _rate.CallsMax;
+        }
+    }
+
+    /// <summary>Calls per second that the endpoint grants; null if it has refused none and none are configured.</summary>
+    public double? Limit
+    {
+        get
+        {
+            lock (_rate) return _rate.Limit;
+        }
+    }
+
+    /// <summary>How long the endpoint is left alone.</summary>
+    public TimeSpan Cooldown
+    {
+        get
+        {
+            lock (_rate) return _rate.BackoffLeft(Now);
+        }
+    }
+
+    /// <summary>How the endpoint is asked for receipts. One that refuses a way is asked in the next.</summary>
+    public ReceiptFetchMethod ReceiptMethod { get; set; }
+
+    /// <summary>Called when <see cref="Limit"/> has moved by more than a little.</summary>
+    public Action? LimitChanged { get; set; }
+
+    /// <summary>Hears how each question for a proof ended; null for a good end.</summary>
+    public Action<CallProblem?>? ProofCompleted { get; set; }
+
+    /// <summary>Calls a method without parameters, whose result is a text.</summary>
+    public async Task<(string? Result, CallProblem? Problem)> CallAsync(string method, CancellationToken cancellationToken)
+    {
+        (JsonElement result, CallProblem? problem) = await rpc.CallAsync(
+            _endpoint, method, "[]", JsonValueKind.String, cancellationToken).ConfigureAwait(false);
+        return (problem is null ? result.GetString() : null, problem);
+    }
+
+    /// <summary>Asks for consecutive blocks.</summary>
+    /// <param name="count">Heights, 1 or more.</param>
+    /// <param name="isFull">True for whole blocks, false if headers are enough.</param>
+    /// <param name="budget">What pays for the answer's bytes.</param>
+    public Task<RpcBlocks> GetAsync(ulong first, int count, bool isFull, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        StringBuilder body = new();
+        for (int i = 0; i < count; i++)
+        {
+            string number = (first + (ulong)i).ToString("x", CultureInfo.InvariantCulture);
+            string parameters = $"\"0x{number}\",{(isFull ? "true" : "false")}";
+            body.Append(i == 0 ? "" : ",").Append(Call(i, "eth_getBlockByNumber", parameters));
+        }
+
+        return SendAsync(count == 1 ? body.ToString() : $"[{body}]", count, budget, cancellationToken);
+    }
+
+    /// <summary>Asks a question, if there are calls for it.</summary>
+    public Task<PeerResponse> QueryAsync(PeerRequest request, IReadBudget budget, CancellationToken cancellationToken) => request switch
+    {
+        GetHeadersRequest headers => GetHeadersAsync(headers, budget, cancellationToken),
+        GetAncestorsRequest ancestors => GetAncestorsAsync(ancestors, budget, cancellationToken),
+        GetStateItemsRequest state => GetStateAsync(state, budget, cancellationToken),
+        GetProofRequest proof => GetProofAsync(proof.Query, budget, cancellationToken),
+        GetReceiptsRequest receipts => RpcReceipts.FetchAsync(this, receipts, budget, cancellationToken),
+        GetTransactionBlockRequest transaction => RpcReceipts.FindAsync(this, transaction, budget, cancellationToken),
+        _ => Task.FromResult(new PeerResponse(FetchOutcome.Unsupported)),
+    };
+
+    private async Task<PeerResponse> GetAncestorsAsync(
+        GetAncestorsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        if (request is { Number: { } top, Count: > 1 })
+        {
+            // By number there can be many in one call. They are of use as far as they hang on the block that is wanted.
+            int count = (int)Math.Min((ulong)Math.Min(request.Count, BatchMax), top + 1);
+            using RpcBlocks blocks = await GetAsync(
+                top - (ulong)(count - 1), count, isFull: true, budget, cancellationToken).ConfigureAwait(false);
+            List<CheckedBlock> linked = [];
+            while (blocks.Problem is null && linked.Count < count
+                && blocks.Read(count - 1 - linked.Count, out JsonElement next) is null
+                && ReadBlock(next, linked.Count == 0 ? request.Hash : linked[^1].ParentHash).Value is CheckedBlock[] found)
+            {
+                linked.AddRange(found);
+            }
+
+            if (linked.Count > 0) return new PeerResponse(FetchOutcome.Good, linked.ToArray());
+        }
+
+        string body = Call(0, "eth_getBlockByHash", $"\"{request.Hash}\",true");
+        using RpcBlocks response = await SendAsync(body, 1, budget, cancellationToken).ConfigureAwait(false);
+        JsonElement block = default;
+        return (response.Problem ?? response.Read(0, out block)) is { } problem
+            ? new PeerResponse(FetchOutcomes.From(problem.Fault)) : ReadBlock(block, request.Hash);
+    }
+
+    /// <summary>Checks a block as if a peer had sent it.</summary>
+    private PeerResponse ReadBlock(JsonElement block, Hash32 hash) =>
+        PayloadJson.ReadUnchecked(block, chain, out byte[]? wire) is null && HexJson.TryReadBlockId(block, out BlockId id)
+            ? FetchOutcomes.From(new GetBlockRequest(id.Number, hash).Check(wire, chain), isOwnForm: false)
+            : new PeerResponse(FetchOutcome.Failed);
+
+    /// <summary>Asks for headers from a height down, and brings them into the form in which another OpSync gives them.</summary>
+    private async Task<PeerResponse> GetHeadersAsync(GetHeadersRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        // A header costs as much as its block. An endpoint that counts is asked for blocks alone.
+        if (Limit is not null) return new PeerResponse(FetchOutcome.Unsupported);
+        int count = (int)Math.Min((ulong)Math.Min(request.Count, BatchMax), request.Number + 1);
+        using RpcBlocks blocks = await GetAsync(
+            request.Number - (ulong)(count - 1), count, isFull: false, budget, cancellationToken).ConfigureAwait(false);
+        if (blocks.Problem is { } problem) return new PeerResponse(FetchOutcomes.From(problem.Fault));
+        byte[] buffer = ArrayPool<byte>.Shared.Rent(HeadersWriter.SizeMax(count));
+        try
+        {
+            HeadersWriter writer = new(buffer);
+            int sent = 0;
+            for (; sent < count; sent++)
+            {
+                CallProblem? fault = blocks.Read(count - 1 - sent, out JsonElement block);
+                int length = fault is null ? BlockHeaderJson.Read(block, chain, writer.Next) : 0;
+                if (length == 0 && sent == 0) return new PeerResponse(FetchOutcomes.From(fault?.Fault ?? CallFault.Failed));
+                if (length == 0) break;
+                writer.Commit(length);
+            }
+
+            writer.End(sent == request.Count ? BulkEnd.Complete : BulkEnd.Capped, default);
+            return FetchOutcomes.From(request.Check(buffer.AsSpan(0, writer.Written), chain), isOwnForm: false);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>Asks for nodes and code of a state by <c>debug_dbGet</c>, which reads the client's database as it is: nodes lie
+    /// there by their hash, unless the client keeps them by path, and code by its hash behind the letter c.</summary>
+    private async Task<PeerResponse> GetStateAsync(GetStateItemsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        string[] calls = [.. request.Items.Take(BatchMax).Select(static (item, i) =>
+            Call(i, "debug_dbGet", item.IsCode ? $"\"0x63{item.Hash.ToString()[2..]}\"" : $"\"{item.Hash}\""))];
+        (RpcBlocks responses, int count) = await SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
+        using RpcBlocks disposed = responses;
+        if (responses.Problem is { } batchProblem) return new PeerResponse(StateOutcomeOf(batchProblem), RetryAfter: batchProblem.RetryAfter);
+        List<byte[]?> items = [];
+        for (int i = 0; i < count; i++)
+        {
+            CallProblem? problem = responses.Read(i, out JsonElement result);
+            if (problem is null && ReadData(result) is { Length: > 0 } bytes) items.Add(bytes);
+            else if (problem is not null && IsKeyMissing(problem)) items.Add(null);
+            else if (i == 0) return new PeerResponse(problem is null ? FetchOutcome.Failed : StateOutcomeOf(problem));
+            else break;
+        }
+
+        return FetchOutcomes.From(request.Check(items));
+    }
+
+    /// <summary>Asks for the trie nodes that prove an account, and for its code. What comes is not checked.</summary>
+    private async Task<PeerResponse> GetProofAsync(ProofQuery query, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        (List<byte[]> nodes, CallProblem? problem) = await ProveAsync(query, budget, cancellationToken).ConfigureAwait(false);
+        ProofCompleted?.Invoke(problem);
+        return problem is null
+            ? new PeerResponse(FetchOutcome.Good, nodes.ToArray())
+            : new PeerResponse(FetchOutcomes.From(problem.Fault), Problem: problem.Text);
+    }
+
+    private async Task<(List<byte[]> Nodes, CallProblem? Problem)> ProveAsync(
+        ProofQuery query, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        Address address = new(query.Address);
+        string at = $"{{\"blockHash\":\"{query.Block}\"}}";
+        string keys = string.Join(
+            ',', query.Slots.Select(static s => $"\"0x{Convert.ToHexStringLower(s).PadLeft(2 * Hash32.Size, '0')}\""));
+        List<byte[]> nodes = [];
+        using (RpcBlocks response = await SendAsync(
+            Call(0, "eth_getProof", $"\"{address}\",[{keys}],{at}"), 1, budget, cancellationToken).ConfigureAwait(false))
+        {
+            JsonElement proof = default;
+            if ((response.Problem ?? response.Read(0, out proof)) is { } problem) return (nodes, ExplainProofError(problem));
+            if (!TryReadProof(proof, nodes)) return (nodes, new CallProblem("its answer to eth_getProof is no proof"));
+        }
+
+        if (!query.WithCode) return (nodes, null);
+        using RpcBlocks code = await SendAsync(
+            Call(0, "eth_getCode", $"\"{address}\",{at}"), 1, budget, cancellationToken).ConfigureAwait(false);
+        JsonElement text = default;
+        if ((code.Problem ?? code.Read(0, out text)) is { } fault) return (nodes, fault);
+        if (ReadData(text) is not { } bytes) return (nodes, new CallProblem("its answer to eth_getCode is no code"));
+        nodes.Add(bytes);
+        return (nodes, null);
+    }
+
+    /// <summary>Names the cause where a client can prove accounts and was not told to (reth rpc-eth-api/src/helpers/state.rs), or
+    /// keeps no old states.</summary>
+    private static CallProblem ExplainProofError(CallProblem problem) => problem with
+    {
+        Text = problem.Mentions("proof window")
+                ? "it proves accounts at its newest block only: start op-reth with --rpc.eth-proof-window=N, or with "
+                    + "--proofs-history and --proofs-history.window=N"
+            : problem.Mentions("missing trie node") || problem.Mentions("historical state") ? "it does not keep the state of this block"
+            : problem.Text,
+    };
+
+    /// <summary>True if a client says that its database lacks a key.</summary>
+    private static bool IsKeyMissing(CallProblem problem) => problem.Fault == CallFault.NotFound
+        || (!IsUnknownMethod(problem) && problem.Mentions("not found"));
+
+    /// <summary>True if a client does not know the method, or has another one by that name: then it calls our parameters
+    /// invalid.</summary>
+    public static bool IsUnknownMethod(CallProblem problem) =>
+        problem.Code is -32601 or -32602 || problem.Mentions("method");
+
+    private static FetchOutcome StateOutcomeOf(CallProblem problem) =>
+        IsUnknownMethod(problem) ? FetchOutcome.Unsupported : FetchOutcomes.From(problem.Fault);
+
+    /// <summary>Collects the nodes of an answer to <c>eth_getProof</c>.</summary>
+    private static bool TryReadProof(JsonElement proof, List<byte[]> nodes)
+    {
+        JsonElement slots = proof.Member("storageProof");
+        return slots.ValueKind == JsonValueKind.Array && TryReadNodes(proof.Member("accountProof"), nodes)
+            && slots.Items().All(slot => TryReadNodes(slot.Member("proof"), nodes));
+    }
+
+    private static bool TryReadNodes(JsonElement list, List<byte[]> nodes)
+    {
+        if (list.ValueKind != JsonValueKind.Array) return false;
+        foreach (JsonElement item in list.Items())
+        {
+            if (ReadData(item) is not { Length: > 0 } node) return false;
+            nodes.Add(node);
+        }
+
+        return true;
+    }
+
+    /// <summary>Reads bytes as JSON-RPC gives them; null for anything else.</summary>
+    private static byte[]? ReadData(JsonElement value)
+    {
+        if (value.Text() is not ['0', 'x', ..] text) return null;
+        byte[] bytes = new byte[(text.Length - 2) / 2];
+        return Convert.FromHexString(text.AsSpan(2), bytes, out _, out _) == OperationStatus.Done ? bytes : null;
+    }
+
+    private TimeSpan Now => time.GetElapsedTime(_start);
+
+    /// <summary>Makes as many of some calls as the endpoint takes at once. One that refuses a batch for its size gets a smaller
+    /// one.</summary>
+    /// <param name="calls">With the ids from 0 on.</param>
+    /// <returns>The answers, and to how many calls they are.</returns>
+    public async Task<(RpcBlocks Answers, int Count)> SendSomeAsync(
+        IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            int count = Math.Min(calls.Count, BatchMax);
+            RpcBlocks responses = await SendAsync([.. calls.Take(count)], budget, cancellationToken).ConfigureAwait(false);
+            if (responses.Problem is null || BatchMax >= count) return (responses, count);
+            responses.Dispose();
+        }
+    }
+
+    /// <summary>Makes calls that are written already, with the ids from 0 on.</summary>
+    public Task<RpcBlocks> SendAsync(IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
+        SendAsync(calls.Count == 1 ? calls[0] : $"[{string.Join(',', calls)}]", calls.Count, budget, cancellationToken);
+
+    private async Task<RpcBlocks> SendAsync(string body, int count, IReadBudget budget, CancellationToken cancellationToken)
+    {
+        bool isGranted;
+        TimeSpan wait;
+        lock (_rate) isGranted = _rate.TryReserve(count, WaitMax, Now, out wait);
+        if (!isGranted)
+            return new RpcBlocks(new CallProblem("it is asked as fast as it may be", Fault: CallFault.Spared, RetryAfter: wait));
+        if (wait > TimeSpan.Zero) await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
+
+        TimeSpan sentAt = Now;
+        (UntrustedJsonDocument? response, CallProblem? problem) = await rpc.SendAsync(
+            _endpoint, body, ResponseBytesMax, budget, cancellationToken).ConfigureAwait(false);
+        RpcBlocks blocks = response is null ? new RpcBlocks(problem!, count) : new RpcBlocks(response, count, Now - sentAt);
+        UpdateRate(blocks, count, sentAt);
+        return blocks;
+    }
+
+    /// <summary>Writes a call.</summary>
+    public static string Call(int id, string method, string parameters) => JsonRpcClient.Write(method, $"[{parameters}]", id);
+
+    private void UpdateRate(RpcBlocks blocks, int count, TimeSpan sentAt)
+    {
+        bool hasChanged;
+        lock (_rate)
+        {
+            // Some providers take no batches at all, and say so in many ways.
+            if (count > 1 && blocks.Problem is { Fault: CallFault.TooMany or CallFault.Failed }) _rate.OnTooMany(count);
+            else if (blocks.Problem is null or { Fault: CallFault.Limited })
+                _rate.OnResponse(count, blocks.Limited, blocks.Problem?.RetryAfter ?? TimeSpan.Zero, sentAt, Now);
+            hasChanged = _rate.Limit is { } limit
+                ? !(Math.Abs(limit - (_reportedLimit ?? 0)) < limit * LimitChangeMin) : _reportedLimit is not null;
+            if (hasChanged) _reportedLimit = _rate.Limit;
+        }
+
+        if (hasChanged) LimitChanged?.Invoke();
+    }
+}

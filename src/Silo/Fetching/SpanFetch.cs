@@ -1,0 +1,272 @@
+using Microsoft.Extensions.Logging;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Peers;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>Carries out one exchange with a peer: reserves bytes, asks, reads under deadlines, and hands over each block or
+/// reports why it did not come.</summary>
+/// <remarks>
+/// <code>
+/// reserve ──► ask ──┬─► block ──► verifier         (each block, as soon as it is here)
+///                   └─► end ────► range and peer   (for each block that did not come)
+/// </code>
+/// Requests for consecutive heights travel as one, on one stream. Each keeps its own deadline, outcome and cancellation. A single
+/// block is a span of one.
+///
+/// The blocks come one after the other. So the time for a block counts from the start of the exchange, and grows with the blocks
+/// before it.
+///
+/// The bytes expected for all blocks are taken from the budget at once. An exchange that held some of them and waited for more
+/// could wait for ever. If a block needs less than its share, the next one may use the rest.
+///
+/// If a block misses its deadline, its request is reported as timed out, and the range asks elsewhere. But the stream stays open
+/// until op-node's own deadline, and a block that still comes is used. Only a few exchanges of a peer may go on like this.
+/// </remarks>
+internal sealed class SpanFetch
+{
+    private const int Waiting = 0, Overdue = 1, Ended = 2;
+
+    private readonly IByteBudget _budget;
+    private readonly Verifier _verifier;
+    private readonly FetchReporter _reports;
+    private readonly PeerLinkOptions _options;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly IFetchSource _source;
+    private readonly RangeKey _range;
+    private readonly BlockRequest[] _items;
+    private readonly ReplyTimeout _timeout;
+    private readonly CancellationTokenSource _abort;
+    private readonly int[] _states;
+    private readonly TimeSpan[] _timeouts;
+    private ReadReservation? _reservation;
+    private long? _started;          // null until the bytes are reserved
+    private TimeSpan _waitedBefore;
+    private TimeSpan _verifierWait;   // time spent waiting for the verifier
+    private int _left;
+    private int _watched;            // the first block whose deadline has not passed
+    private bool _isLate;
+    private bool _isOutOfTime;
+
+    /// <summary>Prepares an exchange for one height, or for several that ascend without gaps and of which none is urgent.
+    /// <paramref name="abort"/> ends all of it, and is disposed here.</summary>
+    public SpanFetch(
+        IByteBudget budget, Verifier verifier, FetchReporter reports, PeerLinkOptions options, TimeProvider time, ILogger log,
+        IFetchSource source, RangeKey range, BlockRequest[] items, ReplyTimeout timeout, CancellationTokenSource abort)
+    {
+        (_budget, _verifier, _reports, _options, _time, _log) = (budget, verifier, reports, options, time, log);
+        (_source, _range, _items, _timeout, _abort) = (source, range, items, timeout, abort);
+        _states = new int[items.Length];
+        _timeouts = new TimeSpan[items.Length];
+        _left = items.Length;
+    }
+
+    /// <summary>Ends one of the requests. If no other is still wanted, ends the stream too.</summary>
+    public void Cancel(int index)
+    {
+        if (!TryEnd(index, out bool wasOverdue)) return;
+        if (!wasOverdue) Report(index, FetchOutcome.OurFault, TimeSpan.Zero);
+        if (Volatile.Read(ref _left) == 0) Abort();
+    }
+
+    /// <summary>Runs the whole exchange to its end.</summary>
+    /// <param name="stopping">The process ends: blocks that are still read are not verified any more.</param>
+    /// <returns>The heights that must still be asked for one by one. Their requests still count as open.</returns>
+    public async Task<List<BlockRequest>> RunAsync(CancellationToken stopping)
+    {
+        ReadReservation reservation = _reservation = new(_budget, _items[0].Urgent, _items[0].Priority, _options, _time);
+        SpanPart end = SpanPart.EndAll(FetchOutcome.OurFault);
+        int next = 0;
+        try
+        {
+            await reservation.ExtendAsync(Plan(), _abort.Token).ConfigureAwait(false);
+            (_started, _waitedBefore) = (_time.GetTimestamp(), reservation.Waited);
+
+            // Blocks differ in size. An answer cut at the expected size would lack its last block half of the time.
+            int bytesMax = (int)Math.Min(2 * reservation.Lease.Count, int.MaxValue);
+            IAsyncEnumerable<SpanPart> stream =
+                _source.Request(_range, _items[0].Number, _items.Length, bytesMax, reservation, _abort.Token);
+            await using IAsyncEnumerator<SpanPart> parts = stream.GetAsyncEnumerator(CancellationToken.None);
+            long later = reservation.Lease.Count;
+            int gaps = 0;
+            while (next < _items.Length && Volatile.Read(ref _left) > 0)
+            {
+                later -= _items[next].SizeExpected;
+                reservation.ForNext = (int)Math.Max(0, reservation.Lease.Count - later);
+                await ReadAsync(parts).ConfigureAwait(false);
+                SpanPart part = parts.Current;
+                if (part.IsGap)
+                {
+                    if (TryEnd(next, out bool wasOverdue) && !wasOverdue)
+                        Report(next, part.Next!.Value, Elapsed, isReported: gaps++ > 0);
+                    next++;
+                    continue;
+                }
+
+                if (part.Wire is null)
+                {
+                    end = reservation.GaveUp ? SpanPart.EndAll(FetchOutcome.OurFault) : _isOutOfTime ? SpanPart.EndAll(FetchOutcome.Timeout) : part;
+                    Log.NoBlock(_log, _source.Key.Value, _items[next].Number, end.Next?.ToString() ?? "asked for by itself");
+                    break;
+                }
+
+                await SubmitAsync(next++, part, stopping).ConfigureAwait(false);
+            }
+
+            if (next == _items.Length) await parts.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            // Cancelled by the range or by the end of the process, or the byte budget had no room: our own fault.
+        }
+        catch (Exception e)
+        {
+            Log.BlockHandlingFailed(_log, e);
+        }
+
+        reservation.Lease.Dispose();
+        _abort.Dispose();
+        if (_isLate) _source.EndLate();
+        return EndRemaining(next, end);
+    }
+
+    /// <summary>Works out the deadline of each block, and the bytes expected for all.</summary>
+    private int Plan()
+    {
+        int bytes = 0;
+        for (int i = 0; i < _items.Length; i++)
+        {
+            bytes += _items[i].SizeExpected;
+            _timeouts[i] = _timeout.For(bytes);
+        }
+
+        if (_source.RespondsInOneBatch) Array.Fill(_timeouts, _timeouts[^1]);
+        return bytes;
+    }
+
+    /// <summary>Waits for the next block. Meanwhile reports each block whose deadline passes.</summary>
+    private async ValueTask ReadAsync(IAsyncEnumerator<SpanPart> parts)
+    {
+        Task reading = parts.MoveNextAsync().AsTask();
+        while (!reading.IsCompleted)
+        {
+            while (_watched < _items.Length && Volatile.Read(ref _states[_watched]) != Waiting) _watched++;
+
+            // The exchange has a deadline of its own. One that is not earlier needs no timer here.
+            if (_watched == _items.Length || _timeouts[_watched] >= _options.ReadTimeout) break;
+            TimeSpan left = _timeouts[_watched] - Elapsed;
+            if (left <= TimeSpan.Zero)
+            {
+                await TimeOutAsync(_watched++).ConfigureAwait(false);
+                continue;
+            }
+
+            try
+            {
+                await reading.WaitAsync(left, _time).ConfigureAwait(false);
+            }
+            catch (TimeoutException)
+            {
+                // Look again: time spent waiting for our own byte budget does not count.
+            }
+        }
+
+        await reading.ConfigureAwait(false);
+    }
+
+    /// <summary>Time since the request was sent, without waits for our own byte budget and our own verifier.</summary>
+    private TimeSpan Elapsed => _started is { } started ? _time.GetElapsedTime(started) - (_reservation!.Waited - _waitedBefore) - _verifierWait : TimeSpan.Zero;
+
+    private async ValueTask TimeOutAsync(int index)
+    {
+        if (Interlocked.CompareExchange(ref _states[index], Overdue, Waiting) != Waiting) return;
+        Report(index, FetchOutcome.Timeout, Elapsed);
+        if (_isLate || _isOutOfTime) return;
+
+        // One place is enough for the whole stream: every block that still comes on it is used.
+        _isLate = _source.TryBeginLate();
+        _isOutOfTime = !_isLate;
+        if (_isOutOfTime) await _abort.CancelAsync().ConfigureAwait(false);
+    }
+
+    private async ValueTask SubmitAsync(int index, SpanPart part, CancellationToken stopping)
+    {
+        PooledResponse wire = part.Wire!;
+        if (!TryEnd(index, out bool wasOverdue))
+        {
+            wire.Dispose();
+            return;
+        }
+
+        if (!wasOverdue) _source.Count(-1);
+
+        // The buffer of the last block may be as large as all that is still reserved.
+        BudgetLease lease = _reservation!.Lease.Split(Volatile.Read(ref _left) == 0 ? _reservation.Lease.Count : wire.Memory.Length, wire);
+        long submitStarted = _time.GetTimestamp();
+        try
+        {
+            FetchedResponse fetched = new(
+                _source.Key, _range, _items[index], wire, lease, part.Elapsed, part.FirstByteAfter, wasOverdue, part.Signature,
+                part.PlainSize);
+            await _verifier.SubmitAsync(fetched, stopping).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            lease.Dispose();
+            if (!wasOverdue) _reports.ReportEnded(_source.Key, _range, _items[index], FetchOutcome.OurFault, part.Elapsed);
+            throw;
+        }
+
+        _verifierWait += _time.GetElapsedTime(submitStarted);
+    }
+
+    private List<BlockRequest> EndRemaining(int next, SpanPart end)
+    {
+        List<BlockRequest> retrySingly = [];
+        bool isReported = false;
+        for (int i = next; i < _items.Length; i++)
+        {
+            FetchOutcome? outcome = i == next ? end.Next : end.Others;
+            if (!TryEnd(i, out bool wasOverdue)) continue;
+            if (!wasOverdue && outcome is { } known) Report(i, known, Elapsed, isReported);
+            else if (!wasOverdue) retrySingly.Add(_items[i]);
+            isReported = true;
+        }
+
+        return retrySingly;
+    }
+
+    /// <summary>Reports a request that brought no block.</summary>
+    /// <param name="outcome">What became of it.</param>
+    /// <param name="elapsed">How long it took.</param>
+    /// <param name="isReported">True if the peer's grain has already heard of this end. One failed answer is one failure, however
+    /// many blocks it was for.</param>
+    private void Report(int index, FetchOutcome outcome, TimeSpan elapsed, bool isReported = false)
+    {
+        _source.Count(-1);
+        _reports.ReportEnded(_source.Key, _range, _items[index], outcome, elapsed, isReported && outcome == FetchOutcome.Failed ? FetchOutcome.OurFault : outcome);
+    }
+
+    private bool TryEnd(int index, out bool wasOverdue)
+    {
+        int before = Interlocked.Exchange(ref _states[index], Ended);
+        wasOverdue = before == Overdue;
+        if (before == Ended) return false;
+        Interlocked.Decrement(ref _left);
+        return true;
+    }
+
+    private void Abort()
+    {
+        try
+        {
+            _abort.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // It ended by itself in this very moment.
+        }
+    }
+}

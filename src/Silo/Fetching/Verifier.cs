@@ -1,0 +1,180 @@
+using System.Buffers;
+using System.Threading.Channels;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Ranges;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Chains;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Silo.Fetching;
+
+/// <summary>Decodes and checks each fetched answer once, outside any grain, with one worker per core.</summary>
+/// <remarks>
+/// <code>
+/// answer ──┬─► no good block ─────────────────────────────► its outcome is reported to the range and the peer
+///          ├─► a block with the hash that its range knew ─► store writer
+///          └─► any other good block ──────────────────────► quarantine, until its range links or rejects it
+/// </code>
+/// </remarks>
+internal sealed class Verifier(
+    ChainRegistry chains, IGrainFactory grains, IStoreQueue writer, FetchReporter reports,
+    VerifierStats stats, SignerDirectory signers, ILogger<Verifier> log) : BackgroundService
+{
+    /// <summary>Most answers that wait for a worker. If the queue is full, the peer links must wait. The bytes of their answers
+    /// stay counted in the byte budget.</summary>
+    private const int QueueMax = 256;
+
+    private readonly Channel<FetchedResponse> _queue = Channel.CreateBounded<FetchedResponse>(
+        new BoundedChannelOptions(QueueMax) { FullMode = BoundedChannelFullMode.Wait });
+
+    private readonly PendingWorkCounter _pending = new();
+
+    /// <summary>Hands an answer over; the verifier owns it from then on.</summary>
+    public async ValueTask SubmitAsync(FetchedResponse fetched, CancellationToken cancellationToken)
+    {
+        _pending.Begin();
+        try
+        {
+            await _queue.Writer.WriteAsync(fetched, cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            _pending.End();
+            throw;
+        }
+    }
+
+    /// <summary>Waits until each answer that was handed over is with the store writer, in quarantine or refused, and its outcome
+    /// is on the way to the grains.</summary>
+    public Task DrainAsync() => _pending.CloseAsync();
+
+    /// <summary>Ends with the first worker that fails.</summary>
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        Task[] workers = new Task[Environment.ProcessorCount];
+        for (int i = 0; i < workers.Length; i++) workers[i] = Task.Run(() => WorkAsync(stoppingToken), CancellationToken.None);
+        await foreach (Task worker in Task.WhenEach(workers).ConfigureAwait(false)) await worker.ConfigureAwait(false);
+    }
+
+    private async Task WorkAsync(CancellationToken stoppingToken)
+    {
+        Dictionary<ulong, PayloadResponseReader> readers = [];
+        try
+        {
+            while (await _queue.Reader.WaitToReadAsync(stoppingToken).ConfigureAwait(false))
+            {
+                while (_queue.Reader.TryRead(out FetchedResponse fetched))
+                {
+                    try
+                    {
+                        Check(readers, fetched);
+                    }
+                    catch (Exception e)
+                    {
+                        // A fault of ours in one block must not end the worker.
+                        Log.BlockHandlingFailed(log, e);
+                        End(fetched, FetchOutcome.OurFault, 0);
+                    }
+                }
+            }
+        }
+        catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
+        {
+            // The process stops. The next one fetches again what was not checked.
+        }
+    }
+
+    /// <summary>Checks an answer, and passes its block on with the bytes that were paid for it.</summary>
+    private void Check(Dictionary<ulong, PayloadResponseReader> readers, in FetchedResponse fetched)
+    {
+        PooledResponse response = fetched.Response;
+        bool isPlain = fetched.PlainSize > 0;
+        ReadOnlySpan<byte> bytes = response.Memory.Span;
+        if (isPlain) bytes = bytes[..fetched.PlainSize];
+        if (!readers.TryGetValue(fetched.Range.ChainId, out PayloadResponseReader? reader))
+        {
+            readers[fetched.Range.ChainId] = reader = new PayloadResponseReader(chains.Get(fetched.Range.ChainId).Spec);
+        }
+
+        PayloadFault fault = reader.Read(bytes, fetched.Item.Number, out BlockInfo facts, isPlain);
+        if (fault != PayloadFault.None)
+        {
+            FetchOutcome verdict = FetchOutcomes.From(fault);
+            ChainRulesMismatch? gap = null;
+            if (verdict == FetchOutcome.Malformed)
+            {
+                // FindGap would unpack the answer again. If that has failed once, it would fail again.
+                gap = fault is PayloadFault.BadSnappy or PayloadFault.TooLarge
+                    ? null : reader.FindRulesMismatch(bytes, fetched.Item.Number, isPlain);
+                Log.Malformed(log, fetched.Peer.Value, fetched.Item.Number, gap?.Kind.ToString() ?? fault.ToString());
+            }
+
+            End(fetched, verdict, bytes.Length, gap);
+            return;
+        }
+
+        byte[]? own = isPlain || reader.CanStoreAsIs ? null : reader.ToWire(bytes);
+        ReadOnlyMemory<byte> wire = own ?? response.Memory;
+        if (isPlain) wire = wire[..reader.WriteWire(((IMemoryOwner<byte>)response).Memory.Span)];
+        if (!fetched.Lease.TrySet(own?.Length ?? response.Memory.Length))
+        {
+            End(fetched, FetchOutcome.OurFault, wire.Length);
+            return;
+        }
+
+        byte[]? signature = signers.Check(fetched.Range.ChainId, reader.Ssz, fetched.Signature);
+        StoredBlock block = new(
+            facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, wire, signature, reader.Header.ToArray());
+        if (own is not null) response.Dispose();
+
+        // If the writer's queue is full, the block waits in quarantine, and its range repeats the promotion until the writer takes
+        // it.
+        if (block.Hash == fetched.Item.Trusted && writer.TryEnqueue(new StoreJob(
+            fetched.Range.ChainId, new AppendItem(block, fetched.Item.Rank), fetched.Range, fetched.Lease)))
+        {
+            stats.CountDecided();
+            reports.ReportSuccess(fetched, facts, wire.Length, isQueued: true);
+            _pending.End();
+            return;
+        }
+
+        stats.CountQuarantined();
+        block = block with { Wire = own ?? (isPlain ? null : response.Exact) ?? wire.ToArray() };
+        response.Dispose();
+        _ = HoldAsync(fetched, facts, block);
+    }
+
+    /// <summary>Puts a block into quarantine, and only then tells its range: a promotion must always find the payload.</summary>
+    private async Task HoldAsync(FetchedResponse fetched, BlockInfo facts, StoredBlock block)
+    {
+        byte[] wire = block.WireArray;
+        HoldVerdict verdict = HoldVerdict.Refused;
+        try
+        {
+            verdict = await grains.GetBlock(fetched.Range.ChainId, facts.Number).Hold(
+                new HeldPayload(facts.Hash, facts.ParentHash, facts.Timestamp, wire, block.Signature, block.Header)
+                {
+                    Lease = fetched.Lease,
+                }).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            Log.BlockHandlingFailed(log, e);
+        }
+
+        // Who has the bytes has the block. The reply does not say that: the call may have succeeded although it was lost.
+        bool isOurs = fetched.Lease.TryReturn();
+        if (isOurs && verdict == HoldVerdict.Refused) reports.ReportFailure(fetched, FetchOutcome.OurFault, wire.Length);
+        else reports.ReportSuccess(fetched, facts, wire.Length, isQueued: false);
+        _pending.End();
+    }
+
+    private void End(in FetchedResponse fetched, FetchOutcome verdict, int bytes, ChainRulesMismatch? gap = null)
+    {
+        fetched.Lease.Dispose();
+        reports.ReportFailure(fetched, verdict, bytes, gap);
+        _pending.End();
+    }
+}

@@ -1,0 +1,161 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Heads;
+
+/// <summary>Asks trusted sources and L1 endpoints on behalf of the head grains of this silo, so that each is asked once for the
+/// whole cluster. When a grain has moved to another silo, the asking here ends by itself.</summary>
+internal sealed class HeadSourcePoller(
+    JsonRpcClient client, ChainRegistry chains, SignedBlockFetcher signed, IGrainFactory grains, HeadSourcePollerOptions options,
+    TimeProvider time,
+    ILogger<HeadSourcePoller> log)
+    : IHeadSourcePoller, IHostedService, IDisposable
+{
+    /// <summary>A grain that has not asked for it for so long is no longer here.</summary>
+    private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(15);
+
+    private readonly ConcurrentDictionary<ulong, PolledChain> _polled = new();
+    private readonly CancellationTokenSource _stopping = new();
+
+    private sealed class PolledChain
+    {
+        public long RenewedAt;
+        public IReadOnlyList<SourceEndpoint> Offered = [];
+        public bool IsSignerInDoubt;
+        public ulong? Height;
+        public Task Polling = Task.CompletedTask;
+        public string? SignerProblem;
+    }
+
+    /// <summary>A source that is asked, and what became of it.</summary>
+    private sealed record Asked(TrustedSourceClient Poll)
+    {
+        public Task Pending { get; set; } = Task.CompletedTask;
+
+        public string? Problem { get; set; } = "";   // nothing was said yet
+
+        /// <summary>Whether it was said what it is.</summary>
+        public bool IsKnown { get; set; }
+    }
+
+    public (ChainSpec Spec, FollowOptions Following)? Find(ulong chainId) =>
+        chains.Chains.FirstOrDefault(c => c.Spec.ChainId == chainId) is { } chain ? (chain.Spec, chain.Following) : null;
+
+    public void KeepPolling(
+        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)
+    {
+        if (Find(chainId) is not { } chain) return;
+        PolledChain polled = _polled.GetOrAdd(chainId, static _ => new PolledChain());
+        lock (polled)
+        {
+            (polled.Offered, polled.IsSignerInDoubt, polled.Height) = (offered, isSignerInDoubt, height);
+            polled.RenewedAt = time.GetTimestamp();
+            bool isAny = chain.Following.Source is not null || offered.Count > 0
+                || chain.Following is { L1: not null, SystemConfig: not null };
+            if (isAny && polled.Polling.IsCompleted && !_stopping.IsCancellationRequested)
+                polled.Polling = Task.Run(() => PollLoopAsync(chain.Spec, chain.Following, polled));
+        }
+    }
+
+    public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
+        Find(chainId) is { } chain ? signed.FindAsync(chain.Spec, number, cancellationToken) : Task.FromResult<BlockId?>(null);
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(_polled.Values.Select(w => w.Polling)).WaitAsync(cancellationToken).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public void Dispose() => _stopping.Dispose();
+
+    private async Task PollLoopAsync(ChainSpec chain, FollowOptions following, PolledChain polled)
+    {
+        ulong chainId = chain.ChainId;
+        Dictionary<string, Asked> sources = [];
+        long signerAt = long.MinValue;
+        while (!_stopping.IsCancellationRequested && time.GetElapsedTime(polled.RenewedAt) < LeaseDuration)
+        {
+            try
+            {
+                following = Find(chainId)?.Following ?? following;   // the configuration may have changed
+                if (following is { L1: { } l1, SystemConfig: { } contract } && IsSignerDue(signerAt, polled))
+                {
+                    signerAt = time.GetTimestamp();
+                    await PollSignerAsync(chainId, l1, contract, polled).ConfigureAwait(false);
+                }
+
+                // All are asked at the same time, and nobody waits for one that is slow.
+                IReadOnlyList<SourceEndpoint> endpoints = following.Sources.Count > 0 ? following.Sources : polled.Offered;
+                foreach (string gone in sources.Keys.Except(endpoints.Select(static e => e.Key)).ToArray()) sources.Remove(gone);
+                ulong? height = polled.Height;
+                foreach (SourceEndpoint endpoint in endpoints)
+                {
+                    if (!sources.TryGetValue(endpoint.Key, out Asked? source)
+                        || !source.Poll.Endpoint.Headers.SequenceEqual(endpoint.Headers))   // its key was replaced
+                        sources[endpoint.Key] = source = new Asked(new TrustedSourceClient(client, endpoint, chain, time, following.L1));
+                    if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chainId, source, height);
+                }
+            }
+            catch (Exception e) when (!_stopping.IsCancellationRequested)
+            {
+                Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e);
+            }
+
+            await Task.Delay(options.SourcePeriod, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await Task.WhenAll(sources.Values.Select(static s => s.Pending)).ConfigureAwait(false);
+    }
+
+    private bool IsSignerDue(long last, PolledChain polled) =>
+        last == long.MinValue
+            || time.GetElapsedTime(last) >= (polled.SignerProblem is not null ? options.SignerRetry
+                : polled.IsSignerInDoubt ? options.SignerDoubtPeriod : options.SignerPeriod);
+
+    private async Task PollSourceAsync(ulong chainId, Asked source, ulong? height)
+    {
+        try
+        {
+            (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(height, _stopping.Token).ConfigureAwait(false);
+            string name = NameOf(source.Poll.Endpoint.Url);
+
+            // Said once when it changes, not each time.
+            if (problem is not null && source.Problem is null or "") Log.SourceFailed(log, name, chainId, problem.ForLog());
+            if (problem is null && source.Problem is not null)
+                Log.SourceResponding(log, name, chainId, update.Safe?.Id.Number, update.Finalized?.Id.Number);
+            if (problem is null && !source.IsKnown && Networks.HasInterop(chainId, time.GetUtcNow()))
+            {
+                if (update.Kind is not SourceKind.Supernode) Log.NoSupernode(log, name, chainId);
+                source.IsKnown = true;
+            }
+
+            source.Problem = problem?.Text;
+            await grains.GetHeads(chainId).ReportSourceHeads(update).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            if (!_stopping.IsCancellationRequested) Log.DeliveryFailed(log, nameof(IHeadGrain), 1, e);
+        }
+    }
+
+    private async Task PollSignerAsync(ulong chainId, Uri l1, Address contract, PolledChain polled)
+    {
+        (SignerUpdate update, CallProblem? problem) = await L1SignerReader.ReadAsync(
+            client, l1, contract, _stopping.Token).ConfigureAwait(false);
+        if (problem is not null && polled.SignerProblem is null) Log.SignerNotRead(log, NameOf(l1), chainId, problem.ForLog());
+        polled.SignerProblem = problem?.Text;
+        await grains.GetHeads(chainId).ReportSigner(update).ConfigureAwait(false);
+    }
+
+    private static string NameOf(Uri url) => url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+}

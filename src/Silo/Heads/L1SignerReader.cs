@@ -1,0 +1,42 @@
+using System.Text.Json;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Heads;
+
+/// <summary>Reads the signer of a chain's blocks out of its <c>SystemConfig</c> contract on L1. The endpoint is
+/// believed.</summary>
+internal static class L1SignerReader
+{
+    /// <summary>Where the contract keeps the signer: keccak256("systemconfig.unsafeblocksigner") (op-node/node/runcfg).</summary>
+    private const string Slot = "0x65a7ed542fb37fe237fdfbdd70b31598523fe5b32879e307bae27a0bd9581c08";
+
+    public static async Task<(SignerUpdate News, CallProblem? Problem)> ReadAsync(
+        JsonRpcClient client, Uri l1, Address systemConfig, CancellationToken cancellationToken)
+    {
+        SourceEndpoint endpoint = new(l1, SourceKind.Execution, []);
+        (JsonElement result, CallProblem? problem) = await client.CallAsync(
+            endpoint, "eth_getStorageAt", $"[\"{systemConfig}\",\"{Slot}\",\"latest\"]", JsonValueKind.String,
+            cancellationToken).ConfigureAwait(false);
+        if (problem is null)
+        {
+            if (TryRead(result.GetString(), out Address signer)) return (new SignerUpdate(signer.ToString()), null);
+            problem = new CallProblem($"the contract {systemConfig} names no signer: is this the L1 of the chain?");
+        }
+
+        return (new SignerUpdate(null, problem.Text), problem);
+    }
+
+    /// <summary>The low 20 bytes of a storage slot. Some endpoints leave out its leading zeros.</summary>
+    private static bool TryRead(string? text, out Address signer)
+    {
+        signer = default;
+        string digits = text is { Length: > 2 }
+            && text.StartsWith("0x", StringComparison.OrdinalIgnoreCase) ? text[2..].PadLeft(2 * Hash32.Size, '0') : "";
+        if (!Hash32.TryParse("0x" + digits, out Hash32 slot)) return false;
+        signer = new Address(slot.Bytes[(Hash32.Size - Address.Size)..]);
+        return signer != default && slot.Bytes[..(Hash32.Size - Address.Size)].IndexOfAnyExcept((byte)0) < 0;
+    }
+}

@@ -1,0 +1,64 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Grains.Fetching;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Peers;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Silo.Heads;
+
+/// <summary>Asks other OpSync peers for blocks with the signature they came with.</summary>
+/// <remarks>What a peer holds is its claim. Only the signature counts.</remarks>
+internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient client, SignerDirectory signers)
+{
+    private static readonly SourceRetryOptions s_retry = new(TimeSpan.FromSeconds(3)) { SourcesMax = 3 };
+
+    /// <summary>Finds a block that is newer than what is stored here. Gossip tells none that is older than a minute, so a
+    /// service that starts while the sequencer stands still would have nothing to sync to.</summary>
+    /// <returns>The block; null if no peer has one.</returns>
+    public async Task<(L2BlockRef Block, StoredBlock Stored)?> FindLatestAsync(
+        ServedChain chain, CancellationToken cancellationToken)
+    {
+        ulong chainId = chain.Spec.ChainId;
+        ulong known = (await chain.Store.GetHeadAsync(TrustRank.Signed, cancellationToken).ConfigureAwait(false))?.Number ?? 0;
+        await foreach ((PeerKey peer, PeerResponse response) in client.SendAsync(
+            chainId, new GetHighestBlockRequest(), s_retry, links.Holding(chainId), cancellationToken).ConfigureAwait(false))
+        {
+            if (response.Value is ulong latest && latest > known
+                && await FindAsync(chain.Spec, latest, [peer], cancellationToken).ConfigureAwait(false) is { } found)
+                return found;
+        }
+
+        return null;
+    }
+
+    /// <summary>Finds the block of a height; null if no peer has it with a signature.</summary>
+    public async Task<BlockId?> FindAsync(ChainSpec chain, ulong number, CancellationToken cancellationToken) =>
+        (await FindAsync(chain, number, links.Holding(chain.ChainId), cancellationToken).ConfigureAwait(false))?.Block.Id;
+
+    private async Task<(L2BlockRef Block, StoredBlock Stored)?> FindAsync(
+        ChainSpec chain, ulong number, IEnumerable<PeerKey> peers, CancellationToken cancellationToken)
+    {
+        await foreach ((_, PeerResponse response) in client.SendAsync(
+            chain.ChainId, new GetSignedBlockRequest(number), s_retry, peers, cancellationToken).ConfigureAwait(false))
+        {
+            if (response.Value is CheckedBlock block && Verify(block, chain) is { } found) return found;
+        }
+
+        return null;
+    }
+
+    private (L2BlockRef, StoredBlock)? Verify(CheckedBlock sent, ChainSpec chain)
+    {
+        PayloadResponseReader reader = new(chain);
+        if (reader.Read(sent.Wire, sent.Id.Number, out BlockInfo facts) != PayloadFault.None
+            || signers.Check(chain.ChainId, reader.Ssz, sent.Signature) is not { } signature
+            || ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView payload) != PayloadFault.None
+            || !TimeDeposit.IsValid(chain, in payload)
+            || !L2BlockRef.TryRead(payload, chain, out L2BlockRef block)) return null;
+        return (block, new StoredBlock(
+            facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, sent.Wire, signature));
+    }
+}

@@ -1,0 +1,202 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Silo.Http;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Heads;
+
+/// <summary>Asks one trusted source for its heads, and finds out what it is if nobody says so.</summary>
+/// <param name="chain">The chain: an op-supernode has several.</param>
+/// <param name="l1">An L1 endpoint that is asked what is final if the source does not say it; or null.</param>
+internal sealed class TrustedSourceClient(
+    JsonRpcClient client, SourceEndpoint endpoint, ChainSpec chain, TimeProvider time, Uri? l1 = null)
+{
+    private const long NoMethod = CallFaults.NoMethod;
+
+    /// <summary>Only an op-supernode knows it.</summary>
+    public const string SupernodeMethod = "supernode_syncStatus";
+
+    private const string StatusMethod = "optimism_syncStatus", BlockMethod = "eth_getBlockByNumber";
+
+    private SyncStatus? _previous;
+
+    /// <summary>How it is asked. What follows a supernode may be of any kind.</summary>
+    private SourceKind? _kind = endpoint.Kind == SourceKind.Supernode ? null : endpoint.Kind;
+    private SourceEndpoint _target = endpoint;
+    private bool _hasBlocks = true;
+    private L2BlockRef? _finalized;   // what it named last, as far as L1 has finalized it
+    private ulong _finalTime;   // the newest block that L1 has finalized is of this time
+
+    /// <summary>Who is asked.</summary>
+    public SourceEndpoint Endpoint { get; } = endpoint;
+
+    /// <summary>Asks once.</summary>
+    /// <param name="height">Its block of this height is wanted, too.</param>
+    public async Task<(SourceUpdate News, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
+    {
+        if (_kind is null) await DetectKindAsync(cancellationToken).ConfigureAwait(false);
+        (SourceUpdate? update, CallProblem? problem) = _kind == SourceKind.Execution
+            ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
+            : await PollOpNodeAsync(height, cancellationToken).ConfigureAwait(false);
+
+        // Another program may answer there now.
+        if (problem?.Code == NoMethod && IsAutoDetected) (_kind, _target) = (null, Endpoint);
+        update ??= new SourceUpdate(null, null, null, null, problem!.Text);
+        return (update with { Source = Endpoint.Key, Kind = Endpoint.Kind ?? _kind }, problem);
+    }
+
+    private bool IsAutoDetected => Endpoint.Kind is null or SourceKind.Supernode;
+
+    /// <summary>An op-node tells its status. An op-supernode tells that of each chain below a path of its own. An execution
+    /// client knows neither.</summary>
+    private async Task DetectKindAsync(CancellationToken cancellationToken)
+    {
+        CallProblem? statusProblem = await TryAsync(Endpoint, StatusMethod, "[]", cancellationToken).ConfigureAwait(false);
+        bool isOther = statusProblem is { Code: not 0 };   // it answers, and not with a status
+        if (statusProblem is not null && !isOther) return;
+        SourceEndpoint root = Endpoint with { Url = new Uri(Endpoint.Url, "/") };
+        if (await TryAsync(root, SupernodeMethod, "[]", cancellationToken).ConfigureAwait(false) is null)
+        {
+            _kind = SourceKind.Supernode;
+            if (isOther) _target = root with { Url = new Uri(root.Url, chain.ChainId.ToString(CultureInfo.InvariantCulture)) };
+        }
+        else if (!isOther) _kind = SourceKind.OpNode;
+        else if (await TryAsync(Endpoint, BlockMethod, "[\"latest\",false]", cancellationToken).ConfigureAwait(false) is null)
+            _kind = SourceKind.Execution;
+    }
+
+    private async Task<CallProblem?> TryAsync(
+        SourceEndpoint target, string method, string parameters, CancellationToken cancellationToken) =>
+        (await client.CallAsync(target, method, parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false))
+            .Problem;
+
+    private async Task<(SourceUpdate?, CallProblem?)> PollOpNodeAsync(ulong? height, CancellationToken cancellationToken)
+    {
+        (JsonElement result, CallProblem? problem) =
+            await client.CallAsync(_target, StatusMethod, "[]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
+        if (problem is not null) return (null, Explain(problem, StatusMethod, "an execution client", "execution"));
+        if (SyncStatus.Read(result, out SyncStatus? reported) is { } fault) return (null, new CallProblem(fault));
+        if (!reported!.HasHeads) return (null, new CallProblem("it has just started and does not know its heads yet"));
+        SyncStatus status = _previous is null ? reported : reported.WithFallback(_previous);
+        _previous = status;
+        ArrayBufferWriter<byte> json = new();
+        using (Utf8JsonWriter writer = new(json)) status.Write(writer);
+
+        // What it said before may have been of another branch: a block is final only if it says so now.
+        L2BlockRef? at = null;
+        if (height is { } number) (at, reported) = await GetBlockAtAsync(number, reported, cancellationToken).ConfigureAwait(false);
+        FinalityCheck check = FinalityCheck.Of(reported, chain);
+        return (
+            new SourceUpdate(
+                Known(reported.UnsafeL2), check.Derived(Known(reported.SafeL2)),
+                ConfirmFinalized(check.Final(Known(reported.FinalizedL2)), reported.SafeL2), json.WrittenSpan.ToArray(),
+                LocalSafe: check.Derived(Known(reported.LocalSafeL2)), At: at, L1: reported.HeadL1.Id.Number), null);
+    }
+
+    /// <summary>A final block counts once the source has derived one above it: only that shows that L1 has it. An op-node whose
+    /// client has fetched the chain by itself calls the same block safe and final until then.</summary>
+    private L2BlockRef? ConfirmFinalized(L2BlockRef? finalized, in L2BlockRef safe)
+    {
+        L2BlockRef? before = _finalized;
+        _finalized = finalized;
+        if (finalized is not { } candidate) return null;
+        return candidate.Id == chain.Genesis || candidate.Id.Number < safe.Id.Number ? candidate
+            : before?.Id.Number < safe.Id.Number ? before : null;
+    }
+
+    private static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
+
+    /// <summary>Its block of a height. If it cannot be asked for one, its newest block has to do.</summary>
+    /// <returns>The block, and the status of the same answer: behind one address there may be several nodes.</returns>
+    private async Task<(L2BlockRef? Block, SyncStatus Status)> GetBlockAtAsync(
+        ulong height, SyncStatus status, CancellationToken cancellationToken)
+    {
+        if (height > status.UnsafeL2.Id.Number) return (null, status);
+        if (_hasBlocks)
+        {
+            string parameters = string.Create(CultureInfo.InvariantCulture, $"[\"0x{height:x}\"]");
+            (JsonElement result, CallProblem? problem) = await client.CallAsync(
+                _target, "optimism_outputAtBlock", parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
+            if (problem is null)
+            {
+                bool hasStatus = SyncStatus.Read(result.Member("syncStatus"), out SyncStatus? embedded) is null && embedded!.HasHeads;
+                return (SyncStatus.ReadBlock(result, "blockRef"), hasStatus ? embedded! : status);
+            }
+
+            if (problem.Code != NoMethod) return (null, status);
+            _hasBlocks = false;
+        }
+
+        return (Known(status.UnsafeL2), status);
+    }
+
+    private async Task<(SourceUpdate?, CallProblem?)> PollExecutionAsync(ulong? height, CancellationToken cancellationToken)
+    {
+        L2BlockRef[] heads = new L2BlockRef[3];
+        foreach ((int i, string tag) in ((string[])["safe", "finalized", "latest"]).Index())
+        {
+            (L2BlockRef block, CallProblem? problem) = await ReadBlockAsync(tag, cancellationToken).ConfigureAwait(false);
+            if (problem is not null) return (null, problem);
+            heads[i] = block;
+        }
+
+        if (heads[1].Id.Number > heads[0].Id.Number) return (null, new CallProblem("the finalized block is above the safe one"));
+        L2BlockRef? at = null;
+        if (height <= heads[2].Id.Number)
+        {
+            string tag = string.Create(CultureInfo.InvariantCulture, $"0x{height:x}");
+            (L2BlockRef block, CallProblem? problem) = await ReadBlockAsync(tag, cancellationToken).ConfigureAwait(false);
+            if (problem is null) at = block;
+        }
+
+        bool isFinal = await IsFinalAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
+        FinalityCheck check = FinalityCheck.Of(heads[1], isFinal, chain);
+        return (new SourceUpdate(heads[2], check.Derived(heads[0]), ConfirmFinalized(check.Final(heads[1]), heads[0]), null, At: at), null);
+    }
+
+    /// <summary>Whether L1 can have finalized a block of this time. An execution client does not know L1.</summary>
+    private async Task<bool> IsFinalAsync(ulong timestamp, CancellationToken cancellationToken)
+    {
+        if (l1 is not null)
+        {
+            if (timestamp <= _finalTime) return true;
+            (JsonElement block, CallProblem? problem) = await client.CallAsync(
+                new SourceEndpoint(l1, SourceKind.Execution, []), BlockMethod, "[\"finalized\",false]", JsonValueKind.Object,
+                cancellationToken).ConfigureAwait(false);
+            if (problem is null && block.Member("timestamp").Number() is { } newest)
+            {
+                _finalTime = newest;
+                return timestamp <= newest;
+            }
+        }
+
+        return timestamp <= (ulong)(time.GetUtcNow() - FinalityCheck.AgeMin).ToUnixTimeSeconds();
+    }
+
+    private async Task<(L2BlockRef Block, CallProblem? Problem)> ReadBlockAsync(string tag, CancellationToken cancellationToken)
+    {
+        (JsonElement result, CallProblem? problem) = await client.CallAsync(
+            _target, BlockMethod, $"[\"{tag}\",false]", JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
+        if (problem is not null) return (default, Explain(problem, BlockMethod, "an op-node", "opNode"));
+        if (!HexJson.TryReadBlockId(result, out BlockId id))
+            return (default, new CallProblem($"its {tag} block has no number or no hash"));
+        if (id.Hash == default) return (default, new CallProblem($"it does not know its {tag} block yet"));
+        return (
+            new L2BlockRef(
+                id, Hash32.TryParse(result.Member("parentHash").Text(), out Hash32 parent) ? parent : default,
+                result.Member("timestamp").Number() ?? 0, null, 0), null);
+    }
+
+    /// <summary>Who does not know the method is of the other kind.</summary>
+    private CallProblem Explain(CallProblem problem, string method, string other, string kind) => problem.Code != NoMethod
+        ? problem : problem with
+        {
+            Text = IsAutoDetected ? "it is neither an op-node nor an execution client"
+                : $"it does not know {method}: if it is {other}, set sourceKind to {kind}",
+        };
+}

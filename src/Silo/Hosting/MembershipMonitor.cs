@@ -1,0 +1,31 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace OpSync.Silo.Hosting;
+
+/// <summary>Wakes unfinished ranges when a silo comes or goes. Otherwise the ranges of a lost silo would sleep until somebody
+/// calls them.</summary>
+/// <remarks>It does so at every step of a silo's end. At the first steps a chain may still be on that silo, and a call to it
+/// there wakes nothing.</remarks>
+internal sealed class MembershipMonitor(
+    IClusterMembershipService membership, ChainWakeUpService wakeUp, TimeProvider time, ILogger<MembershipMonitor> log) : BackgroundService
+{
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+
+    private string _known = "";
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(
+        RetryAfter, time, WatchAsync, e => Log.Failed(log, nameof(MembershipMonitor), e), stoppingToken);
+
+    private async Task WatchAsync(CancellationToken stop)
+    {
+        await foreach (ClusterMembershipSnapshot snapshot in membership.MembershipUpdates.WithCancellation(stop).ConfigureAwait(false))
+        {
+            string now = string.Join(' ', snapshot.Members.Values.Where(m => m.Status >= SiloStatus.Active)
+                .Select(m => $"{m.SiloAddress} {m.Status}").Order(StringComparer.Ordinal));
+            if (now == _known) continue;
+            _known = now;
+            wakeUp.Begin();
+        }
+    }
+}

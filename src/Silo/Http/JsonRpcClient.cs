@@ -1,0 +1,191 @@
+using System.IO.Compression;
+using System.Net.Http.Headers;
+using System.Net.WebSockets;
+using System.Text;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Http;
+
+/// <summary>Calls JSON-RPC endpoints that the configuration names, and says in our words why there is no answer.</summary>
+/// <param name="time">Clock of the time limits.</param>
+/// <param name="keys">Headers for servers that want some; null for none.</param>
+/// <param name="handler">Sends the requests; null for the network.</param>
+internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = null, HttpMessageHandler? handler = null)
+    : IDisposable
+{
+    /// <summary>Bytes of an answer. A block without transaction objects, of the largest kind, has less.</summary>
+    private const int ResponseBytesMax = 8 << 20;
+
+    /// <summary>Nobody is left alone for longer on his own word.</summary>
+    private static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    private readonly RpcSockets _sockets = new(time);
+    private readonly HttpMessageInvoker _http = new(handler ?? new OutboundHttpHandler(time));
+
+    /// <summary>Writes a call.</summary>
+    /// <param name="parameters">Parameters as a JSON array.</param>
+    public static string Write(string method, string parameters, int id = 1) =>
+        $"{{\"jsonrpc\":\"2.0\",\"id\":{id},\"method\":\"{method}\",\"params\":{parameters}}}";
+
+    /// <summary>Calls a method.</summary>
+    /// <param name="method">Name of the method.</param>
+    /// <param name="parameters">Parameters as a JSON array.</param>
+    /// <param name="kind">What the result must be.</param>
+    /// <returns>The result, or what is wrong.</returns>
+    public Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
+        SourceEndpoint endpoint, string method, string parameters, JsonValueKind kind, CancellationToken cancellationToken) =>
+        CallAsync(endpoint, Encoding.UTF8.GetBytes(Write(method, parameters)), kind, Timeout, cancellationToken);
+
+    /// <summary>Sends one call that is written already, and gives its result.</summary>
+    /// <param name="body">The JSON to send.</param>
+    /// <param name="kind">What the result must be.</param>
+    /// <param name="timeout">How long the answer may take.</param>
+    public async Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
+        SourceEndpoint endpoint, ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout,
+        CancellationToken cancellationToken)
+    {
+        (UntrustedJsonDocument? reply, CallProblem? problem) = await SendAsync(
+            endpoint, body, ResponseBytesMax, null, timeout, cancellationToken).ConfigureAwait(false);
+        using (reply) return reply is null ? (default, problem) : Read(reply.Root, kind);
+    }
+
+    /// <summary>Sends a call, or several as an array, and reads the answer.</summary>
+    /// <param name="body">The JSON to send.</param>
+    /// <param name="bytesMax">Bytes of the answer at most.</param>
+    /// <param name="budget">What pays for the answer; null for nobody.</param>
+    /// <returns>The answer, which the caller disposes, or what is wrong.</returns>
+    public Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
+        SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken) =>
+        SendAsync(endpoint, Encoding.UTF8.GetBytes(body), bytesMax, budget, Timeout, cancellationToken);
+
+    private async Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
+        SourceEndpoint endpoint, ReadOnlyMemory<byte> body, int bytesMax, IReadBudget? budget, TimeSpan timeout,
+        CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource deadline = new(timeout, time);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        try
+        {
+            if (endpoint.Url.Scheme is "ws" or "wss")
+            {
+                UntrustedJsonDocument reply = await _sockets.CallAsync(
+                    _http, endpoint, HeadersOf(endpoint), body, ParseAsync, either.Token).ConfigureAwait(false);
+                return (reply, null);
+            }
+
+            using HttpRequestMessage request = new(HttpMethod.Post, endpoint.Url)
+            {
+                Content = new ReadOnlyMemoryContent(body),
+            };
+            request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+            foreach ((string name, string value) in HeadersOf(endpoint))
+            {
+                request.Headers.Remove(name);
+                request.Headers.TryAddWithoutValidation(name, value);
+            }
+
+            using HttpResponseMessage response = await _http.SendAsync(request, either.Token).ConfigureAwait(false);
+            await using Stream content = Decompress(
+                response.Content, await response.Content.ReadAsStreamAsync(either.Token).ConfigureAwait(false));
+            return response.IsSuccessStatusCode
+                ? (await ParseAsync(content).ConfigureAwait(false), null)
+                : (null, await ReadHttpErrorAsync(response, content, either.Token).ConfigureAwait(false));
+        }
+        catch (Exception e) when (
+            e is HttpRequestException or WebSocketException or JsonException or IOException or InvalidDataException
+                    or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();   // also if the call failed in the same moment
+            return (null, deadline.IsCancellationRequested
+                ? new CallProblem($"no answer within {timeout.TotalSeconds:0} s", e.Message, CallFault.Timeout)
+                : Explain(e));
+        }
+
+        Task<UntrustedJsonDocument> ParseAsync(Stream content) => UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, either.Token);
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _sockets.Dispose();
+    }
+
+    /// <summary>Some servers pack their answers although nobody asked for that.</summary>
+    private static Stream Decompress(HttpContent content, Stream packed) => content.Headers.ContentEncoding.LastOrDefault() switch
+    {
+        "gzip" or "x-gzip" => new GZipStream(packed, CompressionMode.Decompress),
+        "deflate" => new ZLibStream(packed, CompressionMode.Decompress),
+        "br" => new BrotliStream(packed, CompressionMode.Decompress),
+        _ => packed,
+    };
+
+    private static CallProblem Explain(Exception e) => e switch
+    {
+        InvalidDataException => new CallProblem("its answer cannot be unpacked", e.Message),
+        JsonException => new CallProblem("its answer is no JSON", e.Message),
+        UntrustedJsonDocument.TooLargeException => new CallProblem("its answer is too large", Fault: CallFault.TooMany),
+        HttpRequestException { StatusCode: { } status } => new CallProblem(
+            $"it answers with HTTP status {(int)status}", "", CallFaults.Classify(status, "", hasRetryAfter: false), Code: (int)status),
+        _ => new CallProblem(ConnectionErrorMessages.Describe(e), e.Message, CallFault.Unreachable),
+    };
+
+    private IEnumerable<(string Name, string Value)> HeadersOf(SourceEndpoint endpoint) =>
+        (keys ?? ServerHeaders.None).For(endpoint.Url, endpoint.Headers);
+
+    private async Task<CallProblem> ReadHttpErrorAsync(
+        HttpResponseMessage response, Stream content, CancellationToken cancellationToken)
+    {
+        // Not followed, or a key would go to whoever stands there. The new path may have the key too, and is told to nobody.
+        if ((int)response.StatusCode is >= 300 and < 400 && response.Headers.Location is { } location)
+        {
+            Uri target = new(response.RequestMessage!.RequestUri!, location);
+            string server = target.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+            return new CallProblem(
+                $"it has moved to {server}: name it by that address", Fault: CallFault.Refused, Code: (int)response.StatusCode);
+        }
+
+        byte[] begin = new byte[CallFaults.MessageLengthMax];
+        int read = await content.ReadAtLeastAsync(
+            begin, begin.Length, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
+        string errorText = Encoding.UTF8.GetString(begin, 0, read);
+
+        // proxyd refuses what is not on its list with 403, and says in JSON-RPC that there is no such method.
+        if (FindError(begin.AsMemory(0, read)) is { Code: CallFaults.NoMethod } unknown) return unknown;
+        TimeSpan? retryAfter = response.Headers.RetryAfter is { } header ? header.Delta ?? (header.Date - time.GetUtcNow()) : null;
+        long delayTicks = Math.Clamp((retryAfter ?? TimeSpan.Zero).Ticks, 0, RetryAfterMax.Ticks);
+        CallFault fault = CallFaults.Classify(response.StatusCode, errorText, retryAfter is not null);
+        return new CallProblem(
+            $"it answers with HTTP status {(int)response.StatusCode}", errorText, fault, TimeSpan.FromTicks(
+                delayTicks), (int)response.StatusCode);
+    }
+
+    /// <summary>The error of JSON-RPC that a refusal has in its body; null if it has none.</summary>
+    private static CallProblem? FindError(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            using JsonDocument document = JsonDocument.Parse(body);
+            return CallProblem.FromResponse(document.RootElement);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static (JsonElement Result, CallProblem? Problem) Read(JsonElement reply, JsonValueKind kind)
+    {
+        if (CallProblem.FromResponse(reply) is { } problem) return (default, problem);
+        JsonElement result = reply.Member("result");
+        if (result.ValueKind == kind) return (result.Clone(), null);
+
+        // A null says that there is no such thing. Everything else says nothing.
+        return (default, new CallProblem(
+            "it gave no result", Fault: result.ValueKind == JsonValueKind.Null ? CallFault.NotFound : CallFault.Failed));
+    }
+}

@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.WebSockets;
+using OpSync.Sync.Heads;
+
+namespace OpSync.Silo.Http;
+
+/// <summary>Carries calls over WebSockets, one at a time on each. Sockets are used again.</summary>
+internal sealed class RpcSockets(TimeProvider time) : IDisposable
+{
+    /// <summary>After this time a socket is not used again: its name may have moved to another machine.</summary>
+    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(15);
+
+    private readonly ConcurrentDictionary<Uri, ConcurrentBag<(ClientWebSocket Socket, long OpenedAt)>> _idle = new();
+
+    /// <summary>Sends a call and reads its answer.</summary>
+    /// <param name="http">Opens sockets.</param>
+    /// <param name="endpoint">Where: ws or wss.</param>
+    /// <param name="headers">Headers of the request that opens a socket.</param>
+    /// <param name="read">Reads the answer to its end.</param>
+    /// <param name="cancellationToken">Ends the call, and its socket.</param>
+    public async Task<T> CallAsync<T>(
+        HttpMessageInvoker http, SourceEndpoint endpoint, IEnumerable<(string Name, string Value)> headers,
+        ReadOnlyMemory<byte> body, Func<Stream, Task<T>> read, CancellationToken cancellationToken)
+    {
+        var idle = _idle.GetOrAdd(endpoint.Url, static _ => []);
+        while (idle.TryTake(out (ClientWebSocket Socket, long OpenedAt) used))
+        {
+            if (time.GetElapsedTime(used.OpenedAt) > AgeMax)
+            {
+                used.Socket.Dispose();
+                continue;
+            }
+
+            try
+            {
+                return await CallAsync(used, idle, body, read, cancellationToken).ConfigureAwait(false);
+            }
+            catch (WebSocketException)
+            {
+                // The endpoint closed it meanwhile: take the next one, or a new one.
+            }
+        }
+
+        ClientWebSocket socket = new();
+        socket.Options.CollectHttpResponseDetails = true;
+        try
+        {
+            foreach ((string name, string value) in headers) socket.Options.SetRequestHeader(name, value);
+            await socket.ConnectAsync(endpoint.Url, http, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            HttpStatusCode status = socket.HttpStatusCode;
+            socket.Dispose();
+            if (status < HttpStatusCode.BadRequest) throw;
+            throw new HttpRequestException(e.Message, e, status);   // it refused the socket, for instance for a wrong token
+        }
+
+        return await CallAsync((socket, time.GetTimestamp()), idle, body, read, cancellationToken).ConfigureAwait(false);
+    }
+
+    public void Dispose()
+    {
+        foreach ((ClientWebSocket socket, _) in _idle.Values.SelectMany(static i => i)) socket.Dispose();
+    }
+
+    private static async Task<T> CallAsync<T>(
+        (ClientWebSocket Socket, long OpenedAt) open, ConcurrentBag<(ClientWebSocket, long)> idle, ReadOnlyMemory<byte> body,
+        Func<Stream, Task<T>> read, CancellationToken cancellationToken)
+    {
+        ClientWebSocket socket = open.Socket;
+        bool isFullyRead = false;
+        try
+        {
+            await socket.SendAsync(body, WebSocketMessageType.Text, endOfMessage: true, cancellationToken).ConfigureAwait(false);
+            await using Stream response = WebSocketStream.CreateReadableMessageStream(socket);
+            T result = await read(response).ConfigureAwait(false);
+            isFullyRead = true;
+            return result;
+        }
+        catch (Exception e) when (socket.CloseStatus is not null && e is not WebSocketException)
+        {
+            // The stream has no message to give, and says so with exceptions of many kinds.
+            throw new WebSocketException("The endpoint closed the connection.", e);
+        }
+        finally
+        {
+            // What is left of an answer would be taken for the next one.
+            if (isFullyRead && socket.State == WebSocketState.Open) idle.Add(open);
+            else socket.Dispose();
+        }
+    }
+}

@@ -1,0 +1,111 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using OpSync.Libp2p.Protocols.RequestResponse;
+
+namespace OpSync.Silo.Http;
+
+/// <summary>JSON that somebody else wrote. It is paid for in full, and every text in it can be read: half a character becomes a
+/// replacement character, where <see cref="JsonElement.GetString"/> would throw.</summary>
+/// <remarks>Its values may be of any kind. <see cref="OpSync.Codec.Json.JsonValues"/> reads them without exceptions.</remarks>
+internal sealed class UntrustedJsonDocument : IDisposable
+{
+    /// <summary>What a document keeps for each name, value, and end of a list or object. <c>[0,0,0]</c> takes seven times its
+    /// text.</summary>
+    private const int RowBytes = 12;
+
+    private const int FirstRead = 16 << 10;
+
+    /// <summary>Length of an escape like <c>\u00e4</c>.</summary>
+    private const int EscapeLength = 6;
+
+    private readonly JsonDocument _document;
+    private byte[]? _text;
+
+    private UntrustedJsonDocument(byte[] text, JsonDocument document) => (_text, _document) = (text, document);
+
+    /// <summary>The whole of it, until this is disposed.</summary>
+    public JsonElement Root => _document.RootElement;
+
+    /// <summary>Reads to the end of a stream.</summary>
+    /// <param name="bytesMax">Bytes of the text at most, and of what the document makes of it.</param>
+    /// <param name="budget">Pays for both; null for nobody.</param>
+    /// <exception cref="TooLargeException">It is larger.</exception>
+    /// <exception cref="JsonException">It is no JSON.</exception>
+    public static async Task<UntrustedJsonDocument> ReadAsync(
+        Stream source, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken)
+    {
+        byte[] text = ArrayPool<byte>.Shared.Rent(FirstRead);
+        int length = 0;
+        long rows = 1;
+        try
+        {
+            while (true)
+            {
+                int read = await source.ReadAsync(text.AsMemory(length), cancellationToken).ConfigureAwait(false);
+                if (read == 0) break;
+                int more = CountRows(text.AsSpan(length, read));
+                (length, rows) = (length + read, rows + more);
+                if (length > bytesMax || rows * RowBytes > bytesMax) throw new TooLargeException();
+                if (budget is not null)
+                    await budget.ExtendAsync(read + (more * RowBytes), cancellationToken).ConfigureAwait(false);
+                if (length < text.Length) continue;
+                byte[] larger = ArrayPool<byte>.Shared.Rent(2 * length);
+                text.CopyTo(larger, 0);
+                ArrayPool<byte>.Shared.Return(text);
+                text = larger;
+            }
+
+            RepairEncoding(text.AsSpan(0, length));
+            int begin = text.AsSpan(0, length).StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0;
+            return new UntrustedJsonDocument(text, JsonDocument.Parse(text.AsMemory(begin, length - begin)));
+        }
+        catch
+        {
+            ArrayPool<byte>.Shared.Return(text);
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        _document.Dispose();
+        if (Interlocked.Exchange(ref _text, null) is { } text) ArrayPool<byte>.Shared.Return(text);
+    }
+
+    /// <summary>Rows of a document at most: before each name and value is a mark of these, and each end is one.</summary>
+    private static int CountRows(ReadOnlySpan<byte> text)
+    {
+        int rows = 0;
+        foreach (byte mark in ",:[]{}"u8) rows += text.Count(mark);
+        return rows;
+    }
+
+    /// <summary>Replaces what is no character, in the text itself and in its escapes, by as many bytes.</summary>
+    private static void RepairEncoding(Span<byte> text)
+    {
+        for (Span<byte> rest = Utf8.IsValid(text) ? [] : text; rest.Length > 0;)
+        {
+            bool isCharacter = Rune.DecodeFromUtf8(rest, out _, out int used) == OperationStatus.Done;
+            if (!isCharacter) rest[..used].Fill((byte)'?');
+            rest = rest[used..];
+        }
+
+        for (int next = text.IndexOf((byte)'\\'); next >= 0; next = text.IndexOf((byte)'\\'))
+        {
+            text = text[next..];
+            bool isFirst = IsEscape(text, "89ABab"u8);
+            bool isPair = isFirst && IsEscape(text[EscapeLength..], "CDEFcdef"u8);
+            if (!isPair && (isFirst || IsEscape(text, "CDEFcdef"u8))) "fffd"u8.CopyTo(text[2..]);
+            text = text[Math.Min(isPair ? 2 * EscapeLength : 2, text.Length)..];
+        }
+    }
+
+    /// <summary>True for <c>\udXnn</c>, half of a pair, where X is one of some digits.</summary>
+    private static bool IsEscape(ReadOnlySpan<byte> text, ReadOnlySpan<byte> digits) =>
+        text is [(byte)'\\', (byte)'u', (byte)'d' or (byte)'D', var digit, _, _, ..] && digits.Contains(digit);
+
+    /// <summary>The text, or what a document would make of it, is larger than it may be.</summary>
+    public sealed class TooLargeException : IOException;
+}

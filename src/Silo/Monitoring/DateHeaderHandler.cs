@@ -1,0 +1,12 @@
+namespace OpSync.Silo.Monitoring;
+
+/// <summary>Notes the dates of all answers.</summary>
+internal sealed class DateHeaderHandler(ClockSkewMonitor clock, HttpMessageHandler inner) : DelegatingHandler(inner)
+{
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        if (response.Headers.Date is { } date) clock.Record(request.RequestUri!.Authority, date);
+        return response;
+    }
+}

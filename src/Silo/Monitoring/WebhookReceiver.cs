@@ -1,0 +1,128 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using OpSync.Silo.Http;
+
+namespace OpSync.Silo.Monitoring;
+
+/// <summary>Brings notes to one receiver, in their order. While it does not take one, the others wait behind that.</summary>
+/// <param name="url">Where they are posted.</param>
+/// <param name="keys">Headers that receivers want.</param>
+/// <param name="kind">What it is told.</param>
+internal sealed class WebhookReceiver(
+    Uri url, ServerHeaders keys, NotificationKind kind, HttpMessageInvoker http, TimeProvider time, ILogger log)
+{
+    /// <summary>Time for one answer.</summary>
+    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan BackoffFirst = TimeSpan.FromSeconds(1), BackoffMax = TimeSpan.FromMinutes(5);
+
+    private readonly Channel<(byte[][] Forms, long ToldAt)> _waiting = Channel.CreateBounded<(byte[][], long)>(
+        new BoundedChannelOptions(kind.WaitingMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
+
+    private TimeSpan _backoff;
+
+    /// <summary>False from its first failure until it takes a note again.</summary>
+    public bool IsResponding => _backoff == default;
+
+    /// <summary>The receiver without what may be a secret.</summary>
+    private string Name => url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+
+    /// <summary>Has a note brought to it.</summary>
+    /// <param name="formats">The note in each form that receivers take, the fullest first; none for a call without a body.</param>
+    public void Add(byte[][] formats) => _waiting.Writer.TryWrite((formats, time.GetTimestamp()));
+
+    /// <summary>Brings it one note now.</summary>
+    /// <returns>Why it was not taken; null if it was.</returns>
+    public async Task<string?> TryAsync(byte[][] formats, CancellationToken stop) =>
+        (await SendAsync(formats, stop).ConfigureAwait(false))?.Problem;
+
+    /// <summary>Brings notes until it is stopped.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        await foreach ((byte[][] formats, long queuedAt) in _waiting.Reader.ReadAllAsync(stop).ConfigureAwait(false))
+        {
+            while (await SendAsync(formats, stop).ConfigureAwait(false) is { } failure)
+            {
+                bool isFinal = failure.IsFinal && formats.Length > 0;   // it is the note that is wrong
+                TimeSpan delay = isFinal ? default : NextBackoff(failure);
+                if (isFinal || time.GetElapsedTime(queuedAt) + delay > kind.GiveUpAfter)
+                {
+                    if (formats.Length > 0) Log.IncidentNotDelivered(log, Name, failure.Problem);
+                    break;
+                }
+
+                await Task.Delay(delay, time, stop).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Longer each time, until it takes a note again.</summary>
+    private TimeSpan NextBackoff(Refusal failure)
+    {
+        if (_backoff == default) Log.WebhookFailed(log, Name, kind.Name, failure.Problem);
+        _backoff = _backoff == default ? BackoffFirst : Shorter(_backoff * 2, BackoffMax);
+        return failure.Wait > _backoff ? Shorter(failure.Wait, BackoffMax) : _backoff;
+    }
+
+    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    /// <summary>Sends a note once. Some chats refuse a message with fields that they do not know: they get one with
+    /// less.</summary>
+    /// <returns>Why it was not taken; null if it was.</returns>
+    private async Task<Refusal?> SendAsync(byte[][] formats, CancellationToken stop)
+    {
+        Refusal? first = null;
+        foreach (byte[]? body in formats.Length > 0 ? formats : (byte[]?[])[null])
+        {
+            Refusal? failure = await SendAsync(body, stop).ConfigureAwait(false);
+            if (failure is not { IsFinal: true }) return failure;
+            first ??= failure;
+        }
+
+        return first;
+    }
+
+    private async Task<Refusal?> SendAsync(byte[]? body, CancellationToken stop)
+    {
+        using CancellationTokenSource deadline = new(ResponseTimeout, time);
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, stop);
+        using HttpRequestMessage request = new(body is null ? HttpMethod.Get : HttpMethod.Post, url);
+        if (body is not null)
+        {
+            request.Content = new ByteArrayContent(body);
+            request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        }
+
+        foreach ((string name, string value) in keys.For(url, [])) request.Headers.TryAddWithoutValidation(name, value);
+        try
+        {
+            using HttpResponseMessage response = await http.SendAsync(request, either.Token).ConfigureAwait(false);
+            if (!response.IsSuccessStatusCode) return Refusal.Of(response);
+            if (_backoff != default) Log.WebhookRecovered(log, Name, kind.Name);
+            _backoff = default;
+            return null;
+        }
+        catch (Exception e) when (
+            e is HttpRequestException or IOException or OperationCanceledException && !stop.IsCancellationRequested)
+        {
+            return new Refusal(
+                deadline.IsCancellationRequested ? $"no answer within {ResponseTimeout.TotalSeconds:F0} s" : ConnectionErrorMessages.Describe(e));
+        }
+    }
+
+    /// <summary>Why a note was not taken.</summary>
+    /// <param name="Problem">For the log, without the words of others.</param>
+    /// <param name="IsFinal">True if the receiver will never take this note.</param>
+    /// <param name="Wait">How long it wants to be left alone.</param>
+    private sealed record Refusal(string Problem, bool IsFinal = false, TimeSpan Wait = default)
+    {
+        public static Refusal Of(HttpResponseMessage response) => new(
+            (int)response.StatusCode is >= 300 and < 400 ? "it has moved: name its new address"
+                : $"it answers with HTTP status {(int)response.StatusCode}",
+            response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge
+                or HttpStatusCode.UnprocessableEntity,
+            response.Headers.RetryAfter?.Delta ?? default);
+    }
+}

@@ -1,0 +1,119 @@
+using System.Buffers;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Silo.Chains;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Silo.Nodes;
+
+/// <summary>The newest blocks of all chains in memory, and the calls that hand them over. Each call is written once for all nodes
+/// of the silo.</summary>
+internal sealed class RecentPayloadCache
+{
+    /// <summary>Whoever lacks more blocks than this reads them from the store.</summary>
+    private const int PageMax = 4;
+
+    /// <summary>Of the blocks as they are stored. A call takes two to three times as much.</summary>
+    private const int BytesMax = 8 << 20;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<Hash32, CachedPayload> _blocks = [];
+    private readonly Queue<StoredBlock> _order = new();
+    private int _bytes;
+
+    /// <summary>Told of a block that the sequencer has signed. It may not be stored yet.</summary>
+    public event Action<CachedPayload>? Received;
+
+    /// <summary>A signed block has come.</summary>
+    public void OnSignedBlock(ChainSpec chain, StoredBlock block) => Received?.Invoke(Add(chain, block));
+
+    /// <summary>The call that hands a block over, if the block is in memory.</summary>
+    public ReadOnlyMemory<byte>? FindCall(Hash32 block, PayloadForm format)
+    {
+        CachedPayload? found;
+        lock (_lock) found = _blocks.GetValueOrDefault(block);
+        return found?.WriteCall(format);
+    }
+
+    /// <summary>The blocks that readers have at some heights: what stands there is asked of the store, and the blocks themselves
+    /// come from memory, where they are there.</summary>
+    /// <param name="bytesMax">Bytes at most, where they are read from the store.</param>
+    public async Task<IReadOnlyList<StoredBlock>> ReadAsync(
+        ServedChain chain, BlockRange range, long bytesMax, CancellationToken cancellationToken)
+    {
+        int count = (int)(range.Last - range.First) + 1;
+        if (count <= PageMax && await FindAsync(chain, range, cancellationToken).ConfigureAwait(false) is { } found) return found;
+        IReadOnlyList<StoredBlock> blocks = await chain.Store.ReadAsync(
+            range, TrustRank.Signed, count, bytesMax, cancellationToken).ConfigureAwait(false);
+        foreach (StoredBlock block in count <= PageMax ? blocks : []) Add(chain.Spec, block);
+        return blocks;
+    }
+
+    /// <summary>Forgets all of them: one may be damaged, as it was stored.</summary>
+    public void Clear()
+    {
+        lock (_lock)
+        {
+            _blocks.Clear();
+            _order.Clear();
+            _bytes = 0;
+        }
+    }
+
+    private async Task<StoredBlock[]?> FindAsync(ServedChain chain, BlockRange range, CancellationToken cancellationToken)
+    {
+        StoredBlock[] blocks = new StoredBlock[(int)(range.Last - range.First) + 1];
+        for (int i = 0; i < blocks.Length; i++)
+        {
+            CanonicalEntry? canonical = await chain.Store.GetCanonicalAsync(
+                range.First + (ulong)i, cancellationToken).ConfigureAwait(false);
+            if (canonical is not { Rank: >= TrustRank.Signed } entry) return null;
+            lock (_lock)
+            {
+                if (!_blocks.TryGetValue(entry.Hash, out CachedPayload? found)) return null;
+                blocks[i] = found.Block;
+            }
+        }
+
+        return blocks;
+    }
+
+    private CachedPayload Add(ChainSpec chain, StoredBlock block)
+    {
+        lock (_lock)
+        {
+            if (_blocks.TryGetValue(block.Hash, out CachedPayload? known)) return known;
+            _order.Enqueue(block);
+            for (_bytes += block.Wire.Length; _bytes > BytesMax && _order.Count > 1;)
+            {
+                StoredBlock oldest = _order.Dequeue();
+                _blocks.Remove(oldest.Hash);
+                _bytes -= oldest.Wire.Length;
+            }
+
+            return _blocks[block.Hash] = new CachedPayload(chain, block);
+        }
+    }
+}
+
+/// <summary>A block, and the calls that hand it over.</summary>
+internal sealed class CachedPayload(ChainSpec chain, StoredBlock block)
+{
+    private readonly Lock _lock = new();
+    private readonly byte[]?[] _calls = new byte[Enum.GetValues<PayloadForm>().Length][];
+
+    public StoredBlock Block => block;
+
+    /// <summary>The call in some form. The first one who wants it writes it, and the others wait for that.</summary>
+    /// <exception cref="InvalidDataException">The stored block is damaged.</exception>
+    public ReadOnlyMemory<byte> WriteCall(PayloadForm format)
+    {
+        lock (_lock)
+        {
+            if (_calls[(int)format] is { } written) return written;
+            ArrayBufferWriter<byte> call = new(4 * block.Wire.Length);
+            PayloadCall.Write(call, chain, block, format);
+            return _calls[(int)format] = call.WrittenSpan.ToArray();
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace OpSync.Storage.Sqlite;
+
+/// <summary>Gives the disk back what free pages of a database occupy. The file keeps its length and becomes sparse; SQLite never
+/// reads what is in a free page, and uses it again as before.</summary>
+/// <remarks>Linux only; elsewhere the pages wait until they are used again. The free pages stand in lists that begin at the first
+/// page (SQLite file format, 1.5).</remarks>
+internal sealed class FreePageReclaimer(Database database) : IDisposable
+{
+    /// <summary>Less is not worth a look.</summary>
+    private const long BytesMin = 32L << 20;
+
+    private const int KeepSizeAndPunchHole = 3;
+
+    // Stays open until the database is closed: with any handle of a file, a process closes all its locks on it.
+    private SafeFileHandle? _file;
+    private long _released;
+
+    /// <summary>True if it is worth a look how many free pages still take space.</summary>
+    public bool HasMany => OperatingSystem.IsLinux() && FreeBytes - _released >= BytesMin;
+
+    private long FreeBytes => database.Scalar("PRAGMA freelist_count") * database.Scalar("PRAGMA page_size");
+
+    public void Dispose() => _file?.Dispose();
+
+    /// <summary>Releases the free pages if there are many new ones, and nobody reads an older state of the database.</summary>
+    public void Release()
+    {
+        long size = database.Scalar("PRAGMA page_size"), free = FreeBytes;
+        if (free < _released) _released = free;
+        if (!HasMany) return;
+
+        // Only when all of the log is in the database, the database says itself what is free.
+        if (database.Scalar("PRAGMA wal_checkpoint(TRUNCATE)") != 0) return;
+        _file ??= File.OpenHandle(database.File, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        long first = -1, next = -1;
+        foreach (long page in List((int)size).Order().Append(long.MaxValue))
+        {
+            if (page == next)
+            {
+                next++;
+                continue;
+            }
+
+            if (next > first && Punch(_file, KeepSizeAndPunchHole, (first - 1) * size, (next - first) * size) != 0) return;
+            (first, next) = (page, page + 1);
+        }
+
+        _released = free;
+    }
+
+    private List<long> List(int size)
+    {
+        const int trunkAt = 32, entrySize = 4, entriesAt = 8;
+        List<long> pages = [];
+        byte[] page = new byte[size];
+        Read(1, page);
+        uint trunk = BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(trunkAt));
+        while (trunk != 0)
+        {
+            Read(trunk, page);
+            uint count = BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(entrySize));
+            for (int i = 0; i < count; i++)
+                pages.Add(BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(entriesAt + (i * entrySize))));
+            trunk = BinaryPrimitives.ReadUInt32BigEndian(page);
+        }
+
+        return pages;
+
+        void Read(uint number, byte[] target)
+        {
+            if (RandomAccess.Read(_file!, target, (number - 1L) * size) != size)
+                throw new IOException($"{database.File}: page {number} is short.");
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "fallocate", SetLastError = true)]
+    private static extern int Punch(SafeFileHandle file, int mode, long offset, long length);
+}

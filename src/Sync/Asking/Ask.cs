@@ -1,8 +1,0 @@
-namespace OpSync.Sync.Asking;
-
-/// <summary>A batch of requests for one peer.</summary>
-/// <param name="Items">What to ask, most urgent first.</param>
-public sealed record Ask(PeerKey Peer, IReadOnlyList<AskItem> Items);
-
-/// <summary>Requests to one peer that are not wanted any more, through no fault of the peer.</summary>
-public sealed record Cancellation(PeerKey Peer, IReadOnlyList<ulong> RequestIds);

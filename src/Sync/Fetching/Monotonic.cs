@@ -1,0 +1,12 @@
+namespace OpSync.Sync.Fetching;
+
+/// <summary>Arithmetic on monotonic times, where <see cref="TimeSpan.MaxValue"/> means never.</summary>
+internal static class Monotonic
+{
+    /// <summary>A time plus a span; never, where the sum is too large.</summary>
+    public static TimeSpan After(TimeSpan time, TimeSpan span) =>
+        span > TimeSpan.MaxValue - time ? TimeSpan.MaxValue : time + span;
+
+    /// <summary>The earlier of two times.</summary>
+    public static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+}

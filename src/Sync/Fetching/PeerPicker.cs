@@ -1,0 +1,228 @@
+using System.Numerics;
+
+namespace OpSync.Sync.Fetching;
+
+/// <summary>What a request is picked a peer for.</summary>
+internal enum RequestUrgency
+{
+    /// <summary>The cursor's height: the fastest, who may have one request more than its limit.</summary>
+    Cursor,
+
+    /// <summary>One of the next heights, or a second copy: the fastest with a free slot.</summary>
+    Near,
+
+    /// <summary>A height that is needed soon: the fastest with many free slots. The heights after it go to the same peer, so that
+    /// one answer can bring them all.</summary>
+    Soon,
+
+    /// <summary>A height that is needed later: of those that are fast enough, who has most free slots, and the heights after it
+    /// as well. So the fastest stay free.</summary>
+    Far,
+}
+
+/// <summary>Chooses whom to ask for one height: by measured speed for what is needed soon, by load for the rest.</summary>
+/// <param name="seed">Decides who is tried out.</param>
+internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTable peers, WindowBudget bytes, int seed)
+{
+    /// <summary>One in so many choices tries out a peer of unknown speed, or any peer: speeds change, and nobody would notice
+    /// otherwise.</summary>
+    private const int ExploreOneIn = 32;
+
+    /// <summary>The favourite is left for another peer only if that one costs less than this share of it,</summary>
+    private const double StickyShare = 0.8;
+
+    /// <summary>and is better by this many milliseconds.</summary>
+    private const double StickyMargin = 2;
+
+    /// <summary>If a fast peer is free again within this time, it is worth waiting for: a few tokens of an op-node
+    /// server.</summary>
+    private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Most heights in a row for one peer.</summary>
+    private const int RunMax = 32;
+
+    private readonly Random _random = new(seed);
+    private readonly ulong[] _eligible = new ulong[peers.Words];   // who may be asked for the height, busy or not
+    private readonly ulong[] _subset = new ulong[peers.Words];
+    private int _favorite = -1;
+    private (int Peer, ulong Last, int Length) _run = (-1, 0, 0);   // heights in a row that one peer was asked for
+    private ulong _height;
+
+    /// <summary>The peer to be asked first wherever it can be, or null.</summary>
+    public PeerKey? Preferred { get; set; }
+
+    private bool IsNextOfRun => _height + 1 == _run.Last || _height == _run.Last + 1;
+
+    /// <summary>Chooses whom to ask: the preferred one, else by measured speed or load.</summary>
+    /// <param name="excluded">Peers not to ask.</param>
+    /// <param name="within">When the block will be needed. Slower peers are asked only if there are no others.</param>
+    /// <returns>A number, or -1 if nobody can be asked or it is better to wait for somebody busy.</returns>
+    public int Pick(long offset, ReadOnlySpan<ulong> excluded, RequestUrgency urgency, TimeSpan within)
+    {
+        _height = order.At(offset);
+        bool isRetry = IsRetryRound(offset);
+        for (int word = 0; word < _eligible.Length; word++) _eligible[word] = peers.Holding(word, _height, isRetry) & ~excluded[word];
+        if (Preferred is { } key && peers.TryFind(key, out int preferred) && Has(peers.Free, preferred) && Has(_eligible, preferred))
+            return urgency is RequestUrgency.Cursor or RequestUrgency.Near || Has(peers.BatchReady, preferred) ? preferred : -1;
+
+        if (peers.First.ContainsAnyExcept(0UL))
+        {
+            for (int word = 0; word < _eligible.Length; word++) _subset[word] = _eligible[word] & peers.First[word];
+            if (BestFree(_subset, urgency, within, PeerTable.YieldMin) is var early and >= 0) return early;
+        }
+
+        ExcludeLastResort();
+        if (urgency != RequestUrgency.Cursor && _random.Next(ExploreOneIn) == 0 && Explore(urgency) is var any and >= 0)
+        {
+            if (IsNextOfRun) _run.Last = _height;   // the run goes on after it
+            return any;
+        }
+
+        int best = PickUseful(urgency, within, PeerTable.YieldMin);
+        if (best < 0 && MayUseUnreliable(offset) && !AnySoon(TimeSpan.MaxValue)) best = PickUseful(urgency, within, yieldMin: 0);
+        if (best >= 0 && urgency != RequestUrgency.Far) _favorite = best;
+        return best;
+    }
+
+    /// <summary>True if somebody who could be asked, busy or not, is none of these.</summary>
+    public bool AnyLeft(long offset, ReadOnlySpan<ulong> tried)
+    {
+        bool mayUseUnreliable = MayUseUnreliable(offset);
+        for (int word = 0; word < tried.Length; word++)
+        {
+            ulong left = peers.Holding(word, order.At(offset), IsRetryRound(offset)) & peers.Available[word] & ~tried[word];
+            if (mayUseUnreliable && left != 0) return true;
+            for (; left != 0; left &= left - 1)
+            {
+                if (peers.IsUseful((word << 6) + BitOperations.TrailingZeroCount(left))) return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>From the second round on, peers are asked even for what they seem to lack.</summary>
+    private bool IsRetryRound(long offset) => window[offset].Rounds > 0;
+
+    /// <summary>A peer that gives next to nothing is asked only if all others lack the block, or once they all have failed. Until
+    /// then a pause and another try with the others are worth more.</summary>
+    private bool MayUseUnreliable(long offset) => IsRetryRound(offset) || !peers.AnyUseful(window.Lacking(offset));
+
+    /// <summary>Leaves out those that are asked last, as long as some other peer may give the block.</summary>
+    private void ExcludeLastResort()
+    {
+        if (!peers.Last.ContainsAnyExcept(0UL)) return;
+        for (int word = 0; word < _eligible.Length; word++) _subset[word] = ~_eligible[word] | peers.Last[word];
+        if (!peers.AnyUseful(_subset)) return;
+        for (int word = 0; word < _eligible.Length; word++) _eligible[word] &= ~peers.Last[word];
+    }
+
+    private int PickUseful(RequestUrgency urgency, TimeSpan within, double yieldMin)
+    {
+        int best = BestFree(_eligible, urgency, within, yieldMin);
+        if (best >= 0) return best;
+        if (urgency == RequestUrgency.Cursor) best = Best(peers.Available, _eligible, urgency, TimeSpan.MaxValue, yieldMin, reserve: true);
+        if (best >= 0 || within == TimeSpan.MaxValue) return best;
+
+        // Nobody free is fast enough. If a fast one is only busy, it is better to wait for it.
+        bool isWorthWaiting = urgency == RequestUrgency.Far ? Best(peers.Available, _eligible, urgency, within, yieldMin) >= 0 : AnySoon(within);
+        return isWorthWaiting ? -1 : BestFree(_eligible, urgency == RequestUrgency.Far ? RequestUrgency.Soon : urgency, TimeSpan.MaxValue, yieldMin);
+    }
+
+    /// <summary>The best who is free. What is not needed at once goes to those with many free slots, in runs.</summary>
+    private int BestFree(ReadOnlySpan<ulong> eligible, RequestUrgency urgency, TimeSpan within, double yieldMin)
+    {
+        if (urgency is RequestUrgency.Cursor or RequestUrgency.Near) return Best(peers.Free, eligible, urgency, within, yieldMin);
+        int best = Best(peers.BatchReady, eligible, urgency, within, yieldMin);
+        if (best >= 0) _run = (best, _height, best == _run.Peer && IsNextOfRun ? _run.Length + 1 : 1);
+        return best;
+    }
+
+    private int Best(
+        ReadOnlySpan<ulong> among, ReadOnlySpan<ulong> eligible, RequestUrgency urgency, TimeSpan within, double yieldMin, bool reserve = false)
+    {
+        int best = -1;
+        double bestCost = 0;
+        bool isRunning = urgency is RequestUrgency.Soon or RequestUrgency.Far && _run.Length < RunMax && IsNextOfRun;
+        for (int word = 0; word < among.Length; word++)
+        {
+            for (ulong bits = among[word] & eligible[word]; bits != 0; bits &= bits - 1)
+            {
+                int number = (word << 6) + BitOperations.TrailingZeroCount(bits);
+                ref readonly PeerEntry entry = ref peers[number];
+                if (entry.Yield < yieldMin || !IsQuick(in entry, within, ifUnknown: true)) continue;
+                if (reserve && entry.InFlight > entry.InFlightMax) continue;
+                if (isRunning && number == _run.Peer && entry.ServesRuns) return number;
+                double cost = urgency == RequestUrgency.Far ? 0 : Cost(number);
+                if (best >= 0 && (cost > bestCost || (cost == bestCost && !IsLessLoaded(in entry, in peers[best])))) continue;
+                (best, bestCost) = (number, cost);
+            }
+        }
+
+        return best;
+    }
+
+    /// <summary>True if somebody who is fast enough can be asked within a moment.</summary>
+    private bool AnySoon(TimeSpan within)
+    {
+        TimeSpan soon = peers.RefreshedAt + Soon;
+        for (int word = 0; word < _eligible.Length; word++)
+        {
+            for (ulong bits = _eligible[word]; bits != 0; bits &= bits - 1)
+            {
+                int number = (word << 6) + BitOperations.TrailingZeroCount(bits);
+                ref readonly PeerEntry entry = ref peers[number];
+                if (peers.IsUseful(number) && entry.CooldownUntil <= soon && IsQuick(in entry, within, ifUnknown: false)) return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>True if it will give the block in time.</summary>
+    private bool IsQuick(in PeerEntry entry, TimeSpan within, bool ifUnknown)
+    {
+        if (within == TimeSpan.MaxValue) return true;
+        return entry.Replies.IsKnown ? entry.Replies.For(bytes.SizeExpected + entry.InFlightBytes) <= within : ifUnknown;
+    }
+
+    /// <summary>The time to expect of a peer's answer. It counts more if the peer is busy or often gives nothing.</summary>
+    private double Cost(int number)
+    {
+        ref readonly PeerEntry entry = ref peers[number];
+        double busy = 1 + ((double)entry.InFlight / entry.InFlightMax);
+        TimeSpan time = peers.EstimateResponseTime(number, bytes.SizeExpected + entry.InFlightBytes) + entry.Overdue;
+        double cost = time.TotalMilliseconds * busy / Math.Max(PeerTable.YieldMin, entry.Yield);
+        return number == _favorite ? Math.Max(0, (cost * StickyShare) - StickyMargin) : cost;
+    }
+
+    /// <summary>Somebody of unknown speed, or else anybody, drawn evenly.</summary>
+    private int Explore(RequestUrgency urgency)
+    {
+        int chosen = -1, seen = 0;
+        bool isUnknown = false;
+        for (int word = 0; word < _eligible.Length; word++)
+        {
+            for (ulong bits = peers.Free[word] & _eligible[word]; bits != 0; bits &= bits - 1)
+            {
+                int number = (word << 6) + BitOperations.TrailingZeroCount(bits);
+                ref readonly PeerEntry entry = ref peers[number];
+                bool unknown = !entry.Replies.IsKnown;
+                if (isUnknown && !unknown) continue;
+                if (!peers.IsUseful(number) && (entry.InFlight > 0 || (urgency != RequestUrgency.Far && entry.Blocks == 0))) continue;
+                if (unknown && !isUnknown) (isUnknown, seen) = (true, 0);
+                if (_random.Next(++seen) == 0) chosen = number;
+            }
+        }
+
+        return chosen;
+    }
+
+    private static bool Has(ReadOnlySpan<ulong> row, int number) => (row[number >> 6] >> (number & 63) & 1) != 0;
+
+    private static bool IsLessLoaded(in PeerEntry a, in PeerEntry b)
+    {
+        long mine = (long)a.InFlight * b.InFlightMax, other = (long)b.InFlight * a.InFlightMax;
+        return mine != other ? mine < other : a.Order < b.Order;
+    }
+}

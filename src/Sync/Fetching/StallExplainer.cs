@@ -1,0 +1,86 @@
+using System.Numerics;
+
+namespace OpSync.Sync.Fetching;
+
+/// <summary>Says in words for a person why a height is not asked for.</summary>
+internal sealed class StallExplainer(HeightOrder order, RequestWindow window, PeerTable peers, WindowBudget bytes)
+{
+    /// <summary>Peers named in a text, at most.</summary>
+    private const int NamesMax = 8;
+
+    /// <summary>Who may not be asked, or only so much, and why; empty if nobody is held up.</summary>
+    public string PeerProblems { get; set; } = "";
+
+    /// <summary>Why nobody at all is asked; null if somebody may be.</summary>
+    public (StallReason Reason, string Text)? ExplainNoPeers(long offset, TimeSpan now)
+    {
+        ulong height = order.At(offset);
+        if (now < bytes.LowMemoryUntil)
+        {
+            return (StallReason.MemoryShort,
+                $"Block {height} could not be taken in here: memory is short, or the log says why. "
+                    + "It is asked for again shortly.");
+        }
+
+        if (peers.Count > 0) return null;
+        return (StallReason.NoPeers, PeerProblems.Length > 0
+            ? $"No peer can be asked for block {height}: {PeerProblems}."
+            : $"No peer is known that could be asked for block {height}. Add one that has it.");
+    }
+
+    /// <summary>Why this height waits, though there are peers.</summary>
+    public (StallReason Reason, string Text) ExplainWait(long offset, TimeSpan now)
+    {
+        ulong height = order.At(offset);
+        if (window.Parked[offset])
+        {
+            double wait = Math.Max(0, (window[offset].RetryAt - now).TotalSeconds);
+            if (window[offset].IsLocallyBlocked)
+            {
+                return (StallReason.StoreStalled,
+                    $"Block {height} could not be taken in here; the log says why. It is asked for again in {wait:0.#} s.");
+            }
+
+            return (StallReason.NobodyHasHeight,
+                $"No peer gave block {height}. Asked: {DescribeTried(offset)}. Next round in {wait:0.#} s.");
+        }
+
+        return peers.AnyAvailable || !window.Wanted[offset] ? (StallReason.None, "") : ExplainCooldowns(height, now);
+    }
+
+    /// <summary>The peers that were asked for a height in this round, by name.</summary>
+    public string DescribeTried(long offset)
+    {
+        List<string> names = [];
+        int more = 0;
+        ReadOnlySpan<ulong> tried = window.Tried(offset);
+        for (int word = 0; word < tried.Length; word++)
+        {
+            for (ulong bits = tried[word]; bits != 0; bits &= bits - 1)
+            {
+                if (names.Count == NamesMax) more++;
+                else names.Add(peers[(word << 6) + BitOperations.TrailingZeroCount(bits)].Key.Value);
+            }
+        }
+
+        if (names.Count == 0) return "nobody";
+        return more == 0 ? string.Join(", ", names) : $"{string.Join(", ", names)} and {more} more";
+    }
+
+    private (StallReason Reason, string Text) ExplainCooldowns(ulong height, TimeSpan now)
+    {
+        SortedSet<RefusalReason> reasons = peers.CooldownReasons(now);
+        if (reasons.Count == 0) return (StallReason.None, "");   // a rest has just ended: the next step asks
+
+        double wait = Math.Max(0, (peers.NextCooldownEnd(now) - now).TotalSeconds);
+        string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next may be asked in {wait:0.#} s." : "";
+        if (!reasons.Contains(RefusalReason.RateLimited) && !reasons.Contains(RefusalReason.InFlightFull))
+            return (StallReason.NoPeers,
+                $"None of {peers.Count} peers can be asked for block {height} ({string.Join(", ", reasons)}).{until}");
+        return (StallReason.RateLimited, (peers.Count == 1
+            ? $"The only peer that could be asked for block {height} is at its limit."
+            : $"All {peers.Count} peers that could be asked for block {height} are at their limits.") + until + Known());
+
+        string Known() => PeerProblems.Length > 0 ? $" {PeerProblems}." : "";
+    }
+}

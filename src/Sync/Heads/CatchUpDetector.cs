@@ -1,0 +1,62 @@
+namespace OpSync.Sync.Heads;
+
+/// <summary>Decides whether a chain that brings nothing new has come to its end here, or only comes slowly.</summary>
+/// <remarks>
+/// Peers may claim any height, so claims count for nothing. Verified blocks have true times, and our clock is ours. With
+/// <c>gap</c>, the mean time between the latest blocks, <c>age</c>, the age of the newest, and <c>silence</c>, the time since it
+/// came:
+/// <code>
+/// fewer than 3 gaps known   caught up if silence >= floor
+/// age > far                 caught up if silence >= max(floor, age / 100)
+/// otherwise                 caught up if silence >= 0.6 gap + age / far * (floor - 0.6 gap)
+/// </code>
+/// Far behind is 100 gaps, and 200 s at least: 100 blocks of a fast chain are soon made.
+/// So somebody who gives blocks no faster than they are made cannot keep us waiting for ever.
+/// </remarks>
+/// <param name="floor">Longest silence that may be chance.</param>
+public sealed class CatchUpDetector(TimeSpan floor)
+{
+    private const int GapsKept = 10;
+    private const int GapsMin = 3;
+    private const double FarBehind = 100, FarBehindSeconds = 200;
+    private const double IntervalShare = 0.6;
+
+    private readonly Queue<double> _gaps = new();   // seconds
+    private DateTimeOffset? _newest;
+    private DateTimeOffset _receivedAt = DateTimeOffset.MinValue;
+
+    /// <summary>Mean time between the latest blocks; zero while unknown.</summary>
+    public TimeSpan BlockInterval => _gaps.Count < GapsMin ? TimeSpan.Zero : TimeSpan.FromSeconds(_gaps.Average());
+
+    /// <summary>A verified block came that is newer than all before.</summary>
+    /// <param name="time">The block's own time.</param>
+    /// <param name="blocks">How many blocks it is above the one before.</param>
+    public void OnBlock(DateTimeOffset time, ulong blocks, DateTimeOffset now)
+    {
+        if (_newest is { } before && time <= before) return;
+        if (_newest is { } last && blocks > 0)
+        {
+            if (_gaps.Count == GapsKept) _gaps.Dequeue();
+            _gaps.Enqueue((time - last).TotalSeconds / blocks);
+        }
+
+        _newest = time;
+        _receivedAt = now;
+    }
+
+    /// <summary>Something was heard that shows that more is to come: the silence begins anew.</summary>
+    public void Begin(DateTimeOffset now) => _receivedAt = now;
+
+    /// <summary>True if the silence means that there is nothing more.</summary>
+    public bool IsCaughtUp(DateTimeOffset now)
+    {
+        if (_newest is not { } newest) return false;
+        if (_receivedAt > now) _receivedAt = now;   // our clock was set back
+        double silence = (now - _receivedAt).TotalSeconds, age = (now - newest).TotalSeconds, least = floor.TotalSeconds;
+        if (_gaps.Count < GapsMin) return silence >= least;
+        double gap = _gaps.Average(), far = Math.Max(FarBehind * gap, FarBehindSeconds);
+        if (age > far) return silence >= Math.Max(least, age / FarBehind);
+        double share = Math.Clamp(age / far, 0, 1);
+        return silence >= (IntervalShare * gap) + (share * (least - (IntervalShare * gap)));
+    }
+}

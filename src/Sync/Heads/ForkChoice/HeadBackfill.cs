@@ -1,0 +1,120 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Heads.ForkChoice;
+
+/// <summary>Has fetched what is missing below the head, and what is needed to tell where a block belongs.</summary>
+/// <remarks>
+/// <code>
+/// ====|......Chain......|==|..Beside..|==H      one range for each wish
+///       \...Branch...|==|==|                    where readers have another block, down to where both meet
+/// </code>
+/// A range keeps its top while that is on the head's chain. One that gets nothing gives way to another top.
+/// </remarks>
+internal sealed class HeadBackfill(IBackfillRanges ranges)
+{
+    /// <summary>Blocks that are fetched at least where a branch goes down to nobody knows where.</summary>
+    private const ulong StepMin = 256;
+
+    private readonly HashSet<BlockId> _unavailable = [];   // nobody gave these when they were wanted last
+
+    /// <summary>Ends the ranges that serve nothing any more, and posts what is wanted.</summary>
+    /// <param name="branch">How the head's chain lies in the store.</param>
+    /// <param name="contiguous">Readers have everything up to here.</param>
+    /// <param name="runs">What readers have above the height from which the chain is to be whole.</param>
+    /// <param name="lowest">The first block above genesis.</param>
+    /// <returns>The record with the open ranges.</returns>
+    public async ValueTask<PersistedHeadState> RunAsync(
+        PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice, HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
+        ulong lowest)
+    {
+        // By id: the order of a dictionary is another one in each process.
+        KeyValuePair<string, Gap>[] filling = [.. record.Backfills.OrderBy(static f => f.Key, StringComparer.Ordinal)];
+        Dictionary<string, BackfillProgress> progressById = [];
+        foreach ((string id, Gap gap) in filling)
+        {
+            BackfillProgress progress = progressById[id] = await ranges.FindAsync(id);
+            if (gap.IsClaim && IsUnavailable(progress)) _unavailable.Add(gap.Top);
+        }
+
+        Gap? claim = FindClaim(ancestry, choice, lowest);
+        List<Gap> open = [];
+        foreach ((string id, Gap gap) in filling)
+        {
+            BackfillProgress progress = progressById[id];
+            bool isWanted = gap.IsClaim
+                ? claim is { } c && gap.Range.Contains(c.Range.Last) && ancestry.AreOnSameBranch(gap.Top, c.Top) != false
+                : ancestry.AreOnSameBranch(choice.Head!.Value, gap.Top) != false && (!branch.IsDone
+                    || (branch.Missing is { } m && gap.Range.First <= m.Number && (gap.Top == m || !IsUnavailable(progress))));
+            if (isWanted && !progress.IsOver)
+            {
+                open.Add(gap);
+                continue;
+            }
+
+            if (!progress.IsOver) await ranges.EndAsync(id);
+            record = record with { Backfills = record.Backfills.Remove(id) };
+        }
+
+        foreach (Gap? wanted in (Gap?[])[FindGap(record, ancestry, choice, branch, contiguous, runs, lowest, open), claim])
+        {
+            if (wanted is not { } gap || open.Exists(g => g.HasSamePurpose(gap))) continue;
+            if (await ranges.PostAsync(gap) is { } posted)
+                record = record with { Backfills = record.Backfills.SetItem(posted.Id, posted.Gap) };
+        }
+
+        return record;
+    }
+
+    private static bool IsUnavailable(BackfillProgress progress) => progress is { IsOver: false, Stored: 0, IsStuck: true };
+
+    /// <summary>What is missing below the head and no range fetches yet.</summary>
+    private static Gap? FindGap(
+        PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice, HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
+        ulong lowest, List<Gap> open)
+    {
+        if (branch.Missing is not { } missing) return null;
+        Gap[] filling = [.. open.Where(static g => !g.IsClaim)];
+        if (Array.Exists(filling, g => g.Range.Contains(missing.Number))) return null;
+        if (missing.Number < record.From || runs.Any(r => r.Range.Contains(missing.Number)))
+        {
+            ulong step = Math.Max(StepMin, (ulong)branch.NonCanonical.Count);
+            return new Gap(Below(missing, step, lowest), missing.Hash, Purpose: GapPurpose.Branch);
+        }
+
+        ulong first = contiguous?.Number + 1 ?? record.From!.Value;
+        if (contiguous?.Number > missing.Number)
+        {
+            // A hole below what is whole: down to the run under it.
+            first = runs.Where(r => r.Range.Last < missing.Number).Select(static r => r.Range.Last + 1)
+                .LastOrDefault(record.From!.Value);
+        }
+
+        foreach (Gap other in filling.Where(g => g.Range.Last < missing.Number)) first = Math.Max(first, other.Range.Last + 1);
+        bool isAttached = contiguous is { } top && top.Number + 1 == first && ancestry.AreOnSameBranch(choice.Head!.Value, top) != false;
+        GapPurpose purpose = Array.Exists(filling, static g => g.Purpose == GapPurpose.Chain) ? GapPurpose.Beside : GapPurpose.Chain;
+        BlockRange heights = new(Math.Min(first, missing.Number), missing.Number);
+        return new Gap(heights, missing.Hash, isAttached ? contiguous : null, Purpose: purpose);
+    }
+
+    /// <summary>Blocks that readers may not have yet: they show where another one belongs. Each has its turn.</summary>
+    private Gap? FindClaim(AncestryIndex ancestry, ForkChoiceResult choice, ulong lowest)
+    {
+        if (choice.Divergence.BlockToFetch is { } unread)
+            return new Gap(new BlockRange(unread.Number, unread.Number), unread.Hash, IsClaim: true);
+        ulong above = Math.Max(lowest, choice.Safe?.Number + 1 ?? 0);
+        for (int pass = 0; pass < 2; pass++, _unavailable.Clear())
+        {
+            foreach (BlockId block in choice.Unresolved)
+            {
+                BlockId at = ancestry.AncestorAt(block, above - 1);
+                if (at.Number >= above && !_unavailable.Contains(at))
+                    return new Gap(Below(at, Math.Max(StepMin, block.Number - at.Number), above), at.Hash, IsClaim: true);
+            }
+        }
+
+        return null;
+    }
+
+    private static BlockRange Below(BlockId top, ulong count, ulong lowest) =>
+        new(top.Number - lowest < count ? lowest : top.Number - count + 1, top.Number);
+}

@@ -1,0 +1,75 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Sync.Heads;
+
+/// <summary>Walks down from a block to where its chain meets the canonical one, and says what has to change. It is told what the
+/// store has.</summary>
+/// <remarks>
+/// <code>
+/// canonical   ====|====|====|====|        each turn: the canonical entry of the height, then the block's parent
+/// target                  \====|====|     ▲ ends where both are the same block
+/// </code>
+/// </remarks>
+/// <param name="depthMax">Most blocks to walk.</param>
+public sealed class ReorgPlanner(SetCanonicalRequest request, int depthMax)
+{
+    private readonly List<BlockId> _changes = [];   // highest first
+    private int _depth;
+
+    /// <summary>The block that is looked at.</summary>
+    public BlockId At { get; private set; } = request.Target;
+
+    /// <summary>What came of it; null while it goes on. If done, <see cref="Changes"/> are to be made canonical.</summary>
+    public SetCanonicalResult? Outcome { get; private set; }
+
+    /// <summary>Blocks that get their height or a rank, ascending.</summary>
+    public IReadOnlyList<BlockId> Changes => [.. Enumerable.Reverse(_changes)];
+
+    /// <summary>Takes the canonical entry of the height of <see cref="At"/>.</summary>
+    /// <returns>True if the parent of that block is needed next.</returns>
+    public bool Take(CanonicalEntry? entry)
+    {
+        if (entry is not { } existing)
+            return End(_depth == 0 ? SetCanonicalOutcome.Absent : SetCanonicalOutcome.Missing);
+        if (existing.Hash == At.Hash)
+        {
+            if (existing.Rank >= TrustRank.Signed) return Meet(At);
+            _changes.Add(At);
+        }
+        else
+        {
+            if (existing.Rank > request.Rank)
+            {
+                BlockId other = new(At.Number, existing.Hash);
+                Outcome = new SetCanonicalResult(request.Target, SetCanonicalOutcome.Forbidden, At, other, existing.Rank);
+                return false;
+            }
+
+            _changes.Add(At);
+        }
+
+        return (_depth++ < depthMax && At.Number > 0) || End(SetCanonicalOutcome.Missing);
+    }
+
+    /// <summary>Takes the parent of <see cref="At"/>; null if that block is not stored.</summary>
+    public void Descend(Hash32? parent)
+    {
+        if (parent is not { } hash) End(SetCanonicalOutcome.Missing);
+        else if (At.Number == request.Lowest) Meet(new BlockId(At.Number - 1, hash));
+        else At = new BlockId(At.Number - 1, hash);
+    }
+
+    private bool Meet(BlockId common)
+    {
+        SetCanonicalOutcome kind = _changes.Count == 0 ? SetCanonicalOutcome.Same : SetCanonicalOutcome.Done;
+        Outcome = new SetCanonicalResult(request.Target, kind, common);
+        return false;
+    }
+
+    private bool End(SetCanonicalOutcome kind)
+    {
+        Outcome = new SetCanonicalResult(request.Target, kind, At);
+        return false;
+    }
+}

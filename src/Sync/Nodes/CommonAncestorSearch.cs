@@ -1,0 +1,106 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Finds the highest block that a node shares with the stored chain, by comparing some heights.</summary>
+/// <remarks>
+/// <code>
+/// node    ......=====|-----x    x: its newest block; from there down in steps of 1, 2, 4 ... to one that both have,
+/// stored  ===========|------    |: and between the last two by halving the distance
+/// </code>
+/// A block that is not stored here counts as shared, and so does one of which the node says nothing: many clients have pruned
+/// what is far below their head. The next block that is handed over shows whether it is.
+/// </remarks>
+/// <param name="newest">Height of the node's newest block.</param>
+/// <param name="genesis">Height of the first block of the chain.</param>
+/// <param name="deeper">Where nobody sees what both share, the search ends so many blocks below the highest one that may
+/// be.</param>
+internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0)
+{
+    private BlockId? _low;
+    private ulong? _nextHeight, _high;
+    private ulong _step = 1;
+    private bool _isLast;
+
+    /// <summary>True once nothing more has to be compared.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>The block, once it is found; null if even the first ones differ, if the node has lost blocks, or does not say
+    /// which ones it has.</summary>
+    public BlockId? Found { get; private set; }
+
+    /// <summary>True if the node has no block of a height that it had: it went back.</summary>
+    public bool HasLost { get; private set; }
+
+    /// <summary>True if the node does not say which blocks it has.</summary>
+    public bool IsUnavailable { get; private set; }
+
+    /// <summary>True if the node has all that is stored, and more.</summary>
+    public bool IsAhead => Found is { } found && _high is null && found.Number < newest;
+
+    /// <summary>True if the node has other blocks above the one found.</summary>
+    public bool IsFork => _high is not null;
+
+    /// <summary>True if nobody has seen that both have the block found.</summary>
+    public bool IsAssumed { get; private set; }
+
+    /// <summary>True if that is so because the node does not say which block it has there.</summary>
+    public bool IsBlind { get; private set; }
+
+    /// <summary>Height to compare next.</summary>
+    /// <param name="top">Height of the highest stored block.</param>
+    public ulong Next(ulong top) => _nextHeight ??= Math.Min(newest, top);
+
+    /// <summary>Takes both blocks of that height.</summary>
+    public void OnCompared(BlockId? theirs, BlockId? ours)
+    {
+        if (theirs is not { } block)
+        {
+            (HasLost, IsOver) = (true, true);
+            return;
+        }
+
+        if (ours is null || ours == block) OnMatch(block, isAssumed: ours is null, isBlind: false);
+        else OnMismatch(block.Number);
+    }
+
+    /// <summary>The node does not say which block it has there.</summary>
+    public void OnUnavailable(BlockId? ours)
+    {
+        if (ours is { } block && block.Number < newest) OnMatch(block, isAssumed: true, isBlind: true);
+        else (IsUnavailable, IsOver) = (true, true);
+    }
+
+    private void OnMatch(BlockId block, bool isAssumed, bool isBlind)
+    {
+        (_low, IsAssumed, IsBlind) = (block, isAssumed, isBlind);
+        if (_high is { } high && !_isLast) Bisect(block, high);
+        else End(block);
+    }
+
+    private void OnMismatch(ulong at)
+    {
+        (_high, _isLast) = (at, false);
+        if (_low is { } low && low.Number < at)
+        {
+            Bisect(low, at);
+            return;
+        }
+
+        IsOver = at <= genesis;
+        _nextHeight = at - Math.Min(_step, at - Math.Min(at, genesis));
+        _step *= 2;
+    }
+
+    private void Bisect(BlockId low, ulong high)
+    {
+        if (high - low.Number == 1) End(low);
+        else _nextHeight = low.Number + ((high - low.Number) / 2);
+    }
+
+    private void End(BlockId found)
+    {
+        if (!IsBlind || _isLast || deeper == 0 || found.Number <= genesis) (Found, IsOver) = (found, true);
+        else (_nextHeight, _isLast) = (found.Number - Math.Min(deeper, found.Number - genesis), true);
+    }
+}

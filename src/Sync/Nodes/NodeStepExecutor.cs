@@ -1,0 +1,106 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Carries out a step for a node, and holds what the node says or is to hear against the stored chain.</summary>
+public sealed class NodeStepExecutor(INodeStore store)
+{
+    /// <summary>How far a node can be brought, with those heads of the trusted source for which the store vouches.</summary>
+    public async Task<NodeSyncTarget> FindTipAsync(BlockId top, BlockId? safe, BlockId? finalized) => new(
+        top, await ConfirmRankAsync(safe, TrustRank.Safe), await ConfirmRankAsync(finalized, TrustRank.Finalized));
+
+    /// <inheritdoc cref="INodeLinks.FindTipAsync(ulong, NodeSyncTarget, ulong, CancellationToken)"/>
+    public async Task<NodeSyncTarget?> FindTipAsync(NodeSyncTarget tip, ulong height) =>
+        await FindAsync(height) is { } entry ? tip.At(new BlockId(height, entry.Hash), entry.Rank) : null;
+
+    /// <param name="step">One that needs only the node and the store.</param>
+    public Task<NodeStepResult> DoAsync(NodeStep step, INodeCalls node) => step switch
+    {
+        NodeStep.Look => GetHeadsAsync(node),
+        NodeStep.Compare compare => CompareAsync(compare.Number, node),
+        NodeStep.Confirm confirm => ConfirmAsync(confirm, node),
+        NodeStep.Push push => PushAsync(push, node),
+        NodeStep.Choose forkchoice => UpdateForkchoiceAsync(forkchoice, node),
+        _ => node.DoAsync(step),
+    };
+
+    private async Task<NodeStepResult> GetHeadsAsync(INodeCalls node)
+    {
+        (NodeHeads? heads, NodeRpcResponse? error) = await node.GetHeadsAsync();
+        if (error is not null) return new NodeStepResult.Failed(error);
+        if (heads is null) return new NodeStepResult.Headless();
+        return new NodeStepResult.Looked(heads, await GetRelationAsync(heads.Unsafe));
+    }
+
+    private async Task<NodeStepResult> CompareAsync(ulong number, INodeCalls node)
+    {
+        BlockId? ours = await FindAsync(number) is { } entry ? new BlockId(number, entry.Hash) : null;
+        (BlockId? theirs, NodeRpcResponse? error) = await node.BlockAsync(number);
+        if (error is { Status: NodeStatusCode.Unreachable or NodeStatusCode.Timeout }) return new NodeStepResult.Failed(error);
+        bool isReported = error is null or { Status: NodeStatusCode.Lacking };
+        return isReported ? new NodeStepResult.Compared(number, theirs, ours) : new NodeStepResult.Untold(number, ours);
+    }
+
+    private static async Task<NodeStepResult> ConfirmAsync(NodeStep.Confirm confirm, INodeCalls node)
+    {
+        (BlockId? theirs, NodeRpcResponse? fault) = await node.BlockAsync(confirm.Number);
+        (BlockId? head, NodeRpcResponse? error) = await node.BlockAsync(null);
+        if (error is not null) return new NodeStepResult.Failed(error);
+        if (head != confirm.Head) return new NodeStepResult.Outdated();
+        return fault is null or { Status: NodeStatusCode.Lacking }
+            ? new NodeStepResult.Confirmed(theirs) : new NodeStepResult.Unconfirmed();
+    }
+
+    /// <summary>Hands blocks over, each one when the one before was taken.</summary>
+    private async Task<NodeStepResult> PushAsync(NodeStep.Push push, INodeCalls node)
+    {
+        IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(new BlockRange(push.First, push.Last));
+        if (blocks.Count == 0) return new NodeStepResult.Pushed(null, 0, PushStopReason.Missing);
+        BlockId? last = null;
+        TimeSpan executionTime = default;
+        for (int i = 0; i < blocks.Count; i++)
+        {
+            // The store may have gone over to another fork, also in the middle of the page.
+            if ((last?.Hash ?? push.Parent) is { } below && blocks[i].ParentHash != below)
+                return new NodeStepResult.Pushed(last, i, PushStopReason.Detached);
+            NodeRpcResponse response = await node.PushAsync(blocks[i], i + 1 < blocks.Count ? blocks[i + 1] : null);
+            if (response.Status != NodeStatusCode.Valid)
+                return new NodeStepResult.Pushed(last, i, PushStopReason.Refused, response, blocks[i].Id);
+            last = blocks[i].Id;
+            executionTime += response.ExecutionTime;
+        }
+
+        return new NodeStepResult.Pushed(last, blocks.Count) { ExecutionTime = executionTime };
+    }
+
+    /// <summary>Names the heads, if the stored chain still has them: what was decided a moment ago may be dead by now, and a
+    /// client that took a dead block for final may lose its database.</summary>
+    private async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose forkchoice, INodeCalls node)
+    {
+        bool isCurrent = await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head
+            && await ConfirmRankAsync(forkchoice.Safe, TrustRank.Safe) == forkchoice.Safe
+            && await ConfirmRankAsync(forkchoice.Finalized, TrustRank.Finalized) == forkchoice.Finalized;
+        return isCurrent ? await node.DoAsync(forkchoice) : new NodeStepResult.Outdated();
+    }
+
+    /// <summary>What a block of a node is to the stored chain. A node with another genesis is of another chain, so its
+    /// first block counts as unknown, not as replaced.</summary>
+    private async ValueTask<HeadRelation> GetRelationAsync(BlockId block)
+    {
+        if (block == store.Genesis) return HeadRelation.Canonical;
+        if (await store.FindAsync(block.Number) is { Rank: >= TrustRank.Signed } existing)
+            return existing.Hash == block.Hash ? HeadRelation.Canonical : HeadRelation.Replaced;
+        return await store.HasAsync(block.Hash) ? HeadRelation.Left : HeadRelation.Unknown;
+    }
+
+    /// <summary>The block if the chain vouches for it with a rank; else null.</summary>
+    private async ValueTask<BlockId?> ConfirmRankAsync(BlockId? block, TrustRank rankMin) =>
+        block is { } named && await FindAsync(named.Number) is { } existing && existing.Hash == named.Hash && existing.Rank >= rankMin
+            ? block : null;
+
+    /// <summary>What readers have at a height, or null.</summary>
+    private async ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
+        number == store.Genesis.Number ? new CanonicalEntry(number, store.Genesis.Hash, TrustRank.Finalized)
+            : await store.FindAsync(number) is { Rank: >= TrustRank.Signed } entry ? entry : null;
+}

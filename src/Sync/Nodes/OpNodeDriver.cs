@@ -1,0 +1,189 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Hands blocks to an op-node by <c>admin_postUnsafePayload</c>, a window at a time. op-node answers before it has
+/// looked at a block, so its unsafe head is the only receipt.</summary>
+/// <remarks>
+/// <code>
+/// head ──► |  window: handed over, not confirmed  |  next ones
+///          ▲ moves with optimism_syncStatus
+/// </code>
+/// op-node keeps what it cannot attach yet, up to 500 MB, and drops the lowest block first. The window stays far below that.
+/// </remarks>
+/// <param name="seen">Height of its newest block when it was seen last, or null.</param>
+/// <param name="genesis">Height of the first block of the chain.</param>
+public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis = 0) : NodeDriver(now)
+{
+    /// <summary>Most blocks that are not confirmed.</summary>
+    public const int WindowMax = 128;
+
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ShortPollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>A window that moves nothing for this long was lost, and is handed over again.</summary>
+    private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(10);
+
+    /// <summary>An execution client gets blocks from its peers within this time, if it has any.</summary>
+    private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10), PeersBlock = TimeSpan.FromMilliseconds(50);
+
+    private BlockId? _head, _posted, _reported;
+    private bool _isPolled, _isMissing, _hasNoTip;
+    private Instant _movedAt = now;
+    private Instant? _awaitsSince;   // its execution client has stood still below the block that it names
+    private int _lost;
+    private OpNodeHeadProbe? _probe;   // while it does not say what it has
+    private OpNodeReorgRecovery? _recovery;       // while its head is of a branch that the chain has left
+
+    protected override void Handle(NodeStepResult reply, Instant now)
+    {
+        switch (reply)
+        {
+            case NodeStepResult.Looked polled: OnHeadsReported(polled.Heads, polled.Relation, now); break;
+            case NodeStepResult.Headless:
+                _probe ??= new OpNodeHeadProbe(Head?.Number ?? seen, genesis);
+                (_isPolled, _head, _posted, _recovery) = (true, null, null, null);
+                break;
+            case NodeStepResult.Compared both: _recovery?.OnReply(both); break;
+            case NodeStepResult.Untold unavailable: _recovery?.OnReply(unavailable); break;
+            case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
+            case NodeStepResult.Ordered backfill:
+                (_isMissing, _isPolled) = (false, false);   // meanwhile it may get blocks from elsewhere
+                BackOff(NodeState.Waiting, backfill.Text, now, WaitMax);
+                break;
+            case NodeStepResult.Failed failed: Fail(failed.Response, null, now); break;
+        }
+    }
+
+    protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
+    {
+        if (!_isPolled) return new NodeStep.Look();
+        _hasNoTip = tip is null;
+        if (tip is not { } known)
+        {
+            _isPolled = false;
+            SetStatus(NodeState.Waiting, "No block that it may have is stored here yet.", now);
+            return new NodeStep.Wait(WaitMax, WakesOnUpdate: true);
+        }
+
+        if (_head is not { } head) return Begin(_probe!, known.Top, now);
+        if (_recovery is { } recovery)
+        {
+            SetStatus(NodeState.Waiting, OtherFork(head), now);
+            if (recovery.Next(known.Top, now) is { } step) return step;
+            _isPolled = false;
+            return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: true);
+        }
+
+        if (_reported is { } reported && reported.Number > head.Number && Client == ClientName.OpNode)
+            return AwaitPeers(head, reported, now);
+        if (head.Number >= known.Top.Number)
+        {
+            _isPolled = false;
+            SetStatus(NodeState.AtTip, UnavailableInfo is null ? "" : "It does not say what its execution client has of it.", now);
+            return new NodeStep.Wait(WaitMax, WakesOnUpdate: true);
+        }
+
+        if (_isMissing) return new NodeStep.Fetch(head.Number + 1, known.Top.Number);
+        BlockId posted = _posted ?? head;
+        ulong last = Math.Min(known.Top.Number, head.Number + WindowMax);
+
+        // Half a window at a time: op-node works on the one half while the other one comes.
+        if (posted.Number < last && (last == known.Top.Number || last - posted.Number >= WindowMax / 2))
+            return new NodeStep.Push(posted.Number + 1, last, posted.Hash);
+        _isPolled = false;
+        return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
+    }
+
+    /// <summary>op-node names a block that its execution client lacks, and takes none below that. The client may be fetching them
+    /// from its peers. If nothing moves, op-node finds its heads anew, and takes the block after that client's head.</summary>
+    private NodeStep AwaitPeers(BlockId head, BlockId reported, Instant now)
+    {
+        _isPolled = false;
+        SetStatus(NodeState.Waiting, $"It names block {reported.Number}, and its execution client has executed {head.Number}. That one "
+            + "fetches the blocks between them from its own peers, if it has any.", now);
+        TimeSpan timeout = PeersMin + ((reported.Number - head.Number) * PeersBlock);
+        if (now - (_awaitsSince ??= now) < timeout) return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
+        (_awaitsSince, _posted) = (null, null);
+        return new NodeStep.Reset();
+    }
+
+    private NodeStep Begin(OpNodeHeadProbe probe, BlockId top, Instant now)
+    {
+        if (_isMissing) return new NodeStep.Fetch(probe.Block, top.Number);
+        if (probe.Next(top, now) is { } step) return step;
+        _isPolled = false;
+        SetStatus(probe.IsExhausted ? NodeState.Refusing : NodeState.Waiting, probe.IsExhausted
+            ? "It takes blocks, but its execution client does not get them. Look at both logs, and restart it."
+            : "It has just started, and knows its heads when the right block has come.", now);
+        return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
+    }
+
+    private void OnHeadsReported(NodeHeads heads, HeadRelation relation, Instant now)
+    {
+        BlockId head = heads.Unsafe;
+        (_isPolled, _probe, _reported) = (true, null, heads.Reported);
+        UnavailableInfo = heads.ReportsExecuted ? null : "What its execution client has executed.";
+        if (head != _head || heads.Reported.Number <= head.Number) _awaitsSince = null;
+        if (relation is not (HeadRelation.Replaced or HeadRelation.Left)) _recovery = null;
+        else if (_recovery?.OrphanedHead != head) _recovery = new OpNodeReorgRecovery(head, genesis);
+        _recovery?.Safe = heads.Safe;
+        if (head != _head)
+        {
+            // It may have gone back, or heard newer blocks by gossip.
+            bool hasMoved = head.Number > _head?.Number;
+            if (!hasMoved || head.Number >= _posted?.Number) _posted = null;
+            (_head, Head, _movedAt) = (head, head, now);
+            if (hasMoved) _lost = 0;
+            if (hasMoved) ResetBackoff();
+            if (hasMoved && !_hasNoTip && Status.State != NodeState.AtTip) SetStatus(NodeState.Syncing, "", now);
+            return;
+        }
+
+        if (_posted is null)
+        {
+            _movedAt = now;
+        }
+        else if (now - _movedAt >= LostAfter)
+        {
+            (_posted, _movedAt) = (null, now);
+            if (++_lost < 2) return;
+            string text = $"It takes blocks, but its head stays at {head.Number}. Look at its log, and at its execution client.";
+            BackOff(NodeState.Refusing, text, now);
+        }
+    }
+
+    private void OnPushed(NodeStepResult.Pushed pushed, Instant now)
+    {
+        if (pushed.End == PushStopReason.Refused) Fail(pushed.Response!, pushed.At, now);
+        if (_probe is not null || _recovery is not null)
+        {
+            _isPolled = false;   // the next look shows what came of it
+            if (pushed.End != PushStopReason.Missing || _probe is null) return;
+            _probe.Repeat();
+            (_isPolled, _isMissing) = (true, true);
+            return;
+        }
+
+        if (pushed.Last is { } last) _posted = last;
+        if (pushed.End == PushStopReason.Missing) _isMissing = pushed.Count == 0;
+        else if (pushed.End == PushStopReason.Detached)
+        {
+            (_isPolled, _posted) = (false, null);
+            BackOff(NodeState.Waiting, OtherFork(_head!.Value), now);
+        }
+    }
+
+    private static string OtherFork(BlockId head) =>
+        $"Its block {head.Number} is not on this chain. It finds the way back by itself, from L1.";
+
+    private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
+    {
+        (_isPolled, _posted) = (false, null);
+        if (response.Status == NodeStatusCode.Unreachable) _recovery = null;   // after a restart, a reset may help that did not before
+        (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.OpNode, response, at);
+        BackOff(state, text, now, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null);
+    }
+}

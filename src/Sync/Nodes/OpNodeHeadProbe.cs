@@ -1,0 +1,47 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Finds where to go on with an op-node that does not say what its execution client has. It gets one block, and knows
+/// its heads as soon as that client could run it.</summary>
+/// <remarks>
+/// <code>
+/// stored  ====|============|=======|=|=======     the first try: above the block that it was seen at, or else the newest one
+///             4            3       2 1            the next ones: 128, 512, 2,048 ... blocks below, down to the first one
+/// </code>
+/// </remarks>
+/// <param name="seen">Height of its newest block when it was seen last, or null.</param>
+/// <param name="genesis">Height of the first block of the chain.</param>
+internal sealed class OpNodeHeadProbe(ulong? seen, ulong genesis)
+{
+    /// <summary>Time in which it takes a block and names its heads.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+
+    private int _tries;
+    private (ulong Block, Instant At)? _last;
+
+    /// <summary>Height of the block that it got last.</summary>
+    public ulong Block => _last?.Block ?? genesis + 1;
+
+    /// <summary>True if even the first block of the chain did not help.</summary>
+    public bool IsExhausted { get; private set; }
+
+    /// <summary>The block to hand over; null to wait for what becomes of the last one.</summary>
+    public NodeStep? Next(BlockId top, Instant now)
+    {
+        if (_last is { } last)
+        {
+            if (now - last.At < ProbeTimeout) return null;
+            if (last.Block == genesis + 1) (IsExhausted, _tries) = (true, 0);
+        }
+
+        ulong from = Math.Max(Math.Min(seen ?? top.Number, top.Number), genesis);
+        ulong below = _tries == 0 ? 0 : 32UL << Math.Min(2 * _tries, 50);
+        ulong block = Math.Min(from - Math.Min(below, from - genesis) + 1, top.Number);
+        (_last, _tries) = ((block, now), _tries + 1);
+        return new NodeStep.Push(block, block, Parent: null);
+    }
+
+    /// <summary>The block was not stored here: it is tried again.</summary>
+    public void Repeat() => (_last, _tries) = (_last!.Value with { At = default }, _tries - 1);
+}

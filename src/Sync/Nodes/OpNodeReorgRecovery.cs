@@ -1,0 +1,73 @@
+using OpSync.Codec.Primitives;
+
+namespace OpSync.Sync.Nodes;
+
+/// <summary>Brings an op-node back whose newest block the chain has left.</summary>
+/// <remarks>
+/// <code>
+/// where both part ──► the new branch from there on ──► after 3 s a reset, once ──► L1
+///   ▲                                                    │
+///   └────────────────── every 10 s ◄─────────────────────┘
+/// </code>
+/// base-consensus and kona-node may take the new branch. op-node takes nothing below its head; a reset brings it back to the last
+/// block that L1 still supports, and costs it some seconds of reading L1. Where neither helps, the next batch does.
+/// </remarks>
+/// <param name="orphaned">Its newest block.</param>
+/// <param name="genesis">Height of the first block of the chain.</param>
+internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
+{
+    private static readonly TimeSpan ResetDelay = TimeSpan.FromSeconds(3), RetryInterval = TimeSpan.FromSeconds(10);
+
+    private CommonAncestorSearch _common = new(orphaned.Number, genesis);
+    private Instant? _sentAt;
+
+    /// <summary>The block that it is to leave.</summary>
+    public BlockId OrphanedHead => orphaned;
+
+    /// <summary>Its safe block, or null. It may fall while the head stays.</summary>
+    public BlockId? Safe { get; set; }
+
+    /// <summary>True once it was reset.</summary>
+    public bool IsReset { get; private set; }
+
+    /// <summary>What to do next; null to wait.</summary>
+    public NodeStep? Next(BlockId top, Instant now)
+    {
+        if (_sentAt is { } at)
+        {
+            if (now - at < (IsReset ? RetryInterval : ResetDelay)) return null;
+            if (!IsReset)
+            {
+                (IsReset, _sentAt) = (true, now);
+                return new NodeStep.Reset();
+            }
+
+            // The chain may have gone over once more since.
+            (_common, _sentAt) = (new CommonAncestorSearch(orphaned.Number, genesis), null);
+        }
+
+        // The chain has left the common block too.
+        if (_common.Found?.Number > top.Number) _common = new CommonAncestorSearch(orphaned.Number, genesis);
+        if (!_common.IsOver) return new NodeStep.Compare(_common.Next(top.Number));
+
+        // One that does not say what it has shares its safe block.
+        BlockId? shared = _common.IsAssumed ? Safe ?? _common.Found : _common.Found ?? Safe;
+        if (shared is not { } fork || fork.Number > top.Number) return Wait(now);
+        if (fork.Number == top.Number) return null;   // the new branch has yet to come
+        _sentAt = now;
+        return new NodeStep.Push(
+            fork.Number + 1, Math.Min(top.Number, fork.Number + OpNodeDriver.WindowMax), fork.Hash);
+    }
+
+    /// <summary>Takes both blocks of a height.</summary>
+    public void OnReply(NodeStepResult.Compared both) => _common.OnCompared(both.Theirs, both.Ours);
+
+    /// <summary>It does not say which block it has there.</summary>
+    public void OnReply(NodeStepResult.Untold unavailable) => _common.OnUnavailable(unavailable.Ours);
+
+    private NodeStep? Wait(Instant now)
+    {
+        _sentAt = now;
+        return null;
+    }
+}

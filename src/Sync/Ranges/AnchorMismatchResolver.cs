@@ -1,0 +1,119 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Fetching;
+using static OpSync.Sync.Fetching.Monotonic;
+
+namespace OpSync.Sync.Ranges;
+
+/// <summary>Decides who is wrong where peers disagree with the anchor: they or the anchor.</summary>
+/// <remarks>As long as it is open, several peers are asked for the anchor's height at once.</remarks>
+internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttribution faults)
+{
+    /// <summary>Peers named in a text, at most.</summary>
+    private const int NamesMax = 8;
+
+    private readonly AnchorMismatchVotes _votes = new();
+    private readonly PeerTable _peers = range.Requests.Peers;
+    private readonly RequestWindow _window = range.Requests.Window;
+    private bool _isUnconfirmed;
+
+    /// <summary>True if some peer disagrees with the anchor, and it is not decided who is wrong.</summary>
+    public bool IsOpen => _votes.Any;
+
+    /// <summary>True once all that can be asked have named another hash, until somebody confirms the anchor.</summary>
+    public bool IsUnconfirmed => _isUnconfirmed && range.Cursor == 0;
+
+    /// <summary>Known peers that cannot be asked now and may be later: resting, or being dialled.</summary>
+    public IReadOnlyList<PeerKey> Awaited { get; set; } = [];
+
+    /// <summary>When time alone may decide.</summary>
+    public TimeSpan NextDue
+    {
+        get
+        {
+            if (!IsOpen || range.Cursor > 0) return TimeSpan.MaxValue;
+            TimeSpan gracePeriod = After(_votes.Since, range.Options.AnchorMismatchPatience);
+            TimeSpan silence = After(_votes.Since, RangeSyncOptions.AnchorSilenceGracePeriod);
+            return gracePeriod > range.Now ? gracePeriod : silence > range.Now ? silence : TimeSpan.MaxValue;
+        }
+    }
+
+    /// <summary>A peer names another hash at the anchor's height.</summary>
+    /// <param name="isDeferred">The block does not fit the rules of the chain either. Then the peer's own policy holds the charge
+    /// back.</param>
+    public void OnMismatch(Hash32 hash, PeerKey peer, bool isDeferred = false)
+    {
+        _votes.Add(hash, peer, range.Now, isDeferred);
+        _window.IsFirstDisputed = true;
+    }
+
+    /// <summary>A block with the anchor's hash was seen: whoever named another hash lied.</summary>
+    public void Confirm()
+    {
+        ulong height = range.HeightAt(0);
+        foreach ((Hash32 hash, List<PeerKey> senders, bool isDeferred) in _votes.Votes)
+        {
+            if (isDeferred) continue;
+            foreach (PeerKey sender in senders) faults.Penalize(sender, new BlockId(height, hash), range.Target.Anchor.Hash);
+        }
+
+        _votes.Clear();
+        _window.IsFirstDisputed = _isUnconfirmed = false;
+    }
+
+    /// <summary>Decides, once some peer disagrees, whether the anchor is at fault.</summary>
+    /// <returns>If it is: why, in words for a person. Otherwise null.</returns>
+    public string? Evaluate()
+    {
+        if (range.Cursor > 0 || !IsOpen || !_window.Contains(0)) return null;
+        (Hash32 hash, List<PeerKey> senders) = _votes.Strongest();
+        bool allResponded = !AnyPending();
+        TimeSpan gracePeriod = allResponded ? range.Options.AnchorMismatchPatience : RangeSyncOptions.AnchorSilenceGracePeriod;
+        bool waited = range.Now >= After(_votes.Since, gracePeriod);
+        bool allTried = _window[0].Open == 0 && !_peers.AnyPresent(_window.Tried(0));
+        _isUnconfirmed |= allTried;
+
+        // At once only if all known peers agree. A peer that failed, rests, is busy or is not connected yet gets the time to be
+        // heard. Peers of one subnet are one voice: they cost a liar no more than a process each.
+        int parties = PeerOrigin.CountParties(senders.Select(s => (s, OriginOf(s))));
+        bool agreed = parties >= 2 && (waited || (allTried && allResponded && senders.Count == _peers.Count));
+
+        // The word of one peer decides only if no other peer says anything else, and those that failed were asked again.
+        bool isUncontested = _votes.Votes.Count == 1 && allTried && waited && _window[0].Rounds > 0;
+        if (!agreed && !isUncontested) return null;
+
+        BlockId anchor = new(range.HeightAt(0), range.Target.Anchor.Hash);
+        string names = string.Join(", ", senders.Take(NamesMax));
+        range.ReportConflict(new HashConflict(anchor.Number, anchor.Hash, hash, names));
+        string who = senders.Count == 1 ? "the only peer that has the block has" : $"{senders.Count} of the peers asked have";
+        string hint = (parties > 1, range.Network is null) switch
+        {
+            (true, true) => "Is the anchor wrong, or rollup.json that of another chain?",
+            (true, false) => "Is the anchor wrong?",
+            (false, true) => "Either the anchor is wrong, or rollup.json is that of another chain, or who sent it lies.",
+            (false, false) => "Either the anchor is wrong, or who sent it lies.",
+        };
+        return $"The anchor {anchor.Number} is {anchor.Hash}, but {who} {hash}: {names}. {hint}";
+    }
+
+    /// <summary>True if a known peer has said nothing of the anchor's height: neither a hash nor that it lacks the
+    /// block.</summary>
+    private bool AnyPending()
+    {
+        foreach (ref readonly PeerEntry peer in _peers.Known)
+        {
+            if (peer.IsPresent && IsPending(peer.Key)) return true;
+        }
+
+        return Awaited.Any(IsPending);
+    }
+
+    private PeerOrigin OriginOf(PeerKey peer) => _peers.TryFind(peer, out int number) ? _peers[number].Origin : default;
+
+    private bool IsPending(PeerKey peer)
+    {
+        if (_votes.HasVoted(peer)) return false;
+        if (!_peers.TryFind(peer, out int number)) return true;
+        bool isLacking = (_window.Lacking(0)[number >> 6] >> (number & 63) & 1) != 0;
+        return !_peers[number].IsUnsupported && !isLacking;
+    }
+}

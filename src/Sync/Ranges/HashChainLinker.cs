@@ -1,0 +1,200 @@
+using System.Diagnostics;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Fetching;
+
+namespace OpSync.Sync.Ranges;
+
+/// <summary>Moves the cursor down: over blocks whose hash the block above names, and over what the store holds.</summary>
+internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks, Promotions promotions, FaultAttribution faults)
+{
+    private readonly RequestWindow _window = range.Requests.Window;
+    private readonly UnlinkedRuns _runs = new();
+    private readonly KnownHashes _known = new();
+    private SpanSet _withheld = SpanSet.Empty;
+
+    /// <summary>Why the range does not attach to its lower link, in words for a person; null unless that is so.</summary>
+    public string? Detached { get; private set; }
+
+    /// <summary>True if another range fetches this height.</summary>
+    public bool IsWithheld(long depth) =>
+        blocks[depth] is { State: SlotState.Open, IsExcluded: true } && _withheld.Covers(range.HeightAt(depth));
+
+    /// <summary>The hash that headers gave a depth, if they did.</summary>
+    public bool TryGetKnown(long depth, out Hash32 hash) => _known.TryGet(depth, out hash);
+
+    /// <summary>The hash that the block of a depth must have: linked headers name it, or it was promoted and lost. Zero if neither is
+    /// so, and at the anchor's own height, where the anchor may be at fault.</summary>
+    public Hash32 GetTrusted(long depth)
+    {
+        if (blocks[depth].State == SlotState.Lost) return blocks[depth].First.Hash;
+        return _known.TryGet(depth, out Hash32 known) ? known : default;
+    }
+
+    /// <summary>The store holds an island. Trust enters it at its top only.</summary>
+    public void AddRun(BlockRun run)
+    {
+        BlockRange wanted = range.Target.Range;
+        if (range.Cursor == range.End) return;
+        if (run.Range.Last > range.HeightAt(range.Cursor) || run.Range.Last < wanted.First) return;
+
+        // Trust would leave such an island below the lower link, where the two cannot be compared.
+        if (run.Range.First < wanted.First && range.Target.LowerLink is not null) return;
+        _runs.Add(run);
+        UpdateExclusions(run.Range);
+    }
+
+    /// <summary>Other ranges fetch these heights, and no others.</summary>
+    public void SetWithheld(IReadOnlyList<BlockRange> heights)
+    {
+        _withheld = SpanSet.Of(heights);
+        UpdateExclusions(_window.Base, _window.Next);
+    }
+
+    /// <summary>Headers link these heights to the anchor: what lies in quarantine there is decided now.</summary>
+    /// <param name="hashes">Hashes from there downwards.</param>
+    public void OnHashesKnown(ulong top, IReadOnlyList<Hash32> hashes)
+    {
+        for (int i = 0; i < hashes.Count && top >= (ulong)i; i++)
+        {
+            long depth = range.DepthOf(top - (ulong)i);
+            if (depth <= range.Cursor) continue;
+            _known.Set(depth, hashes[i]);
+            if (_window.Contains(depth) && blocks[depth].State == SlotState.Held) DecideHeld(depth, hashes[i]);
+        }
+    }
+
+    /// <summary>Moves the cursor down as far as islands and blocks reach.</summary>
+    public void Link()
+    {
+        while (range.Cursor < range.End)
+        {
+            ulong height = range.HeightAt(range.Cursor);
+            if (_runs.TryPeekTop(out BlockRun run) && run.Range.Last >= height)
+            {
+                _runs.RemoveTop();
+                if (run.Range.Last == height && run.LastHash == range.CursorHash)
+                {
+                    Jump(run);
+                    continue;
+                }
+
+                if (run.Range.Last == height)
+                    range.ReportConflict(new HashConflict(height, range.CursorHash, run.LastHash, "store"));
+                UpdateExclusions(run.Range);
+                continue;
+            }
+
+            if (!_window.Contains(range.Cursor) || !LinkCursor()) return;
+        }
+    }
+
+    /// <summary>Lets the window slide, and new heights into it.</summary>
+    public void MoveWindow()
+    {
+        blocks.Slide();
+        _known.Slide(_window.Base);
+        while (_window.TryAdmit(out long depth))
+        {
+            if (depth < range.Cursor) blocks[depth].State = SlotState.Durable;
+            else blocks[depth].IsExcluded = IsExcluded(depth);
+            blocks.Update(depth);
+        }
+    }
+
+    /// <summary>Moves the cursor over its height if that is decided, now or before.</summary>
+    private bool LinkCursor()
+    {
+        long cursor = range.Cursor;
+        ref Slot slot = ref blocks[cursor];
+        if (slot.State == SlotState.Open || (slot.State == SlotState.Held && !DecideHeld(cursor, range.CursorHash))) return false;
+        ulong height = range.HeightAt(cursor);
+        if (slot.First.Hash != range.CursorHash)
+            throw new UnreachableException($"Block {height} was promoted with another hash than its child names.");
+        MoveCursor(cursor + 1, slot.First.Parent, isParentKnown: true);
+        return true;
+    }
+
+    /// <summary>A stored island hangs on the cursor: the cursor goes to its lower end.</summary>
+    private void Jump(BlockRun run)
+    {
+        BlockRange wanted = range.Target.Range;
+        long to = run.Range.First <= wanted.First ? range.End : range.DepthOf(run.Range.First) + 1;
+        promotions.OnRunLinked(run, to);
+        MoveCursor(to, run.FirstParentHash, run.Range.First >= wanted.First);
+    }
+
+    private void MoveCursor(long to, Hash32 parent, bool isParentKnown)
+    {
+        if (range.Cursor == 0) faults.Anchor.Confirm();
+        faults.Rules.ClearFrom(range.HeightAt(to - 1));
+        range.SetCursor(to, parent);
+        if (to != range.End || !isParentKnown || range.Target.LowerLink is not { } link || link.Hash == parent) return;
+        Detached = $"The lowest block {range.Target.Range.First} has the parent {parent}, not {link.Hash} as given.";
+        range.ReportConflict(new HashConflict(link.Number, parent, link.Hash, "lower link"));
+    }
+
+    /// <summary>Decides the candidates of a height: one is promoted, the others are lies.</summary>
+    /// <returns>True if one of them is right.</returns>
+    private bool DecideHeld(long depth, Hash32 trusted)
+    {
+        ref Slot slot = ref blocks[depth];
+        int match = slot.First.Hash == trusted ? 0 : -1;
+        for (int i = 0; match < 0 && i < slot.Others?.Count; i++)
+        {
+            if (slot.Others[i].Hash == trusted) match = i + 1;
+        }
+
+        Candidate kept = match < 0 ? default : match == 0 ? slot.First : slot.Others![match - 1];
+        if (match != 0) RejectCandidate(depth, in slot.First, trusted);
+        for (int i = 0; i < slot.Others?.Count; i++)
+        {
+            if (i + 1 != match) RejectCandidate(depth, slot.Others[i], trusted);
+        }
+
+        slot.Others = null;
+        slot.First = kept;
+        if (match < 0)
+        {
+            slot.State = SlotState.Open;
+        }
+        else
+        {
+            blocks.Uncount(in kept);
+            promotions.Promote(depth);
+        }
+
+        blocks.Update(depth);
+        return match >= 0;
+    }
+
+    private void RejectCandidate(long depth, in Candidate candidate, Hash32 trusted)
+    {
+        blocks.Drop(depth, in candidate);
+        faults.PenalizeSenders(depth, in candidate, trusted);
+    }
+
+    private bool IsExcluded(long depth)
+    {
+        ulong height = range.HeightAt(depth);
+        return _withheld.Covers(height) || _runs.Covers(height);
+    }
+
+    private void UpdateExclusions(BlockRange heights)
+    {
+        BlockRange wanted = range.Target.Range;
+        ulong top = range.HeightAt(0);
+        if (heights.Last < wanted.First || heights.First > top) return;
+        long from = heights.Last >= top ? 0 : range.DepthOf(heights.Last);
+        long to = heights.First <= wanted.First ? range.End : range.DepthOf(heights.First) + 1;
+        UpdateExclusions(Math.Max(from, _window.Base), Math.Min(to, _window.Next));
+    }
+
+    private void UpdateExclusions(long from, long to)
+    {
+        for (long depth = Math.Max(from, range.Cursor); depth < to; depth++)
+        {
+            blocks[depth].IsExcluded = IsExcluded(depth);
+            blocks.Update(depth);
+        }
+    }
+}

@@ -1,0 +1,146 @@
+using OpSync.Sync.Fetching;
+
+namespace OpSync.Sync.Ranges;
+
+/// <summary>Tells a person how a range stands and why it does not move. Changes nothing.</summary>
+internal sealed class RangeStatusBuilder(RangeSyncContext range, BlockWindow blocks, Promotions promotions, HashChainLinker linker, FaultAttribution faults)
+{
+    /// <summary>Heights listed as missing, at most.</summary>
+    private const int MissingMax = 16;
+
+    /// <summary>Peers listed with their share, at most.</summary>
+    private const int SharesMax = 16;
+
+    /// <summary>No time left is told that may be more than so many times too short.</summary>
+    private const double TimeLeftSpreadMax = 4;
+
+    /// <summary>A range that stored a block so lately moves, though it may wait for a moment between blocks.</summary>
+    private static readonly TimeSpan s_moving = TimeSpan.FromSeconds(5);
+
+    private readonly RequestScheduler _requests = range.Requests;
+    private readonly RequestWindow _window = range.Requests.Window;
+    private readonly WindowBudget _bytes = range.Requests.Bytes;
+
+    /// <param name="result">How the range ended, if it did.</param>
+    /// <param name="endText">Why it ended so; empty if there is nothing to say.</param>
+    public RangeStatus Build(RangeResult result, string endText, TimeSpan now)
+    {
+        (StallReason stall, string text) = result switch
+        {
+            RangeResult.None => ExplainUnlessMoving(now),
+            RangeResult.DeadlinePassed => (StallReason.DeadlinePassed, endText),
+            RangeResult.AnchorMismatch or RangeResult.DoesNotAttach => (StallReason.None, endText),
+            _ when promotions.NotCanonical == 0 => (StallReason.None, endText),
+            _ => (StallReason.None,
+                $"{promotions.NotCanonical} blocks are stored, but other blocks of their heights stay canonical."),
+        };
+        RateMeter rate = _requests.Rate;
+        rate.Advance(now);
+        return new RangeStatus
+        {
+            Range = range.Target.Range,
+            Stored = promotions.Stored,
+            Cursor = range.Cursor < range.End ? range.HeightAt(range.Cursor) : null,
+            CursorHash = range.CursorHash,
+            InFlight = _requests.InFlight,
+            InFlightBytes = _bytes.Requested,
+            Quarantined = blocks.Held + blocks.Linked,
+            Unlinked = blocks.Held,
+            QuarantinedBytes = _bytes.Quarantined,
+            Result = result,
+            Stall = stall,
+            StallText = text,
+            Missing = result == RangeResult.Complete ? [] : Missing(),
+            NotCanonical = promotions.NotCanonical,
+            HighestOther = promotions.HighestOther,
+            BlocksPerSecond = rate.Blocks,
+            BytesPerSecond = rate.Bytes,
+            TimeLeft = EstimateTimeLeft(result, in rate, text),
+            Shares = Shares(),
+            Requests = _requests.Sent,
+            Hedges = _requests.Hedges,
+        };
+    }
+
+    /// <summary>Why the range ended unfinished at its deadline.</summary>
+    public string DescribeMissedDeadline()
+    {
+        string why = Explain(range.Now).Text;
+
+        // A request that is just under way is no reason to wait, but it is what the range ends on.
+        if (why.Length == 0 && blocks.NextMissing(_window.Base) is >= 0 and var depth)
+            why = $"No peer had given block {range.HeightAt(depth)} yet.";
+        return $"The deadline passed with {promotions.Stored} of {range.Target.Range.Count} blocks stored. {why}".TrimEnd();
+    }
+
+    /// <summary>Peers at their limits or at rest, a busy store and a full memory are how a range at full speed looks. They are
+    /// told only once nothing comes any more.</summary>
+    private (StallReason Reason, string Text) ExplainUnlessMoving(TimeSpan now)
+    {
+        (StallReason Reason, string Text) why = Explain(now);
+        bool mayPass = why.Reason is StallReason.RateLimited or StallReason.StoreSlow or StallReason.MemoryShort
+            or StallReason.NoPeers or StallReason.NobodyHasHeight;
+        return mayPass && promotions.LastStoredAt is { } stored && now - stored < s_moving ? (StallReason.None, "") : why;
+    }
+
+    private (StallReason Reason, string Text) Explain(TimeSpan now)
+    {
+        if (_requests.IsPaused) return (StallReason.Paused, "Paused by its owner.");
+        if (promotions.StoreStall is { } stall) return (StallReason.StoreStalled, stall);
+        long depth = blocks.NextMissing(_window.Base);
+        bool isCursor = depth == range.Cursor;
+        bool isBelowShare = depth < 0 || depth >= _window.Base + _bytes.Share.Blocks;
+        if (blocks.Linked > 0 && (isBelowShare || (isCursor && _bytes.Linked >= _bytes.Allowed)))
+        {
+            string waiting = $"{blocks.Linked} blocks ({_bytes.Linked / (1 << 20)} MiB)";
+            string text = $"{waiting} are linked and wait for the store, from {range.HeightAt(_window.Base)} downwards.";
+            return (StallReason.StoreSlow, text);
+        }
+
+        if (depth < 0) return (StallReason.None, "");
+        ulong height = range.HeightAt(depth);
+        if (isCursor && faults.ExplainRules() is { } rules) return (StallReason.RulesMismatch, rules);
+        if (linker.IsWithheld(depth)) return (StallReason.WaitingForOtherRange, $"Another range fetches block {height}.");
+        if (_window[depth].Open > 0 && !(depth == 0 && faults.Anchor.IsOpen)) return (StallReason.None, "");
+        if (_requests.Stalls.ExplainNoPeers(depth, now) is { } noPeers) return noPeers;
+        if (isCursor && faults.Mismatch is { } wrong)
+        {
+            string tried = _requests.Stalls.DescribeTried(depth);
+            return (StallReason.HashMismatch, $"Block {height} must be {range.CursorHash}, but peers sent {wrong}. Asked so far: {tried}.");
+        }
+
+        return _requests.Stalls.ExplainWait(depth, now);
+    }
+
+    private TimeLeft EstimateTimeLeft(RangeResult result, in RateMeter rate, string stall)
+    {
+        ulong left = range.Target.Range.Count - promotions.Stored;
+        if (result != RangeResult.None || left == 0) return new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, "");
+        if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to tell.");
+        double slow = rate.Blocks - rate.BlocksSpread, fast = rate.Blocks + rate.BlocksSpread;
+        if (slow > rate.Blocks / TimeLeftSpreadMax && TimeSpan.MaxValue.TotalSeconds / 2 > left / slow)
+            return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
+        return new TimeLeft(null, null, stall.Length > 0 ? stall : rate.Blocks < 1.0 / TimeLeftSpreadMax
+            ? "No block became durable lately."
+            : "The rate varies too much to tell.");
+    }
+
+    private List<ulong> Missing()
+    {
+        List<ulong> missing = [];
+        for (long depth = _window.Base - 1; missing.Count < MissingMax && (depth = blocks.NextMissing(depth + 1)) >= 0;)
+            missing.Add(range.HeightAt(depth));
+        return missing;
+    }
+
+    private List<PeerContribution> Shares()
+    {
+        List<PeerContribution> shares = [];
+        foreach (ref readonly PeerEntry peer in _requests.Peers.Known)
+        {
+            if (peer.Blocks > 0) shares.Add(new PeerContribution(peer.Key, peer.Blocks, peer.Bytes));
+        }
+
+        return [.. shares.OrderByDescending(s => s.Bytes).ThenBy(s => s.Peer).Take(SharesMax)];
+    }
+}

@@ -1,0 +1,228 @@
+using System.Diagnostics;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Fetching;
+
+namespace OpSync.Sync.StateSync;
+
+/// <summary>Fetches the whole state under a root, node by node, from sources that need no trust.</summary>
+/// <remarks>
+/// <see cref="TrieSync"/> knows what is missing, <see cref="StateRequests"/> whom to ask for it. An answer is taken in the step
+/// that brings it, whatever the store does meanwhile; a slow store only keeps new requests back. All state is here, one thread at
+/// a time, and time comes with each event. After a crash a new fetcher with the same root goes on: what is durable is not fetched
+/// again. While a fetch runs, nothing may be pruned from the store.
+/// </remarks>
+public sealed class StateFetcher
+{
+    /// <summary>Keys looked up at once.</summary>
+    private const int LookupKeysMax = 1_024;
+
+    /// <summary>Look-ups open at once.</summary>
+    private const int LookupsMax = 4;
+
+    private readonly StateFetchOptions _options;
+    private readonly TrieSync _trie;
+    private readonly StateRequests _requests;
+    private readonly StateProgress _progress = new();
+    private readonly StateFetchCommands _out = new();
+    private readonly Dictionary<long, IReadOnlyList<Hash32>> _lookups = [];
+    private StateBatch? _storing;
+    private StateFetchResult _result;
+    private Hash32 _failedHash;
+    private TimeSpan _now = TimeSpan.MinValue;
+    private long _lastId;
+
+    /// <param name="root">State root of a trusted header.</param>
+    /// <param name="seed">Decides among equal sources.</param>
+    public StateFetcher(Hash32 root, StateFetchOptions options, int seed)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        _options = options;
+        _trie = new TrieSync(options.BytesMax);
+        _trie.Begin(root);
+        _requests = new StateRequests(options, _trie, seed, _out.RequestList);
+    }
+
+    /// <summary>How it ended, if it did.</summary>
+    public StateFetchResult Result => _result;
+
+    /// <summary>The node, or code, that ended it; zero if none did.</summary>
+    public Hash32 FailedHash => _failedHash;
+
+    /// <summary>A snapshot. Changes nothing.</summary>
+    public StateFetchStatus Status
+    {
+        get
+        {
+            string text = Explain();
+            (double items, double bytes) = _progress.Rate(_now);
+            return new StateFetchStatus
+            {
+                Root = _trie.Root,
+                Result = _result,
+                Text = text,
+                ShareDone = _trie.ShareDone,
+                Stored = _progress.Stored,
+                StoredBytes = _progress.StoredBytes,
+                FetchedBytes = _progress.FetchedBytes,
+                ItemsPerSecond = items,
+                BytesPerSecond = bytes,
+                TimeLeft = _result == StateFetchResult.Complete ? new TimeLeft(TimeSpan.Zero, TimeSpan.Zero, "")
+                    : _result != StateFetchResult.None ? new TimeLeft(null, null, text)
+                    : _progress.EstimateTimeLeft(text, _now),
+                Converges = _result == StateFetchResult.Complete ? true : _progress.Converges,
+                Sources = _requests.Sources.Peers.Count,
+                InFlight = _requests.Count,
+                Bytes = _trie.Bytes,
+            };
+        }
+    }
+
+    /// <summary>Takes one event and says what to do.</summary>
+    /// <param name="now">Monotonic time; a value before the last one counts as the last one.</param>
+    /// <returns>The core's own object, valid until the next step.</returns>
+    public StateFetchCommands Step(StateFetchEvent e, TimeSpan now)
+    {
+        ArgumentNullException.ThrowIfNull(e);
+        if (now > _now) _now = now;
+        _out.RequestList.Clear();
+        _out.LookupList.Clear();
+        _out.Store = null;
+        _out.WakeAt = TimeSpan.MaxValue;
+        switch (e)
+        {
+            case StateFetchEvent.Tick:
+                break;
+            case StateFetchEvent.RootMoved moved:
+                OnRootMoved(moved.Root);
+                break;
+            case StateFetchEvent.SourcesChanged changed:
+                _requests.SetSources(changed.Sources, _now);
+                break;
+            case StateFetchEvent.Looked lookup:
+                OnLookupCompleted(lookup);
+                break;
+            case StateFetchEvent.Replied replied:
+                OnReply(replied.Reply);
+                break;
+            case StateFetchEvent.Stored stored:
+                OnStored(stored.BatchId);
+                break;
+            default:
+                throw new UnreachableException();
+        }
+
+        _requests.Expire(_now);
+        _progress.OnShare(_trie.ShareDone, _now);
+        if (_result == StateFetchResult.None)
+        {
+            if (_trie.IsComplete) _result = StateFetchResult.Complete;
+            else if (_requests.UnavailableItem is { } lacking) End(StateFetchResult.NobodyHas, lacking.Hash);
+        }
+
+        if (_result == StateFetchResult.None)
+        {
+            StartLookups();
+            _requests.SendRequests(_now);
+        }
+
+        // What is finished is stored also after the fetch has failed: the next root will want it.
+        Store();
+        if (_result == StateFetchResult.None) _out.WakeAt = _requests.NextDue(_now);
+        return _out;
+    }
+
+    private void OnRootMoved(Hash32 root)
+    {
+        if (root == _trie.Root && _result is StateFetchResult.None or StateFetchResult.Complete) return;
+        if (root != _trie.Root) _progress.OnRootMoved();
+        _trie.Begin(root);
+        _requests.OnRootMoved();
+        _lookups.Clear();
+        (_result, _failedHash) = (StateFetchResult.None, default);
+    }
+
+    private void OnLookupCompleted(StateFetchEvent.Looked lookup)
+    {
+        if (!_lookups.Remove(lookup.LookupId, out IReadOnlyList<Hash32>? keys)) return;
+        if (lookup.AreStored.Count != keys.Count)
+            throw new ArgumentException($"{keys.Count} keys were to be looked up, not {lookup.AreStored.Count}.");
+        for (int i = 0; i < keys.Count; i++) _trie.OnLookupCompleted(keys[i], lookup.AreStored[i]);
+    }
+
+    private void OnReply(StateReply reply)
+    {
+        foreach (StateItem item in reply.Items)
+        {
+            _progress.FetchedBytes += item.Bytes.Length;
+            if (_result != StateFetchResult.None) continue;
+            if (_trie.Process(item.Hash, item.Bytes) == TrieDeliveryResult.Malformed) End(StateFetchResult.Malformed, item.Hash);
+            _requests.OnItem(item);
+        }
+
+        _requests.OnReply(reply, _now);
+    }
+
+    private void OnStored(long batchId)
+    {
+        if (_storing is not { } batch || batch.BatchId != batchId) return;
+        long bytes = 0;
+        foreach (TrieItem item in batch.Items)
+        {
+            _trie.OnStored(in item);
+            bytes += item.Bytes.Length;
+        }
+
+        _progress.OnStored(batch.Items.Count, bytes, _now);
+        _storing = null;
+    }
+
+    private void End(StateFetchResult result, Hash32 failedHash) => (_result, _failedHash) = (result, failedHash);
+
+    private void StartLookups()
+    {
+        while (_lookups.Count < LookupsMax)
+        {
+            List<Hash32> keys = [];
+            _trie.TakeLookups(LookupKeysMax, keys);
+            if (keys.Count == 0) return;
+            _lookups.Add(++_lastId, keys);
+            _out.LookupList.Add(new StateStoreLookup(_lastId, keys));
+        }
+    }
+
+    private void Store()
+    {
+        if (_storing is not null) return;
+        List<TrieItem> items = [];
+        _trie.TakeFinished(_options.StoreBytesMax, items);
+        if (items.Count == 0) return;
+        _out.Store = _storing = new StateBatch(++_lastId, items);
+    }
+
+    private string Explain()
+    {
+        switch (_result)
+        {
+            case StateFetchResult.Complete:
+                return "";
+            case StateFetchResult.NobodyHas:
+                string what = _failedHash == _trie.Root ? "this state" : $"all of this state: {_failedHash} is missing";
+                return $"No source has {what}. They keep the states of some of the newest blocks: take another block, try again "
+                    + "later, or import a dump.";
+            case StateFetchResult.Malformed:
+                return $"{_trie.Root} is no state root: {_failedHash} below it is no part of a state. "
+                    + "Check the block that was given.";
+        }
+
+        PeerTable peers = _requests.Sources.Peers;
+        if (peers.Count == 0) return "No source of the state is known. Add one that has it.";
+        if (_requests.Count > 0) return "";
+        if (_storing is not null && _trie.Waiting > 0) return "The store takes nodes slower than they come.";
+        if (_lookups.Count > 0) return "";
+        TimeSpan wait = peers.NextCooldownEnd(_now);
+        return peers.CooldownReasons(_now) is { Count: > 0 } reasons && wait < TimeSpan.MaxValue
+            ? $"None of {peers.Count} sources can be asked ({string.Join(", ", reasons)}). "
+                + $"The next may be asked in {(wait - _now).TotalSeconds:0.#} s."
+            : "";
+    }
+}

@@ -1,0 +1,113 @@
+using OpSync.Sync.Fetching;
+
+namespace OpSync.Sync.StateSync;
+
+/// <summary>How fast a state comes in, when it will be here, and whether it ever will if roots keep moving.</summary>
+/// <remarks>
+/// Each newer root takes back a part of what was there: all that the chain has changed, and the way to it. So the share that is
+/// done when a root is left tells the truth: if it does not grow from root to root, the chain is faster than the fetch.
+/// </remarks>
+internal sealed class StateProgress
+{
+    /// <summary>Roots before anything may be concluded, and roots remembered.</summary>
+    private const int RootsMin = 4;
+    private const int RootsMax = 8;
+
+    /// <summary>A fetch that would take more roots than this, at its best, does not converge.</summary>
+    private const int RootsLeftMax = 100;
+
+    /// <summary>The share is counted in units of this size.</summary>
+    private const double ShareUnit = 1e-12;
+
+    /// <summary>A spread of more than this makes an estimate useless.</summary>
+    private const double SpreadMax = 4;
+
+    private readonly List<double> _finalShares = [];
+    private RateMeter _rate;
+    private RateMeter _share;
+    private double _shareDone;
+
+    /// <summary>Nodes and codes made durable.</summary>
+    public long Stored { get; private set; }
+
+    public long StoredBytes { get; private set; }
+
+    /// <summary>Bytes that came, of use or not.</summary>
+    public long FetchedBytes { get; set; }
+
+    /// <summary>Whether it gets ahead of the chain; null if that cannot be told yet.</summary>
+    public bool? Converges
+    {
+        get
+        {
+            if (_finalShares.Count < RootsMin) return null;
+            (double growth, double spread) = Growth();
+            return growth > spread ? true : (growth + spread) * RootsLeftMax < 1 - _finalShares[^1] ? false : null;
+        }
+    }
+
+    /// <summary>Items are durable.</summary>
+    public void OnStored(long items, long bytes, TimeSpan now)
+    {
+        Stored += items;
+        StoredBytes += bytes;
+        _rate.Add(now, items, bytes);
+    }
+
+    /// <summary>Notes how much of the state is done.</summary>
+    public void OnShare(double done, TimeSpan now)
+    {
+        if (done > _shareDone) _share.Add(now, (long)((done - _shareDone) / ShareUnit), 0);
+        _shareDone = done;
+    }
+
+    /// <summary>Another root takes over. One that no source had tells nothing.</summary>
+    public void OnRootMoved()
+    {
+        if (_shareDone > 0) _finalShares.Add(_shareDone);
+        if (_finalShares.Count > RootsMax) _finalShares.RemoveAt(0);
+        _shareDone = 0;
+        _share = default;
+    }
+
+    /// <summary>Nodes and codes per second, and their bytes.</summary>
+    public (double Items, double Bytes) Rate(TimeSpan now)
+    {
+        RateMeter rate = _rate;
+        rate.Advance(now);
+        return (rate.Blocks, rate.Bytes);
+    }
+
+    /// <summary>When the state will be here.</summary>
+    /// <param name="stall">Why nothing comes, if nothing does.</param>
+    public TimeLeft EstimateTimeLeft(string stall, TimeSpan now)
+    {
+        if (Converges == false)
+            return new TimeLeft(null, null, "It does not converge: the chain changes more of the state than arrives meanwhile.");
+        RateMeter rate = _share;
+        rate.Advance(now);
+        if (!rate.IsKnown) return new TimeLeft(null, null, "Too early to tell.");
+        double left = (1 - _shareDone) / ShareUnit;
+        double slow = rate.Blocks - rate.BlocksSpread, fast = rate.Blocks + rate.BlocksSpread;
+        if (slow > rate.Blocks / SpreadMax && left / slow < TimeSpan.MaxValue.TotalSeconds / 2)
+            return new TimeLeft(TimeSpan.FromSeconds(left / fast), TimeSpan.FromSeconds(left / slow), "");
+        return new TimeLeft(null, null, stall.Length > 0 ? stall : "The rate varies too much to tell.");
+    }
+
+    /// <summary>By how much the share grows from root to root, and two standard errors of that: the slope of a straight line
+    /// through what was done.</summary>
+    private (double Growth, double Spread) Growth()
+    {
+        int count = _finalShares.Count;
+        double middle = (count - 1) / 2.0, mean = _finalShares.Average(), squares = 0, products = 0, residuals = 0;
+        for (int i = 0; i < count; i++)
+        {
+            squares += (i - middle) * (i - middle);
+            products += (i - middle) * (_finalShares[i] - mean);
+        }
+
+        double growth = products / squares;
+        for (int i = 0; i < count; i++) residuals += Math.Pow(_finalShares[i] - mean - (growth * (i - middle)), 2);
+        return (growth, 2 * Math.Sqrt(residuals / (count - 2) / squares));
+    }
+}

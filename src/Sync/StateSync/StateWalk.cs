@@ -1,0 +1,168 @@
+using System.Diagnostics;
+using OpSync.Codec.Keccak;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
+
+namespace OpSync.Sync.StateSync;
+
+/// <summary>Goes through a stored state from left to right: to write its dump, or to see whether it is whole and
+/// undamaged.</summary>
+/// <remarks>
+/// The caller looks up what <see cref="NextKeys"/> names, hands the result to <see cref="Take"/>, and reads as far as that goes.
+/// Only what lies to the right of the way down is held, so that memory does not depend on the size of the state.
+/// </remarks>
+public sealed class StateWalk
+{
+    private readonly Stack<Step> _ahead = new();
+    private readonly List<(int Position, Step Step)> _requested = [];
+    private readonly List<Hash32> _keys = [];
+
+    /// <param name="root">State root of a stored state.</param>
+    public StateWalk(Hash32 root)
+    {
+        if (root == StateAccount.EmptyRoot) return;
+        _ahead.Push(new Step(new StateItemKey(root, IsCode: false), default, 0, isStorage: false));
+    }
+
+    /// <summary>True once all was read.</summary>
+    public bool IsDone => _ahead.Count == 0;
+
+    /// <summary>What is missing or damaged, in words; null if nothing is. Then there is no going on.</summary>
+    public string? Fault { get; private set; }
+
+    /// <summary>Names the keys to look up next, each once.</summary>
+    /// <param name="max">How many at most.</param>
+    /// <returns>The walk's own list, valid until the next call.</returns>
+    public IReadOnlyList<Hash32> NextKeys(int max)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(max, 1);
+        Dictionary<Hash32, int> positions = [];
+        _requested.Clear();
+        _keys.Clear();
+        foreach (Step step in _ahead)
+        {
+            if (step.Bytes is not null) continue;
+            if (!positions.TryGetValue(step.Key.StoreKey, out int position))
+            {
+                if (_keys.Count == max) break;
+                positions.Add(step.Key.StoreKey, position = _keys.Count);
+                _keys.Add(step.Key.StoreKey);
+            }
+
+            _requested.Add((position, step));
+        }
+
+        return _keys;
+    }
+
+    /// <summary>Takes what was looked up.</summary>
+    /// <param name="found">For each key in order its bytes, or null.</param>
+    public void Take(IReadOnlyList<byte[]?> found)
+    {
+        ArgumentNullException.ThrowIfNull(found);
+        if (found.Count != _keys.Count)
+            throw new ArgumentException($"{_keys.Count} keys were to be looked up, not {found.Count}.");
+        foreach ((int position, Step step) in _requested) step.Bytes = found[position];
+        foreach ((int position, Step step) in _requested)
+        {
+            if (Fault is not null) return;
+            if (found[position] is not { } bytes) Fault = $"The state is not whole: {step.Key.Hash} is missing.";
+            else if (Keccak256.Hash(bytes) != step.Key.Hash) Fault = $"The state is damaged: {step.Key.Hash} has other bytes.";
+        }
+    }
+
+    /// <summary>Reads as far as nodes are here.</summary>
+    /// <param name="items">Receives accounts, each after its slots.</param>
+    public void Read(ICollection<StateDumpItem> items)
+    {
+        ArgumentNullException.ThrowIfNull(items);
+        while (Fault is null && _ahead.TryPeek(out Step? step) && step.Bytes is { } bytes)
+        {
+            _ahead.Pop();
+            if (step.Account is { } account)
+            {
+                items.Add(new StateDumpItem.Account(
+                    step.Path, null, account.Nonce, account.Balance, account.StorageRoot, account.CodeHash, bytes));
+            }
+            else if (!TrieNodeView.TryRead(bytes, step.Depth, out TrieNodeView view)
+                || !TryVisit(view, step, step.Path, step.Depth, items))
+            {
+                Fault = $"{step.Key.Hash} is no part of a state.";
+            }
+        }
+    }
+
+    /// <summary>Reads a node. What it refers to is put ahead from right to left, since the last comes first.</summary>
+    private bool TryVisit(TrieNodeView view, Step step, Hash32 path, int depth, ICollection<StateDumpItem> items)
+    {
+        if (view.Kind == TrieNodeKind.Branch)
+        {
+            // A slot that stands in the node comes before its neighbours. Only accounts have to come in order, and they never do
+            // that.
+            for (int i = TrieNodeView.Radix - 1; i >= 0; i--)
+            {
+                if (!TryFollow(view.ChildAt(i), step, With(path, depth, i), depth + 1, items)) return false;
+            }
+
+            return true;
+        }
+
+        for (int i = 0, length = view.PathLength; i < length; i++) path = With(path, depth++, view.PathAt(i));
+        if (view.Kind == TrieNodeKind.Extension) return TryFollow(view.Child, step, path, depth, items);
+        if (step.IsStorage)
+        {
+            bool isValue = StorageValue.TryRead(view.Value, out UInt256 value);
+            items.Add(new StateDumpItem.Slot(path, value));
+            return isValue;
+        }
+
+        if (!StateAccount.TryRead(view.Value, out StateAccount account)) return false;
+        _ahead.Push(new Step(new StateItemKey(account.CodeHash, IsCode: true), path, depth, isStorage: false)
+        {
+            Account = account,
+            Bytes = account.HasCode ? null : [],
+        });
+        if (!account.HasStorage) return true;
+        _ahead.Push(new Step(new StateItemKey(account.StorageRoot, IsCode: false), default, 0, isStorage: true));
+        return true;
+    }
+
+    private bool TryFollow(TrieChild child, Step step, Hash32 path, int depth, ICollection<StateDumpItem> items)
+    {
+        if (child.IsEmpty) return true;
+        if (child.IsHash)
+        {
+            _ahead.Push(new Step(new StateItemKey(child.Hash, IsCode: false), path, depth, step.IsStorage));
+            return true;
+        }
+
+        // It was read with its parent.
+        if (!TrieNodeView.TryRead(child.Embedded, depth, out TrieNodeView view)) throw new UnreachableException();
+        return TryVisit(view, step, path, depth, items);
+    }
+
+    private static Hash32 With(Hash32 path, int depth, int nibble)
+    {
+        Span<byte> bytes = stackalloc byte[Hash32.Size];
+        path.CopyTo(bytes);
+        bytes[depth >> 1] |= (byte)(nibble << ((~depth & 1) << 2));
+        return new Hash32(bytes);
+    }
+
+    /// <summary>A node that lies ahead, or an account that waits for its code.</summary>
+    private sealed class Step(StateItemKey key, Hash32 path, int depth, bool isStorage)
+    {
+        public StateItemKey Key { get; } = key;
+
+        /// <summary>The nibbles above it, and then zeros.</summary>
+        public Hash32 Path { get; } = path;
+
+        public int Depth { get; } = depth;
+
+        public bool IsStorage { get; } = isStorage;
+
+        public StateAccount? Account { get; init; }
+
+        public byte[]? Bytes { get; set; }
+    }
+}

@@ -1,0 +1,301 @@
+using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
+
+namespace OpSync.Sync.StateSync;
+
+/// <summary>Knows which nodes and code of a state are missing, and lets each be stored only after everything below it.</summary>
+/// <remarks>
+/// So a stored node proves that its whole subtree is stored. That is what makes a restart cheap: only the root is given, and
+/// whatever is stored already is not looked into. A hash goes this way:
+/// <code>
+/// named by a node ─ is it stored? ─ no ─ missing ─ asked for ─ here ─ all below it is stored ─ to be stored
+///                   TakeLooks                Missing      Process                              TakeFinished
+///                   OnLooked                                                                   OnStored
+/// </code>
+/// The caller looks up, asks and stores; nothing here waits. Memory is bounded whatever the shape of the state is. What is asked
+/// for reserves room for all that it may name. When there is none, a single node is asked for at a time, the deepest, and what it
+/// names is finished before anything beside it.
+/// </remarks>
+public sealed class TrieSync
+{
+    /// <summary>What a node may add when it arrives: its bytes, and sixteen children.</summary>
+    private const int NodeReservation = 576 + (16 * TrieRequest.Size);
+
+    /// <summary>What most code takes.</summary>
+    private const int CodeReservation = 32 << 10;
+
+    /// <summary>Memory that a finished item takes besides its bytes.</summary>
+    private const int FinishedSize = 160;
+
+    private readonly long _bytesMax;
+    private readonly Dictionary<Hash32, TrieRequest> _requests = [];
+    private readonly Queue<TrieRequest> _new = new();
+    private readonly PriorityQueue<TrieRequest, ulong> _wanted = new();
+    private readonly Queue<TrieItem> _finished = new();
+    private readonly HashSet<Hash32> _notDurable = [];
+    private readonly Dictionary<Hash32, ReadOnlyMemory<byte>> _spare = [];
+    private readonly Stack<TrieRequest> _closing = new();
+    private readonly TrieChildren _reader = new();
+    private long _finishedBytes;
+    private long _spareBytes;
+    private long _requestBytes;
+    private long _reserved;
+    private int _pendingLookups;
+    private bool _isRootFinished;
+
+    /// <param name="bytesMax">Memory that it may take, 1 MiB or more. It is passed by the way from the root to one slot at most,
+    /// and by code of unusual length.</param>
+    public TrieSync(long bytesMax = 64L << 20)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(bytesMax, 1L << 20);
+        _bytesMax = bytesMax;
+    }
+
+    /// <summary>The root that is being completed.</summary>
+    public Hash32 Root { get; private set; }
+
+    /// <summary>True once everything below the root is durable, and the root itself.</summary>
+    public bool IsComplete => _isRootFinished && _notDurable.Count == 0;
+
+    /// <summary>Part of the state that is finished, 0 to 1: by the space of keys, which hashes fill evenly.</summary>
+    public double ShareDone { get; private set; }
+
+    /// <summary>Memory in use, bytes.</summary>
+    public long Bytes => _requestBytes + _finishedBytes + _spareBytes;
+
+    /// <summary>Items given out by <see cref="TakeMissing"/> that have not arrived.</summary>
+    public int Requested { get; private set; }
+
+    /// <summary>Items known to be missing and not given out yet.</summary>
+    public int Waiting => _wanted.Count;
+
+    /// <summary>Items that wait for <see cref="TakeFinished"/>, or for <see cref="OnStored"/>.</summary>
+    public int NotDurable => _notDurable.Count;
+
+    /// <summary>True if nothing but what is asked for can bring it on: not the store either.</summary>
+    public bool IsWaitingForResponses => _pendingLookups == 0 && _new.Count == 0 && !IsStoreBehind;
+
+    /// <summary>Begins with a root, or goes over to a newer one. What is stored counts, and so does what is here.</summary>
+    public void Begin(Hash32 root)
+    {
+        foreach (TrieRequest request in _requests.Values)
+        {
+            if (request.State == TrieRequest.Stage.Here && _spare.TryAdd(request.Key.StoreKey, request.Bytes))
+                _spareBytes += request.Bytes.Length + FinishedSize;
+            request.State = TrieRequest.Stage.Done;
+        }
+
+        _requests.Clear();
+        _new.Clear();
+        _wanted.Clear();
+        (_requestBytes, _reserved, _pendingLookups, Requested, ShareDone, _isRootFinished) = (0, 0, 0, 0, 0, false);
+        Root = root;
+        if (root == OpSync.Codec.StateTrie.StateAccount.EmptyRoot) Finish();
+        else Want(null, new StateItemKey(root, IsCode: false), TriePosition.Root);
+    }
+
+    /// <summary>Keys of which the caller must find out whether they are stored. The answers go to
+    /// <see cref="OnLookupCompleted"/>.</summary>
+    public void TakeLookups(int max, ICollection<Hash32> keys)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        for (; max > 0 && _new.TryDequeue(out TrieRequest? request);)
+        {
+            if (request.State != TrieRequest.Stage.New) continue;
+            request.State = TrieRequest.Stage.Looking;
+            _pendingLookups++;
+            keys.Add(request.Key.StoreKey);
+            max--;
+        }
+    }
+
+    /// <summary>The store has looked.</summary>
+    public void OnLookupCompleted(Hash32 key, bool isStored)
+    {
+        if (!_requests.TryGetValue(key, out TrieRequest? request) || request.State != TrieRequest.Stage.Looking) return;
+        _pendingLookups--;
+        if (isStored)
+        {
+            ShareDone += request.Position.Share;
+            Close(request, isNew: false);
+            return;
+        }
+
+        request.State = TrieRequest.Stage.Wanted;
+        if (_spare.Remove(key, out ReadOnlyMemory<byte> bytes))
+        {
+            _spareBytes -= bytes.Length + FinishedSize;
+            if (Process(request, bytes)) return;
+        }
+
+        _wanted.Enqueue(request, request.Position.Priority);
+    }
+
+    /// <summary>Gives out what is to be asked for: the deepest first, and from left to right. Fewer than there are, or none,
+    /// while memory or the store would not keep up.</summary>
+    public void TakeMissing(int max, ICollection<StateItemKey> items)
+    {
+        ArgumentNullException.ThrowIfNull(items);
+        while (max > 0 && _wanted.TryPeek(out TrieRequest? request, out _))
+        {
+            if (request.State == TrieRequest.Stage.Wanted)
+            {
+                if (!HasCapacity(request)) return;
+                request.State = TrieRequest.Stage.Asked;
+                Requested++;
+                _reserved += ReservationFor(request);
+                items.Add(request.Key);
+                max--;
+            }
+
+            _wanted.Dequeue();
+        }
+    }
+
+    /// <summary>True if an item was given out and is still needed.</summary>
+    public bool IsRequested(StateItemKey key) =>
+        _requests.TryGetValue(key.StoreKey, out TrieRequest? request) && request.State == TrieRequest.Stage.Asked;
+
+    /// <summary>Takes what arrived.</summary>
+    /// <param name="hash">Keccak-256 of the bytes, computed by the caller.</param>
+    /// <param name="bytes">A node, or code. Kept until it is stored.</param>
+    public TrieDeliveryResult Process(Hash32 hash, ReadOnlyMemory<byte> bytes)
+    {
+        // One row of bytes may be both a node and somebody's code.
+        TrieDeliveryResult node = Process(new StateItemKey(hash, IsCode: false), bytes);
+        TrieDeliveryResult code = Process(new StateItemKey(hash, IsCode: true), bytes);
+        return node == TrieDeliveryResult.Malformed || code == TrieDeliveryResult.NotRequested ? node
+            : node == TrieDeliveryResult.NotRequested || code == TrieDeliveryResult.Processed ? code
+            : node;
+    }
+
+    /// <summary>Gives out what is to be stored, children before their parents. The order must be kept over all calls.</summary>
+    /// <param name="bytesMax">Where to stop. There is always one item, if there is any.</param>
+    public void TakeFinished(long bytesMax, ICollection<TrieItem> items)
+    {
+        ArgumentNullException.ThrowIfNull(items);
+        while (bytesMax > 0 && _finished.TryDequeue(out TrieItem item))
+        {
+            items.Add(item);
+            bytesMax -= item.Bytes.Length + FinishedSize;
+        }
+    }
+
+    /// <summary>The store made an item durable.</summary>
+    public void OnStored(in TrieItem item)
+    {
+        if (_notDurable.Remove(item.Hash)) _finishedBytes -= item.Bytes.Length + FinishedSize;
+    }
+
+    /// <summary>True while so much waits for the store that nothing more is asked for: the store sets the pace.</summary>
+    private bool IsStoreBehind => _finishedBytes > _bytesMax / 4;
+
+    private static int ReservationFor(TrieRequest request) => request.Key.IsCode ? CodeReservation : NodeReservation;
+
+    private bool HasCapacity(TrieRequest request)
+    {
+        if (IsStoreBehind) return false;
+        if (Bytes + _reserved + ReservationFor(request) <= _bytesMax) return true;
+        _spare.Clear();
+        _spareBytes = 0;
+        if (Bytes + _reserved + ReservationFor(request) <= _bytesMax) return true;
+
+        // One at a time, and only when all that it could have named is known: then the deepest is really the deepest.
+        return Requested == 0 && _pendingLookups == 0 && _new.Count == 0;
+    }
+
+    private TrieDeliveryResult Process(StateItemKey key, ReadOnlyMemory<byte> bytes)
+    {
+        if (!_requests.TryGetValue(key.StoreKey, out TrieRequest? request))
+            return _notDurable.Contains(key.StoreKey) ? TrieDeliveryResult.AlreadyProcessed : TrieDeliveryResult.NotRequested;
+        if (request.State == TrieRequest.Stage.Here) return TrieDeliveryResult.AlreadyProcessed;
+        return Process(request, bytes) ? TrieDeliveryResult.Processed : TrieDeliveryResult.Malformed;
+    }
+
+    private bool Process(TrieRequest request, ReadOnlyMemory<byte> bytes)
+    {
+        if (!request.Key.IsCode && !_reader.TryRead(bytes.Span, request.Position)) return false;
+        if (request.State == TrieRequest.Stage.Looking) _pendingLookups--;
+        if (request.State == TrieRequest.Stage.Asked)
+        {
+            Requested--;
+            _reserved -= ReservationFor(request);
+        }
+
+        request.State = TrieRequest.Stage.Here;
+        request.Bytes = bytes;
+        _requestBytes += bytes.Length;
+        if (!request.Key.IsCode)
+        {
+            ShareDone += _reader.ShareDone;
+            foreach ((StateItemKey key, TriePosition position) in _reader.Children) Want(request, key, position);
+        }
+
+        if (request.PendingChildren == 0) Close(request, isNew: true);
+        return true;
+    }
+
+    private void Want(TrieRequest? parent, StateItemKey key, TriePosition position)
+    {
+        if (_notDurable.Contains(key.StoreKey))
+        {
+            // Whatever names it is stored after it.
+            ShareDone += position.Share;
+            if (parent is null) Finish();
+            return;
+        }
+
+        if (parent is not null) parent.PendingChildren++;
+        if (_requests.TryGetValue(key.StoreKey, out TrieRequest? request))
+        {
+            (request.MoreParents ??= []).Add(parent!);
+            request.DuplicateShare += position.Share;
+            _requestBytes += TrieRequest.ParentSize;
+            return;
+        }
+
+        request = new TrieRequest(key, position) { Parent = parent };
+        _requests.Add(key.StoreKey, request);
+        _requestBytes += TrieRequest.Size;
+        _new.Enqueue(request);
+    }
+
+    /// <summary>An item has all that is below it. The same may now be true of what waited for it.</summary>
+    /// <param name="isNew">False if it is stored already.</param>
+    private void Close(TrieRequest first, bool isNew)
+    {
+        _closing.Push(first);
+        while (_closing.TryPop(out TrieRequest? request))
+        {
+            _requests.Remove(request.Key.StoreKey);
+            int parents = request.MoreParents?.Count ?? 0;
+            _requestBytes -= TrieRequest.Size + request.Bytes.Length + (parents * TrieRequest.ParentSize);
+            request.State = TrieRequest.Stage.Done;
+            ShareDone += request.DuplicateShare;
+            if (isNew || request != first)
+            {
+                _finished.Enqueue(new TrieItem(
+                    request.Key.StoreKey, request.Bytes, request.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node));
+                _notDurable.Add(request.Key.StoreKey);
+                _finishedBytes += request.Bytes.Length + FinishedSize;
+            }
+
+            if (request.Parent is null) Finish();
+            else Release(request.Parent);
+            foreach (TrieRequest parent in request.MoreParents ?? []) Release(parent);
+        }
+    }
+
+    private void Release(TrieRequest parent)
+    {
+        if (--parent.PendingChildren == 0) _closing.Push(parent);
+    }
+
+    private void Finish()
+    {
+        _isRootFinished = true;
+        ShareDone = 1;
+        _spare.Clear();
+        _spareBytes = 0;
+    }
+}

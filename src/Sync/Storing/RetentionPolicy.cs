@@ -1,0 +1,99 @@
+using System.Globalization;
+using OpSync.Codec.OpStack;
+
+namespace OpSync.Sync.Storing;
+
+/// <summary>How much of a chain is kept; the oldest blocks beyond it go.</summary>
+/// <param name="Unit">What <paramref name="Amount"/> counts.</param>
+/// <param name="Amount">Blocks, days or bytes.</param>
+public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
+{
+    /// <summary>Keeps nothing at all.</summary>
+    public static readonly RetentionPolicy Nothing;
+
+    /// <summary>Keeps what is younger than a day.</summary>
+    public static readonly RetentionPolicy Day = new(RetentionUnit.Days, 1);
+
+    /// <summary>True for <see cref="Nothing"/>.</summary>
+    public bool IsNothing => Amount == 0;
+
+    /// <summary>Newest blocks that no rule deletes: a chain may still replace 1,500 of them, and nodes start a little
+    /// behind.</summary>
+    public const ulong NewestKept = 5_000;
+
+    private static readonly (string Name, long Bytes)[] Sizes =
+    [
+        ("MB", 1_000_000), ("GB", 1_000_000_000), ("TB", 1_000_000_000_000),
+        ("MiB", 1L << 20), ("GiB", 1L << 30), ("TiB", 1L << 40),
+    ];
+
+    /// <summary>Reads <c>100000</c> (blocks), <c>30d</c> (days) or <c>50GB</c>; false for anything else.</summary>
+    public static bool TryParse(string text, out RetentionPolicy rule)
+    {
+        rule = default;
+        text = text.Trim();
+        int digits = text.TakeWhile(char.IsAsciiDigit).Count();
+        if (!long.TryParse(text.AsSpan(0, digits), NumberStyles.None, CultureInfo.InvariantCulture, out long amount)
+            || amount == 0) return false;
+        string unit = text[digits..].Trim();
+        if (unit.Length == 0) rule = new RetentionPolicy(RetentionUnit.Blocks, amount);
+        else if (unit.Equals("d", StringComparison.OrdinalIgnoreCase)) rule = new RetentionPolicy(RetentionUnit.Days, amount);
+        else
+        {
+            long size = Sizes.FirstOrDefault(s => s.Name.Equals(unit, StringComparison.OrdinalIgnoreCase)).Bytes;
+            if (size == 0 || amount > long.MaxValue / size) return false;
+            rule = new RetentionPolicy(RetentionUnit.Bytes, amount * size);
+        }
+
+        return true;
+    }
+
+    /// <summary>The height below which blocks go; 0 if none do.</summary>
+    /// <param name="cut">For a rule in bytes: the height from which on the blocks have no more than these; see
+    /// <see cref="IBlockStore.FindCutAsync"/>.</param>
+    /// <param name="first">Lowest stored height.</param>
+    /// <param name="head">Highest stored height.</param>
+    /// <param name="needed">Lowest height that somebody still needs; null if nobody does.</param>
+    /// <remarks>Days count back from the newest block. The machine's clock may be off by months, and what is deleted is
+    /// gone.</remarks>
+    public ulong FindEnd(ChainSpec chain, ulong cut, ulong first, ulong head, ulong? needed)
+    {
+        ulong end = Unit switch
+        {
+            RetentionUnit.Blocks => head + 1 - Math.Min((ulong)Amount, head + 1),
+            RetentionUnit.Days => FirstSince(chain, first, head, chain.TimeOf(head) - TimeSpan.FromDays(Math.Min(Amount, MaxDays))),
+            _ => cut,
+        };
+        end = Math.Min(end, head - Math.Min(head, NewestKept));
+        return needed < end ? needed.Value : end;
+    }
+
+    /// <summary>As it is written in a configuration.</summary>
+    public override string ToString() => Unit switch
+    {
+        RetentionUnit.Blocks => Amount.ToString(CultureInfo.InvariantCulture),
+        RetentionUnit.Days => string.Create(CultureInfo.InvariantCulture, $"{Amount}d"),
+        _ => SizeText(Amount),
+    };
+
+    /// <summary>More than the age of any chain.</summary>
+    private const long MaxDays = 36_500;
+
+    private static string SizeText(long bytes)
+    {
+        (string name, long size) = Sizes.Where(s => bytes % s.Bytes == 0).MaxBy(static s => s.Bytes);
+        return string.Create(CultureInfo.InvariantCulture, $"{bytes / size}{name}");
+    }
+
+    private static ulong FirstSince(ChainSpec chain, ulong first, ulong head, DateTimeOffset since)
+    {
+        while (first < head)
+        {
+            ulong middle = first + ((head - first) / 2);
+            if (chain.TimeOf(middle) < since) first = middle + 1;
+            else head = middle;
+        }
+
+        return first;
+    }
+}

@@ -1,0 +1,115 @@
+using System.Net;
+using System.Net.Sockets;
+using OpSync.Codec.Keccak;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Rlp;
+using OpSync.Devp2p.Eth;
+using OpSync.Devp2p.Records;
+using OpSync.Devp2p.Rlpx;
+using OpSync.PeerKit.Rlpx;
+using Xunit;
+
+namespace OpSync.Abuse.Kit;
+
+/// <summary>An execution client with a key and an address of its own, which goes as far into a connection as a test wants and
+/// then sends what it likes.</summary>
+internal sealed class RawDevp2pPeer : IDisposable
+{
+    private const int FirstId = 0x10;
+
+    private static readonly Capability s_eth = new(EthProtocol.Name, EthProtocol.Version);
+
+    private RawDevp2pPeer(ScriptedPeer script) => Script = script;
+
+    public ScriptedPeer Script { get; }
+
+    private static CancellationToken Ct => TestContext.Current.CancellationToken;
+
+    /// <summary>Connects and runs the handshake; null when it was refused on the way.</summary>
+    public static async Task<RawDevp2pPeer?> ConnectAsync(Target target, IPAddress source)
+    {
+        Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            NoDelay = true,
+            LingerState = new LingerOption(true, 0),
+        };
+        try
+        {
+            socket.Bind(new IPEndPoint(source, 0));
+            await socket.ConnectAsync(target.EndPoint, Ct);
+            NetworkStream transport = new(socket, ownsSocket: true);
+            return new RawDevp2pPeer(await ScriptedPeer.DialAsync(transport, target.Enode.PublicKey));
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            socket.Dispose();
+            return null;
+        }
+    }
+
+    /// <summary>Connects and becomes a peer, as a client that holds genesis alone; null when it was turned away.</summary>
+    public static async Task<RawDevp2pPeer?> JoinAsync(Target target, IPAddress source)
+    {
+        if (await ConnectAsync(target, source) is not { } stranger) return null;
+        try
+        {
+            if (await stranger.Script.TryGreetAsync(s_eth) is not null)
+            {
+                byte[] rollup = await File.ReadAllBytesAsync(target.Rollup, Ct);
+                Assert.True(RollupConfig.TryRead(rollup, out ChainSpec? chain, out string? error), error);
+                Assert.True(ForkList.TryCreate(chain, out ForkList? forks));
+                EthStatus status = new EthChain(chain.ChainId, forks).StatusOf(
+                    new ServedBlockRange(chain.Genesis.Number, chain.Genesis.Number, chain.Genesis.Hash, chain.GenesisTime));
+                await stranger.SendAsync(EthMessageId.Status, status.ToRlp());
+                if ((await stranger.Script.ReadAsync()).Id == FirstId) return stranger;
+            }
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException)
+        {
+            // The target has hung up.
+        }
+
+        stranger.Dispose();
+        return null;
+    }
+
+    /// <summary>Asks for the header of a block; false when the target has hung up.</summary>
+    public async Task<bool> TryGetHeaderAsync(ulong number) => await GetHashesAsync(number, 1) is [_];
+
+    /// <summary>Asks for headers upwards, and hashes them; none when the target has hung up.</summary>
+    public async Task<Hash32[]> GetHashesAsync(ulong first, int count)
+    {
+        HeadersQuery query = new(first, null, count);
+        await SendAsync(EthMessageId.GetBlockHeaders, query.Write(1));
+        return [.. (await ReadItemsAsync(EthMessageId.BlockHeaders)).Select(static header => Keccak256.Hash(header))];
+    }
+
+    /// <summary>Asks for bodies, and does not wait for them.</summary>
+    public Task AskForBodiesAsync(Hash32[] hashes) => SendAsync(
+        EthMessageId.GetBlockBodies, HashesQuery.Write(1, hashes));
+
+    /// <summary>The headers or bodies of the next answer; none when the target has hung up.</summary>
+    public async Task<List<byte[]>> ReadItemsAsync(EthMessageId answer)
+    {
+        (int Id, byte[] Payload) message;
+        do message = await Script.ReadAsync();
+        while (message.Id > 1 && message.Id != FirstId + (int)answer);
+        List<byte[]> items = [];
+        if (message.Id <= 1) return items;
+        RlpReader reader = new(message.Payload);
+        Assert.True(reader.TryReadList(out RlpReader outer) && outer.TryReadUInt64(out _) && outer.TryReadList(out reader));
+        while (!reader.IsEnd)
+        {
+            ReadOnlySpan<byte> before = reader.Rest;
+            Assert.True(reader.TryReadList(out _));
+            items.Add(before[..^reader.Rest.Length].ToArray());
+        }
+
+        return items;
+    }
+
+    public Task SendAsync(EthMessageId id, byte[] message) => Script.SendAsync(FirstId + (int)id, message);
+
+    public void Dispose() => Script.Dispose();
+}

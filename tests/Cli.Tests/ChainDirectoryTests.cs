@@ -1,0 +1,91 @@
+using OpSync.Cli.Arguments;
+using OpSync.Codec.OpStack;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Stores;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>A chain is named once: from then on its directory tells.</summary>
+public sealed class ChainDirectoryTests : IDisposable
+{
+    private const ulong OpMainnet = 10;
+
+    private static readonly ulong Own = ulong.Parse(ReleasedFiles.ChainId, System.Globalization.CultureInfo.InvariantCulture);
+    private static readonly string Rollup = ReleasedFiles.First.PathOf("rollup.json");
+
+    private readonly TempDirectory _temp = new();
+
+    public void Dispose() => _temp.Dispose();
+
+    [Theory]
+    [InlineData(null, "op-mainnet", OpMainnet)]
+    [InlineData("rollup.json", null, 7735701ul)]
+    public async Task A_directory_tells_the_chain_that_was_named_once(string? rollup, string? network, ulong chainId)
+    {
+        await ChainLocation.Find(_temp["data"], network, rollup is null ? null : ReleasedFiles.First.PathOf(rollup)).OpenWriter().DisposeAsync();
+
+        ChainLocation again = ChainLocation.Find(_temp["data"], null, null);
+
+        Assert.Equal((chainId, _temp["data"]), (again.Chain.ChainId, again.Directory));
+        await again.OpenWriter().DisposeAsync();
+        Assert.Equal(chainId, ChainLocation.Find(_temp["data"], null, null).Chain.ChainId);
+    }
+
+    [Fact]
+    public async Task A_directory_keeps_what_was_named_last()
+    {
+        const string network = "unichain-mainnet";
+        Assert.True(SuperchainRegistry.TryGet(network, out _, out ReadOnlyMemory<byte> json));
+        await File.WriteAllBytesAsync(_temp["rollup.json"], json, TestContext.Current.CancellationToken);
+        await ChainLocation.Find(_temp["data"], null, _temp["rollup.json"]).OpenWriter().DisposeAsync();
+        Assert.NotNull(ChainLocation.Find(_temp["data"], null, null).Rollup);
+
+        await ChainLocation.Find(_temp["data"], network, null).OpenWriter().DisposeAsync();
+
+        Assert.Null(ChainLocation.Find(_temp["data"], null, null).Rollup);
+    }
+
+    [Fact]
+    public void A_directory_that_tells_nothing_asks_for_the_chain() =>
+        Assert.Contains("--rollup FILE", Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_service_goes_on_with_the_chains_of_its_data_directory()
+    {
+        await MakeServiceAsync();
+
+        Assert.Equal([("op-mainnet", OpMainnet), ($"chain-{Own}", Own)], Plan().Chains.Select(c => (c.Name, c.Spec.ChainId)));
+        Assert.Equal([OpMainnet], Plan(("chains[0].network", "op-mainnet")).Chains.Select(c => c.Spec.ChainId));
+    }
+
+    [Fact]
+    public async Task Commands_find_a_chain_in_the_data_directory_of_the_service()
+    {
+        await MakeServiceAsync();
+
+        Assert.Equal(_temp[$"data/{Own}"], ChainLocation.Find(_temp["data"], null, Rollup).Directory);
+        Assert.Equal(_temp["data/11155420"], ChainLocation.Find(_temp["data"], "op-sepolia", null).Directory);
+        Assert.Contains(_temp["data/10"], Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message, StringComparison.Ordinal);
+        Directory.Delete(_temp["data/10"], recursive: true);
+        Assert.Equal((Own, _temp[$"data/{Own}"]), (ChainLocation.Find(_temp["data"], null, null).Chain.ChainId, ChainLocation.Find(_temp["data"], null, null).Directory));
+    }
+
+    /// <summary>What a service of two chains leaves.</summary>
+    private async Task MakeServiceAsync()
+    {
+        ServiceConfig plan = Plan(("chains[0].network", "op-mainnet"), ("chains[1].rollup", Rollup));
+        await (await ServerStores.OpenAsync(plan, TestContext.Current.CancellationToken)).DisposeAsync();
+    }
+
+    private ServiceConfig Plan(params (string Path, string Value)[] settings)
+    {
+        SettingValues values = new();
+        foreach ((string path, string value) in settings.Append(("dataDir", _temp["data"]))) values.AddText(path, value, "test");
+        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+        Assert.Empty(values.Problems);
+        return plan!;
+    }
+}

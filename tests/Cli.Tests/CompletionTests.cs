@@ -1,0 +1,39 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>Shells complete commands and flags with what the program itself says.</summary>
+public sealed class CompletionTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Bash_completes_a_command()
+    {
+        string script = $"""
+            opsync() (dotnet exec '{Path.Combine(AppContext.BaseDirectory, "opsync.dll")}' "$@")
+            {await ScriptAsync("bash")}
+            COMP_LINE='opsync blocks mis' COMP_POINT=17
+            _opsync opsync
+            echo "$COMPREPLY"
+            """;
+        using Process bash = Process.Start(new ProcessStartInfo("bash", ["-c", script]) { RedirectStandardOutput = true })!;
+
+        Assert.Equal("missing\n", await bash.StandardOutput.ReadToEndAsync(Token));
+        await bash.WaitForExitAsync(Token);
+    }
+
+    [Theory]
+    [InlineData("zsh", "compdef _opsync opsync")]
+    [InlineData("fish", "complete -c opsync")]
+    public async Task Other_shells_have_their_own(string shell, string expected) => Assert.Contains(expected, await ScriptAsync(shell), StringComparison.Ordinal);
+
+    private static async Task<string> ScriptAsync(string shell)
+    {
+        using StringWriter output = new();
+        Assert.Equal(0, await Program.CreateRoot().Parse(["completion", shell]).InvokeAsync(new InvocationConfiguration { Output = output }, Token));
+        return output.ToString();
+    }
+}

@@ -1,0 +1,63 @@
+using System.CommandLine;
+using OpSync.Cli.Help;
+using OpSync.Hosting.Configuration;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>Long helps are in groups, and leave nothing out.</summary>
+public sealed class HelpTests
+{
+    [Fact]
+    public async Task Help_has_every_command_in_a_group()
+    {
+        string help = await HelpAsync("--help");
+
+        Assert.All(Program.CreateRoot().Subcommands.Where(static c => !c.Hidden), c => Assert.Contains($"\n  {c.Name} ", help, StringComparison.Ordinal));
+        Assert.DoesNotContain("Commands:", help, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("up")]
+    [InlineData("config", "check")]
+    public async Task Help_of_the_service_has_its_settings_in_groups(params string[] command)
+    {
+        string help = await HelpAsync([.. command, "--help"]);
+
+        Assert.All(SettingTable.All.Where(static s => !s.IsIndexed), s => Assert.Contains($"\n  {s.Flag} ", help, StringComparison.Ordinal));
+        string[] order = ["--network", "Chains and storage:", "--data-dir", "Peers:", "--p2p-listen", "HTTP:", "--http-listen", "Cluster:", "--health-listen", "Logs and metrics:", "--otlp-endpoint"];
+        Assert.Equal(order, order.OrderBy(o => help.IndexOf(o, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Every_command_has_examples_that_can_be_typed()
+    {
+        RootCommand root = Program.CreateRoot();
+        string[] small = ["help", "version"];
+        Assert.All(
+            root.Subcommands.Where(c => !c.Hidden && !small.Contains(c.Name)), static c => Assert.NotEmpty(Examples.Of(c.Name)));
+        foreach ((string command, string[] examples) in Examples.All)
+        {
+            foreach (string example in examples)
+            {
+                string typed = example[(example.IndexOf("opsync ", StringComparison.Ordinal) + 7)..].Split(" | ")[0].TrimEnd(')');
+                ParseResult parsed = root.Parse(typed.Replace('\'', '"'));
+                Assert.Empty(parsed.Errors);
+                Assert.StartsWith(command == "opsync" ? "" : command, typed, StringComparison.Ordinal);
+            }
+        }
+
+        Assert.Contains(
+            "Examples:\n  opsync nodes add replica-1", await HelpAsync("nodes", "add", "--help"), StringComparison.Ordinal);
+
+        // Hidden, and still explained.
+        Assert.Contains("--rollup", await HelpAsync("demo-chain", "--help"), StringComparison.Ordinal);
+    }
+
+    private static async Task<string> HelpAsync(params string[] arguments)
+    {
+        using StringWriter output = new();
+        Assert.Equal(0, await Program.CreateRoot().Parse(arguments).InvokeAsync(new InvocationConfiguration { Output = output }, TestContext.Current.CancellationToken));
+        return output.ToString();
+    }
+}

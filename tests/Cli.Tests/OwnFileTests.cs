@@ -1,0 +1,124 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using OpSync.Cli.Config;
+using OpSync.Cli.Remote;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>What commands do with the configuration file of the service beside them.</summary>
+public sealed class OwnFileTests : IDisposable
+{
+    private const string Written = """
+        { "chains": [ { "network": "op-mainnet" } ],   // ours
+          "nodes": [ { "name": "one", "engine": "http://10.0.0.1:8551" }, { "name": "two", "engine": "http://10.0.0.2:8551" } ] }
+        """;
+
+    private readonly TempDirectory _temp = new();
+
+    public OwnFileTests() => File.WriteAllText(Config, Written);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Config => _temp["opsync.json"];
+
+    public void Dispose() => _temp.Dispose();
+
+    [Theory]
+    [InlineData("engine", "10.0.0.3", "This is not an http")]
+    [InlineData("opNode", "http://10.0.0.3:9545", "and not both")]
+    [InlineData("engine", "http://10.0.0.1:8551", "it is the client of 'one'")]
+    public async Task Node_that_would_be_a_mistake_is_not_saved(string setting, string url, string why)
+    {
+        JsonObject node = new() { ["name"] = "two", [setting] = url };
+        UsageException refused = await Assert.ThrowsAsync<UsageException>(() => ExistingConfig.AddNodeAsync(Config, node, Token));
+        Assert.Contains(why, refused.Message, StringComparison.Ordinal);
+        Assert.Equal(Written, await File.ReadAllTextAsync(Config, Token));
+    }
+
+    /// <summary>Its chains may be named by flags, and its secrets may be for the user of the service alone.</summary>
+    [Fact]
+    public async Task Node_is_saved_into_a_file_that_is_not_whole_here_and_the_former_file_stays_beside_it()
+    {
+        const string part = """{ "http": { "jwtSecret": "elsewhere" } }""";
+        await File.WriteAllTextAsync(Config, part, Token);
+        await ExistingConfig.AddNodeAsync(Config, Node(3), Token);
+        Assert.Equal("n3", Values().Text("nodes[0].name"));
+        Assert.Equal(part, await File.ReadAllTextAsync(Config + ".bak", Token));
+        Assert.Equal([Config, Config + ".bak"], Directory.GetFiles(_temp.Path).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Nodes_that_are_saved_at_one_moment_all_stand_in_the_file()
+    {
+        await Task.WhenAll(Enumerable.Range(3, 6).Select(i => Task.Run(() => ExistingConfig.AddNodeAsync(Config, Node(i), Token))));
+        Assert.Equal(8, Values().Entries("nodes").Count);
+    }
+
+    [Theory]
+    [InlineData("[ A, B ]", "[  B ]")]
+    [InlineData("[ B, A ]", "[ B  ]")]
+    [InlineData("[ A ]", "[  ]")]
+    [InlineData("[\n  B, // b, too\n  A\n]", "[\n  B // b, too\n]")]
+    [InlineData("[\r\n  A,\r\n  B\r\n]", "[\r\n  B\r\n]")]
+    [InlineData("[ A /* a, */\n, B, ]", "[  /* a, */\n B, ]")]
+    public async Task Node_is_taken_out_and_all_else_stays(string before, string after)
+    {
+        await File.WriteAllTextAsync(Config, Whole(before), Token);
+        await ExistingConfig.RemoveNodeAsync(Config, "n1", Token);
+        Assert.Equal(Whole(after), await File.ReadAllTextAsync(Config, Token));
+
+        static string Whole(string nodes) => $$"""{ "chains": [ { "network": "op-mainnet" } ], "nodes": {{nodes}} }"""
+            .Replace("A", Node(1).ToJsonString(), StringComparison.Ordinal)
+            .Replace("B", Node(2).ToJsonString(), StringComparison.Ordinal);
+    }
+
+    /// <summary>One without a name is called after its place in the list.</summary>
+    [Fact]
+    public async Task Node_stays_if_another_one_would_change_its_name()
+    {
+        await File.WriteAllTextAsync(Config, Written.Replace("\"name\": \"two\", ", "", StringComparison.Ordinal), Token);
+        await Assert.ThrowsAsync<UsageException>(() => ExistingConfig.RemoveNodeAsync(Config, "one", Token));
+        Assert.Equal("one", Values().Text("nodes[0].name"));
+    }
+
+    [Fact]
+    public async Task Full_disk_leaves_the_file_as_it_was()
+    {
+        await using SmallDisk disk = await SmallDisk.MountAsync(_temp["etc"], 1);
+        string file = _temp["etc/opsync.json"], page = Written.PadLeft(Environment.SystemPageSize);
+        foreach (string name in (string[])[file, file + ".bak"]) await File.WriteAllTextAsync(name, page, Token);
+        disk.Fill();
+        await Assert.ThrowsAsync<UsageException>(() => ExistingConfig.AddNodeAsync(file, Node(3), Token));
+        Assert.Equal(page, await File.ReadAllTextAsync(file, Token));
+    }
+
+    /// <summary>The file does not tell its port then, and another service may hold the usual one.</summary>
+    [Fact]
+    public async Task Nothing_is_changed_at_a_guessed_address_while_the_file_is_no_JSON()
+    {
+        Assert.Null(LocalService.Of(Values()).ConfigError);
+        await File.WriteAllTextAsync(Config, Written[..^5], Token);
+        LocalService own = LocalService.Of(Values());
+        Assert.Contains("is not JSON", own.ConfigError, StringComparison.Ordinal);
+
+        using TcpListener other = new(IPAddress.Loopback, 0);
+        other.Start();
+        using GatewayClient client = new(new Uri($"http://{other.LocalEndpoint}"), null, own: own);
+        await Assert.ThrowsAsync<UsageException>(() => client.SendAsync(HttpMethod.Post, "/v1/nodes/one/pause", null, Token));
+        Assert.False(other.Pending());
+    }
+
+    private static JsonObject Node(int i) => new() { ["name"] = $"n{i}", ["engine"] = $"http://10.0.0.{i}:8551" };
+
+    private SettingValues Values()
+    {
+        SettingValues values = new();
+        values.AddFile(Config);
+        return values;
+    }
+}

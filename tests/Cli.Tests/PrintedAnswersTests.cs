@@ -1,0 +1,106 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>What <c>--json</c> prints of a service is what the service answers, to the letter. The record of its answers is
+/// checked by the tests of the gateway.</summary>
+public sealed partial class PrintedAnswersTests : IAsyncLifetime
+{
+    private const string Peer = "16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
+    private const string Range = "7735701-0192f0a1b2c37d4e8f90a1b2c3d4e5f";
+
+    private readonly Dictionary<string, (int Status, string Body)> _answers = [];
+    private WebApplication _gateway = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        string[] lines = await File.ReadAllLinesAsync(RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt"));
+        for (int i = 0; Request().Match(lines[i]) is { Success: true } request; i += 2)
+            _answers[request.Groups[1].Value] = (int.Parse(request.Groups[2].ValueSpan), lines[i + 1]);
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
+        _gateway = builder.Build();
+        _gateway.Run(AnswerAsync);
+        await _gateway.StartAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _gateway.StopAsync(CancellationToken.None);
+        await _gateway.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("GET /v1/status", "status")]
+    [InlineData("GET /v1/ranges", "ranges", "list")]
+    [InlineData("GET /v1/ranges", "ranges")]
+    [InlineData($"GET /v1/ranges/{Range}6", "ranges", "show", $"{Range}6")]
+    [InlineData($"GET /v1/ranges/{Range}7", "ranges", "watch", $"{Range}7")]
+    [InlineData($"POST /v1/ranges/{Range}6/pause", "ranges", "pause", $"{Range}6")]
+    [InlineData($"DELETE /v1/ranges/{Range}6", "ranges", "cancel", $"{Range}6")]
+    [InlineData("GET /v1/peers", "peers", "list")]
+    [InlineData("GET /v1/peers", "peers")]
+    [InlineData($"GET /v1/peers/{Peer}", "peers", "show", "16Uiu2HAm26wE")]
+    [InlineData($"GET /v1/peers/{Peer}", "peers", "show", Peer)]
+    [InlineData($"POST /v1/peers/{Peer}/block", "peers", "block", Peer)]
+    [InlineData($"POST /v1/peers/{Peer}/block", "peers", "block", "16Uiu2HAm26wE")]
+    [InlineData("GET /v1/blocked", "peers", "blocked")]
+    [InlineData("POST /v1/blocked", "peers", "block", "192.0.2.7")]
+    [InlineData("GET /v1/nodes", "nodes", "list")]
+    [InlineData("GET /v1/nodes", "nodes")]
+    [InlineData("GET /v1/nodes/engine-1", "nodes", "show", "engine-1")]
+    [InlineData("POST /v1/nodes", "nodes", "add", "node-2", "--chain", "samples", "--op-node", "http://10.0.0.2:9545")]
+    [InlineData("POST /v1/nodes", "nodes", "add", "node-2", "--op-node", "http://10.0.0.2:9545")]
+    public async Task Json_of_a_service_is_printed_as_it_was_answered(string request, params string[] command)
+    {
+        Opsync.Result result = await Opsync.RunAsync([.. command, "--json", "--gateway", _gateway.Urls.Single()]);
+
+        // The two write a sign of a text in different ways, which mean the same.
+        string expected = _answers[request].Body.Replace(" + ", " \\u002B ", StringComparison.Ordinal);
+        Assert.Equal(expected, result.ExpectExit(0).Output.TrimEnd());
+    }
+
+    [Theory]
+    [InlineData("begins 2 ids", 2, "ranges", "show", "7735701-0192")]
+    [InlineData("Chain 'a;b' is not here; 'opsync status' shows those that are.", 2, "ranges", "--chain", "nowhere")]
+    [InlineData("Chain 'a;b' is none; 'opsync status' shows those that are.", 2, "peers", "--chain", "nowhere")]
+    [InlineData("192.0.2.7 is not blocked; 'opsync peers blocked' lists what is.", 1, "peers", "unblock", "192.0.2.7")]
+    [InlineData("No such thing", 1, "nodes", "show", "engine")]   // names are whole
+    [InlineData("first 9 is above last 8", 2, "sync", "--network", "samples", "--first", "9", "--last", "8")]
+    public async Task What_cannot_be_is_told_in_the_words_of_a_command_line(
+        string expected, int exitCode, params string[] command)
+    {
+        Opsync.Result result = await Opsync.RunAsync([.. command, "--gateway", _gateway.Urls.Single()]);
+        Assert.Contains(expected, result.ExpectExit(exitCode).Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>The recorded answer, or what a gateway says where it has none.</summary>
+    private (int Status, string Body) Answer(HttpRequest request) =>
+        request.Query["chain"] == "nowhere" ? Problem(404, "no-such-chain", request.Path.Value == "/v1/peers"
+            ? "Chain 'a;b' is none." : "Chain 'a;b' is not here; look at /v1/chains.")
+        : request.Method == "DELETE" && request.Path.Value == "/v1/blocked"
+            ? Problem(404, "not-blocked", "192.0.2.7 is not blocked; /v1/blocked knows more.")
+        : request is { Method: "POST", Path.Value: "/v1/ranges" } ? Problem(400, "bad-range", "first 9 is above last 8.")
+        : _answers.TryGetValue($"{request.Method} {request.Path}", out (int, string) answer) ? answer
+        : Problem(404, "no-such-thing", "No such thing.");
+
+    private static (int Status, string Body) Problem(int status, string code, string detail) =>
+        (status, JsonSerializer.Serialize(new { type = "", title = "", status, code, detail }));
+
+    private async Task AnswerAsync(HttpContext context)
+    {
+        (context.Response.StatusCode, string body) = Answer(context.Request);
+        context.Response.ContentType = "application/json";
+        await context.Response.WriteAsync(body);
+    }
+
+    [GeneratedRegex("^([A-Z]+ .+) ([0-9]+)$")]
+    private static partial Regex Request();
+}

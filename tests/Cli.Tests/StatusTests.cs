@@ -1,0 +1,132 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Cli.Diagnostics;
+using OpSync.Cli.Server;
+using OpSync.Cli.Status;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Gateway.Json;
+using OpSync.Model;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary><c>opsync status</c> shows nodes before chains, and ends with whether all is well.</summary>
+public sealed class StatusTests
+{
+    private static readonly DateTimeOffset Now = new(2026, 12, 1, 9, 0, 0, TimeSpan.Zero);
+
+    private static readonly Incident Unreachable = new()
+    {
+        Id = 17,
+        Code = "nodeUnreachable",
+        Level = Severity.Critical,
+        ChainId = 7_735_701,
+        Node = "node-2",
+        Text = "It does not answer: connection refused.",
+        Advice = "Start it, or correct its address.",
+        Began = Now.AddMinutes(-4),
+    };
+
+    private static readonly Incident Behind = new()
+    {
+        Id = 18,
+        Code = "nodeBehind",
+        Level = Severity.Notice,
+        ChainId = 7_735_701,
+        Node = "engine-1",
+        Text = "It catches up: about 12 min left.",
+        Began = Now.AddMinutes(-1),
+    };
+
+    [Theory]
+    [InlineData(80)]
+    [InlineData(140)]
+    [InlineData(null)]
+    public void What_is_wrong_comes_last_with_what_to_do(int? width)
+    {
+        IReadOnlyList<string> lines = Draw(width, Unreachable, Behind);
+        string text = string.Join(' ', lines.Select(static l => l.Trim()));
+
+        Assert.All(lines, l => Assert.True(width is null || l.Length <= width, l));
+        Assert.True(text.IndexOf("engine-1", StringComparison.Ordinal) < text.IndexOf("samples", StringComparison.Ordinal));
+        Assert.Contains(
+            "One thing is not well. node-2: It does not answer: connection refused. Start it, or correct its address. "
+            + "(for 4 min 0 s) "
+            + "engine-1: It catches up: about 12 min left.", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void All_that_is_well_ends_so() => Assert.Equal("All is well.", Draw(80, Behind)[^1]);
+
+    [Fact]
+    public void Doctor_says_what_the_service_says_and_what_is_well()
+    {
+        (StatusJson status, NodeReport[] nodes) = Read(Unreachable);
+        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples");
+
+        IReadOnlyList<CheckResult> trials = ServiceChecks.Evaluate(status, nodes, [detail]);
+
+        Assert.Equal(("node node-2", Severity.Critical), (trials[0].About, trials[0].Level));
+        Assert.Contains(trials, static t => t is { About: "node engine-1", Level: null });
+        Assert.Single(trials, static t => t.About.Contains("node-2", StringComparison.Ordinal));
+    }
+
+    /// <summary>What a source says is no mistake of anybody's, so it is a note. Before Lagoon there is nothing to know.</summary>
+    [Theory]
+    [InlineData(10, "opNode", 60, Severity.Notice)]
+    [InlineData(10, "opNode", 0, null)]
+    [InlineData(10, "supernode", 60, null)]
+    [InlineData(901, "opNode", 60, null)]
+    public void Doctor_names_a_source_that_cannot_know_of_other_chains(
+        ulong chainId, string kind, int days, Severity? level)
+    {
+        (StatusJson status, NodeReport[] nodes) = Read();
+        status = status with { Now = Now.AddDays(days) };
+        ChainDetailJson detail = Answer(GatewayJson.Default.ChainDetailJson, "GET /v1/chains/samples");
+        detail = detail with
+        {
+            Chain = detail.Chain with { ChainId = chainId },
+            Sources = [new SourceJson { Kind = kind, Host = "10.0.0.7:9545", Problem = null }],
+        };
+
+        CheckResult trial = Assert.Single(
+            ServiceChecks.Evaluate(status, nodes, [detail]), static t => t.About == "source 10.0.0.7:9545");
+
+        Assert.Equal((level, level is not null), (trial.Level, trial.FullText.Contains("op-supernode", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Log_for_people_has_a_time_and_a_sentence()
+    {
+        using StringWriter output = new();
+        LogEntry<string> entry = new(
+            LogLevel.Warning, "OpSync.Silo.Heads.SourceWatch", new EventId(5015), "The source does not answer", null,
+            static (s, _) => s);
+        new PlainFormatter(TimeProvider.System).Write(entry, null, output);
+        Assert.Matches("^[0-9]{2}:[0-9]{2}:[0-9]{2}  warning: The source does not answer\n$", output.ToString());
+    }
+
+    private static IReadOnlyList<string> Draw(int? width, params Incident[] troubles)
+    {
+        (StatusJson status, NodeReport[] nodes) = Read(troubles);
+        return StatusView.Draw(status, nodes, width, isColored: false);
+    }
+
+    private static (StatusJson, NodeReport[]) Read(params Incident[] troubles)
+    {
+        HealthSummary verdict = new() { Count = troubles.Count(static t => t.Level > Severity.Notice), Troubles = troubles };
+        return (
+            Answer(GatewayJson.Default.StatusJson, "GET /v1/status") with { Verdict = verdict, Now = Now },
+            Answer(GatewayJson.Default.NodePage, "GET /v1/nodes").Items);
+    }
+
+    /// <summary>A recorded answer of a gateway.</summary>
+    private static T Answer<T>(System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type, string request)
+    {
+        string[] lines = File.ReadAllLines(RepositoryRoot.Combine("tests", "Vectors", "rest", "answers.txt"));
+        return JsonSerializer.Deserialize(lines[Array.IndexOf(lines, request + " 200") + 1], type)!;
+    }
+}

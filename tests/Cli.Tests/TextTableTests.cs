@@ -1,0 +1,89 @@
+using OpSync.Cli.Output;
+using OpSync.Hosting;
+using Xunit;
+
+namespace OpSync.Cli.Tests;
+
+/// <summary>What is printed fits the window, and nothing that others say reaches the terminal but their words.</summary>
+public sealed class TextTableTests
+{
+    private static readonly TableColumn<(string Name, int Blocks)>[] Columns =
+        [new("name", static r => r.Name), new("blocks", static r => $"{r.Blocks}", 1), new("upside down", static r => new string([.. r.Name.Reverse()]), 2)];
+
+    [Theory]
+    [InlineData(null, "name       blocks  upside down|long-name       5  eman-gnol|b            1000  b", "")]
+    [InlineData(30, "name       blocks  upside down|long-name       5  eman-gnol|b            1000  b", "")]
+    [InlineData(29, "name       blocks|long-name       5|b            1000", "upside down")]
+    [InlineData(16, "name|long-name|b", "upside down,blocks")]
+    [InlineData(3, "name|long-name|b", "upside down,blocks")]   // a cell is never broken up
+    public void Columns_that_do_not_fit_are_left_out(int? width, string expected, string leftOut)
+    {
+        (IReadOnlyList<string> lines, IReadOnlyList<string> without) = TextTable.Format([("long-name", 5), ("b", 1_000)], Columns, width);
+
+        Assert.Equal(expected.Split('|'), lines);
+        Assert.Equal(leftOut, string.Join(',', without));
+    }
+
+    [Theory]
+    [InlineData(null, "name  why|a     It waits for a peer that has what is wanted, and for nothing else.")]
+    [InlineData(50, "name  why|a     It waits for a peer that has what is wanted,|      and for nothing else.")]
+    [InlineData(10, "name  why|a     It waits for a peer that has|      what is wanted, and for nothing|      else.")]
+    public void Sentences_end_between_words_and_below_each_other(int? width, string expected)
+    {
+        TableColumn<string>[] columns =
+        [
+            new("name", static _ => "a"), new("note", static _ => "") { IsText = true },
+            new("why", static t => t) { IsText = true },
+        ];
+        IReadOnlyList<TableColumn<string>> shown = width is null ? [columns[0], columns[2]] : columns;
+        Assert.Equal(
+            expected.Split('|'),
+            TextTable.Format(["It waits for a peer that has what is wanted, and for nothing else."], shown, width).Lines);
+    }
+
+    [Fact]
+    public void Colours_take_no_room() => Assert.Equal(
+        ["\e[2mname\e[0m  \e[2mn\e[0m", "\e[32mab\e[0m    5"],
+        TextTable.Format<string>(
+            ["ab"], [new("name", static t => t) { Tone = static _ => Tone.Good }, new("n", static _ => "5")], null,
+            isColored: true).Lines);
+
+    [Fact]
+    public void Ids_are_as_long_as_tells_them_apart()
+    {
+        string[] ids = ["10-0192f0a1b2c37d4e", "10-0192f0a1b2c39d4e", "rpc:a-host-with-a-long-name.example:8545", "short"];
+        Assert.Equal(
+            ["10-0192f0a1b2c37", "10-0192f0a1b2c39", "rpc:a-host-with-a-long-name.example:8545", "short"],
+            ids.Select(ShortId.Within(ids)));
+        Assert.Equal(ids[1], ShortId.Find("10-0192f0a1b2c39", ids));
+        Assert.Null(ShortId.Find("11", ids));
+        Assert.Throws<UsageException>(() => ShortId.Find("10-", ids));
+    }
+
+    [Theory]
+    [InlineData(4.4, "4 s")]
+    [InlineData(252, "4 min 12 s")]
+    [InlineData(11_100, "3 h 5 min")]
+    [InlineData(864_000, "10 days")]
+    public void Times_read_as_on_the_page(double seconds, string expected) => Assert.Equal(expected, DisplayFormat.Duration(seconds));
+
+    [Fact]
+    public void Empty_table_is_its_head() => Assert.Equal(["name  blocks  upside down"], TextTable.Format([], Columns, null).Lines);
+
+    [Theory]
+    [InlineData("plain – text", "plain – text")]
+    [InlineData("\u001b[31mred\u0007", "\uFFFD[31mred\uFFFD")]
+    [InlineData("a\nb\u202Ec", "a\uFFFDb\uFFFDc")]
+    public void Text_of_others_stays_text(string text, string expected)
+    {
+        Assert.Equal(expected, Terminal.Clean(text));
+        Assert.Equal(expected, TextTable.Format<string>([text], [new("", static t => t)], null).Lines[1]);
+    }
+
+    [Theory]
+    [InlineData("12345", 10, "12345    ")]
+    [InlineData("123456789", 10, "123456789")]
+    [InlineData("1234567890", 10, "12345678…")]
+    [InlineData("12", 1, "…")]
+    public void Progress_is_one_line_of_the_window(string text, int width, string expected) => Assert.Equal(expected, LiveLine.Fit(text, width));
+}

@@ -1,0 +1,132 @@
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using OpSync.Conventions.Sources;
+
+namespace OpSync.Conventions.Projects;
+
+/// <summary>Which project may see which, and that the solution knows all of them.</summary>
+internal static partial class ProjectRules
+{
+    /// <summary>The grain API.</summary>
+    public const string Orleans = "Orleans";
+
+    /// <summary>A missing arrow is a design decision: it belongs into an ADR before it belongs here.</summary>
+    private static readonly Dictionary<string, string[]> Arrows = new()
+    {
+        ["Codec"] = [],
+        ["Model"] = ["Codec"],
+        ["Sync"] = ["Model", "Codec"],
+        ["Libp2p"] = ["Codec"],
+        ["Devp2p"] = ["Codec"],
+        ["Contracts"] = ["Model", "Codec", Orleans],
+        ["Grains"] = ["Contracts", "Sync", "Model", "Codec", Orleans],
+        ["Storage"] = ["Sync", "Model", "Codec", Orleans],
+        ["Silo"] = ["Codec", "Model", "Sync", "Libp2p", "Devp2p", "Storage", "Contracts", "Grains", Orleans],
+        ["Gateway"] = ["Contracts", "Model", "Codec", Orleans],
+        ["Demo"] = ["Silo", "Storage", "Libp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
+        ["Hosting"] = ["Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
+        ["Cli"] = ["Hosting", "Demo", "Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
+    };
+
+    /// <summary>The only packages that these projects may reference.</summary>
+    private static readonly Dictionary<string, string[]> Packages = new()
+    {
+        ["Codec"] = ["Secp256k1.Net", "Snappier"],   // the curve, see docs/adr/0013-curves.md; the compressor
+        ["Sync"] = [],
+        ["Hosting"] = ["Microsoft.Extensions.Hosting", "Microsoft.Extensions.Hosting.Systemd"],   // no System.CommandLine
+    };
+
+    /// <summary>References of a project below src that the map of the architecture does not have.</summary>
+    public static IEnumerable<string> ForbiddenArrows(SourceFile project)
+    {
+        string name = project.Parts[1];
+        if (!Arrows.TryGetValue(name, out string[]? allowed))
+        {
+            yield return $"{project.Path} is not in the map of projects.";
+            yield break;
+        }
+
+        XDocument document = XDocument.Parse(project.Text);
+        foreach (string target in Targets(document, project))
+        {
+            if (!allowed.Contains(target)) yield return $"{name} refers to {target}; it may refer to {List(allowed)} only.";
+        }
+
+        if (!Packages.TryGetValue(name, out string[]? packages)) yield break;
+        foreach (XElement reference in document.Descendants("PackageReference").Concat(document.Descendants("FrameworkReference")))
+        {
+            string package = reference.Attribute("Include")?.Value ?? "";
+            if (!packages.Contains(package)) yield return $"{name} refers to the package {package}; it may refer to {List(packages)} only.";
+        }
+    }
+
+    /// <summary>What the code of a project uses and its project file does not name, and the other way round. A project sees all that its
+    /// references refer to, so the project file alone says little.</summary>
+    public static IEnumerable<string> HiddenArrows(SourceFile project, IEnumerable<SourceFile> code)
+    {
+        string name = project.Parts[1];
+        XDocument document = XDocument.Parse(project.Text);
+        IEnumerable<string> everywhere = document.Descendants("Using").Select(u => u.Attribute("Include")?.Value ?? "");
+        string[] used =
+        [
+            .. code.Select(f => f.Code).Concat(everywhere).SelectMany(c => ProjectName().Matches(c))
+                .Select(m => m.Groups[1].Value).Distinct().Where(u => u != name),
+        ];
+        string[] named = [.. Targets(document, project).Where(t => t != Orleans)];
+        foreach (string target in used.Except(named)) yield return $"{name} uses {target}, which its project file does not name.";
+        foreach (string target in named.Except(used)) yield return $"{name} refers to {target} and does not use it.";
+    }
+
+    /// <summary>Finds folders of a project that import themselves through other folders.</summary>
+    public static IEnumerable<string> FolderCycles(IEnumerable<SourceFile> code)
+    {
+        ILookup<string, string> imports = (
+            from file in code
+            let folder = "OpSync." + string.Join('.', file.Parts[1..^1])
+            from import in Import().Matches(file.Code)
+            select (folder, Target: import.Groups[1].Value)).Distinct().ToLookup(i => i.folder, i => i.Target);
+        foreach (string start in imports.Select(i => i.Key))
+        {
+            HashSet<string> reached = [];
+            Queue<string> open = new([start]);
+            while (open.TryDequeue(out string? next))
+            {
+                foreach (string target in imports[next].Where(reached.Add)) open.Enqueue(target);
+            }
+
+            if (reached.Contains(start)) yield return $"{start} is part of an import cycle.";
+        }
+    }
+
+    /// <summary>Projects missing in the solution, and entries of the solution that are no project.</summary>
+    public static IEnumerable<string> SolutionGaps(string solution, IEnumerable<string> projects)
+    {
+        string[] listed = [.. ProjectEntry().Matches(solution).Select(m => m.Groups[1].Value.Replace('\\', '/'))];
+        string[] existing = [.. projects];
+        foreach (string path in existing.Except(listed)) yield return $"The solution does not list {path}.";
+        foreach (string path in listed.Except(existing)) yield return $"The solution lists {path}, which does not exist.";
+    }
+
+    private static IEnumerable<string> Targets(XDocument document, SourceFile project)
+    {
+        if (document.Descendants("UsesOrleans").Any(e => e.Value.Trim() == "true")) yield return Orleans;
+        foreach (XElement reference in document.Descendants("ProjectReference"))
+        {
+            string include = (reference.Attribute("Include")?.Value ?? "").Replace('\\', '/');
+            string path = Path.GetRelativePath("/", Path.GetFullPath(Path.Combine("/", Path.GetDirectoryName(project.Path)!, include)));
+            string[] parts = path.Replace('\\', '/').Split('/');
+            yield return parts is ["src", _, _] ? parts[1] : path;
+        }
+    }
+
+    private static string List(string[] names) => names.Length == 0 ? "nothing" : string.Join(", ", names);
+
+    [GeneratedRegex(@"^using (OpSync[\w.]+);", RegexOptions.Multiline)]
+    private static partial Regex Import();
+
+    [GeneratedRegex(@"\bOpSync\.(\w+)")]
+    private static partial Regex ProjectName();
+
+    [GeneratedRegex("\"([^\"]+\\.csproj)\"")]
+    private static partial Regex ProjectEntry();
+}

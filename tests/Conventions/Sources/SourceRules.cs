@@ -1,0 +1,133 @@
+using System.Text.RegularExpressions;
+
+namespace OpSync.Conventions.Sources;
+
+/// <summary>What every source file keeps to. Each rule takes one file and says what is wrong with it.</summary>
+internal static partial class SourceRules
+{
+    private const int FileLinesMax = 500;
+
+    /// <summary>Lines of a public type that may share the file of another.</summary>
+    private const int CompanionLinesMax = 30;
+
+    /// <summary>What in Sync is no decision: it lends the pure parts to shells that wait for them.</summary>
+    private static readonly string[] AdaptersInSync =
+    [
+        "src/Sync/Fetching/ByteBudget.cs",
+
+        // They carry out what the pure choice beside them says, through two ports alone, so that worlds can run them as they are.
+        "src/Sync/Heads/ForkChoice/HeadReconciler.cs", "src/Sync/Heads/ForkChoice/HeadBackfill.cs", "src/Sync/Heads/ForkChoice/HeadStore.cs",
+        "src/Sync/Heads/ForkChoice/StoredBranches.cs",
+        "src/Sync/Nodes/NodeRunner.cs", "src/Sync/Nodes/NodeStepExecutor.cs",
+    ];
+
+    public static IEnumerable<string> Conditions(SourceFile file)
+    {
+        foreach (Match match in Conditional().Matches(file.Code))
+            yield return $"{At(file, match)} has {match.Value.Trim()}: there is one build.";
+    }
+
+    public static IEnumerable<string> PublicTypes(SourceFile file)
+    {
+        string name = file.Parts[^1].Split('.')[0];
+        var types = TopLevelTypes(file).Where(t => t.IsPublic).ToArray();
+        if (types.Length > 0 && types.All(t => t.Name != name))
+            yield return $"{file.Path} has the public type {types[0].Name}; the file should have its name.";
+
+        foreach (var (type, _, lines) in types.Where(t => t.Name != name))
+        {
+            if (lines > CompanionLinesMax)
+                yield return $"{file.Path} has the public type {type} of {lines} lines beside {name}; it deserves a file of its own.";
+        }
+    }
+
+    /// <summary>Public types of one name in different namespaces: whoever reads the name must not have to look which one is meant.</summary>
+    public static IEnumerable<string> Namesakes(IEnumerable<SourceFile> files) =>
+        from file in files
+        from type in TopLevelTypes(file)
+        where type.IsPublic
+        group Namespace().Match(file.Code).Groups[1].Value by type.Name into places
+        where places.Distinct().Skip(1).Any()
+        select $"There is a public {places.Key} in {string.Join(" and ", places.Distinct())}.";
+
+    public static IEnumerable<string> Length(SourceFile file)
+    {
+        int lines = file.Text.Count(c => c == '\n');
+        if (lines > FileLinesMax) yield return $"{file.Path} has {lines} lines; {FileLinesMax} is the limit.";
+    }
+
+    /// <summary>Finds lines over the limit. A line without a space after its indentation cannot be wrapped and is allowed.</summary>
+    public static IEnumerable<string> LongLines(SourceFile file, int max) =>
+        from line in file.Text.Split('\n').Index()
+        where line.Item.Length > max && line.Item.Trim().Contains(' ', StringComparison.Ordinal)
+        select $"{file.Path}:{line.Index + 1} has {line.Item.Length} characters; {max} is the limit.";
+
+    public static IEnumerable<string> LeftOvers(SourceFile file)
+    {
+        foreach (Match match in LeftOver().Matches(file.Text)) yield return $"{At(file, match)} has {match.Value}.";
+    }
+
+    /// <summary>The decisions in Sync see no clock, task, thread, logger, file or socket: what those tell arrives as an event.
+    /// Ports are interfaces of the shells, and may be asynchronous.</summary>
+    public static IEnumerable<string> Impurities(SourceFile file)
+    {
+        if (AdaptersInSync.Contains(file.Path) || IsPort(file.Parts[^1])) yield break;
+        foreach (Match match in Impure().Matches(file.Code)) yield return $"{At(file, match)} uses {match.Value}: Sync is pure.";
+    }
+
+    /// <summary>A file with the name of an interface.</summary>
+    private static bool IsPort(string name) => name is ['I', >= 'A' and <= 'Z', ..];
+
+    public static IEnumerable<string> LineEnds(SourceFile file)
+    {
+        if (file.Text.Contains('\r', StringComparison.Ordinal)) yield return $"{file.Path} has a carriage return; lines end in LF.";
+    }
+
+    public static IEnumerable<string> LocalPaths(SourceFile file)
+    {
+        foreach (Match match in LocalPath().Matches(file.Text)) yield return $"{At(file, match)} names a path of one machine: {match.Value}.";
+    }
+
+    /// <summary>Types that stand directly in the file's namespace, with the lines they span.</summary>
+    private static IEnumerable<(string Name, bool IsPublic, int Lines)> TopLevelTypes(SourceFile file)
+    {
+        string code = file.Code;
+        int depth = 0, at = 0;
+        foreach (Match match in Declaration().Matches(code))
+        {
+            for (; at < match.Index; at++) depth += code[at] switch { '{' => 1, '}' => -1, _ => 0 };
+            if (depth > 0) continue;
+
+            // A body in braces, or none: a positional record may have parentheses before its semicolon.
+            int end = code.AsSpan(match.Index).IndexOfAny('{', ';') + match.Index;
+            if (end >= match.Index && code[end] == '{') end = CodeText.Closing(code, end);
+            bool isPublic = match.Groups["modifiers"].Value.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Contains("public");
+            yield return (match.Groups["name"].Value, isPublic, code.AsSpan(match.Index, Math.Max(0, end - match.Index)).Count('\n') + 1);
+        }
+    }
+
+    private static string At(SourceFile file, Match match) => $"{file.Path}:{file.LineOf(match.Index)}";
+
+    [GeneratedRegex(@"^[ \t]*#[ \t]*(if|elif)\b.*$", RegexOptions.Multiline)]
+    private static partial Regex Conditional();
+
+    [GeneratedRegex(@"^namespace\s+([\w.]+)\s*;", RegexOptions.Multiline)]
+    private static partial Regex Namespace();
+
+    [GeneratedRegex(
+        @"^[ \t]*(?<modifiers>((public|internal|file|private|sealed|abstract|static|readonly|ref|partial|unsafe)\s+)*)" +
+        @"(record\s+struct|record\s+class|record|class|struct|interface|enum|delegate\s+[\w<>\[\],.?]+)\s+(?<name>\w+)",
+        RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    private static partial Regex Declaration();
+
+    [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX|NotImplementedException)\b")]
+    private static partial Regex LeftOver();
+
+    [GeneratedRegex(
+        @"\b(DateTime|DateTimeOffset\.(Utc)?Now|TimeProvider|Stopwatch|Timer|PeriodicTimer|Task|ValueTask|async|await|Thread|ThreadPool|ILogger\w*|" +
+        @"System\.Net|Socket|File|FileStream|Directory|Environment|Console|Random\.Shared|Guid\.NewGuid)\b")]
+    private static partial Regex Impure();
+
+    [GeneratedRegex(@"(?<![\w.:/~}])/(home|root|work|Users)/[\w.]|\b[A-Z]:\\\\?Users\b")]
+    private static partial Regex LocalPath();
+}

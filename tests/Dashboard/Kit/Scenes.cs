@@ -1,0 +1,39 @@
+using System.Diagnostics;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Dashboard.Kit;
+
+/// <summary>The page with scripted answers, each scene below an address of its own. See <c>Scenes/scenes.mjs</c>.</summary>
+public sealed class Scenes : IAsyncLifetime
+{
+    private Process? _server;
+
+    public string? Address { get; private set; }
+
+    /// <summary>Starts a script with node.</summary>
+    internal static Process Run(params string[] arguments)
+    {
+        Skip.UnlessTool("node");
+        return Process.Start(new ProcessStartInfo("node", arguments)
+        {
+            WorkingDirectory = RepositoryRoot.Combine("tests", "Dashboard"),
+            RedirectStandardOutput = true,
+        })!;
+    }
+
+    public async ValueTask InitializeAsync()
+    {
+        if (Skip.FindTool("node") is null) return;
+        _server = Run("Scenes/server.mjs");
+        Address = await _server.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_server is null) return;
+        _server.Kill();
+        await _server.WaitForExitAsync();
+        _server.Dispose();
+    }
+}

@@ -1,0 +1,71 @@
+using Microsoft.Playwright;
+using OpSync.Dashboard.Kit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Dashboard;
+
+/// <summary>States that a service seldom has, or only after days: what the page makes of them, at every width.</summary>
+[Long]
+public sealed class SceneTests(Browser browser, Scenes scenes) : IClassFixture<Scenes>
+{
+    private static readonly int[] s_widths = [320, 390, 600, 820, 900, 1_400];
+
+    [Theory]
+    [InlineData("healthy", "All is well.", "[data-node=reth-2]", "connection refused")]
+    [InlineData("forty", "One thing is not well.", "[data-node=base-12]", "for 90 min now")]
+    [InlineData("cut", "One thing is not well.", "#troubles", "and 37 others")]
+    [InlineData("down", "2 things are not well.", "#troubles [data-code=nodeStopped] button:visible", "Resume")]
+    [InlineData("silent", "One thing is not well.", ".chain .chip", "stands still")]
+    [InlineData("full", "2 things are not well.", "#troubles [data-code=storeFull] button:visible", "Delete old blocks")]
+    [InlineData("first", "Catching up: 19,402 blocks, about 8 minutes.", ".chain .whole", "blocks are missing, being fetched.")]
+    [InlineData("alone", "One thing is not well.", ".range:nth-child(2) .why", "It waits for the same.")]
+    [InlineData("gaps", "One thing is not well.", ".chain .whole", "2,000 of 3,038 blocks are missing")]
+    [InlineData("unread", "One thing is not well.", "[data-chain=base-mainnet] .chip", "not readable")]
+    [InlineData("empty", "One thing is not well.", "#troubles button:visible", "Add a peer")]
+    [InlineData("odd", "One thing is not well.", "[data-node=x]", "<img src=x onerror=alert(1)>")]
+    [InlineData("old", "cannot be told", "#nodes", "reth-1")]
+    [InlineData("lost", "The connection is lost.", "#link-text", "no connection")]
+    public async Task Every_state_is_told_fits_and_can_be_read(string scene, string verdict, string place, string text)
+    {
+        Skip.Unless(scenes.Address is not null, "'node' is not installed.");
+        string faint = await File.ReadAllTextAsync(
+            RepositoryRoot.Combine("tests", "Dashboard", "Scenes", "contrast.js"), TestContext.Current.CancellationToken);
+        await using Tab tab = await browser.OpenAsync();
+        await tab.Page.GotoAsync($"{scenes.Address}{scene}/");
+        await tab.SeeAsync("#verdict-title", verdict);
+        await tab.SeeAsync(place, text);
+        await tab.ShootAsync(scene);
+        await tab.Page.EvaluateAsync("document.querySelectorAll('.unfold').forEach(b => b.click())");
+        Assert.Empty(await tab.Page.EvaluateAsync<string[]>(faint));
+        foreach (int width in s_widths)
+        {
+            await tab.Page.SetViewportSizeAsync(width, 900);
+            Assert.Equal(width, await tab.Page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+        }
+
+        await tab.Page.EmulateMediaAsync(new PageEmulateMediaOptions { ColorScheme = ColorScheme.Dark });
+        await tab.ShootAsync($"{scene}-dark");
+        Assert.Empty(await tab.Page.EvaluateAsync<string[]>(faint));
+        Assert.Equal(0, await tab["#content img, #verdict img"].CountAsync());
+        Assert.Empty(tab.Complaints);
+    }
+
+    [Fact]
+    public async Task A_long_fleet_opens_and_a_trouble_leads_to_its_node()
+    {
+        Skip.Unless(scenes.Address is not null, "'node' is not installed.");
+        await using Tab tab = await browser.OpenAsync();
+        await tab.Page.GotoAsync($"{scenes.Address}forty/");
+        await tab.SeeAsync("#nodes tbody:nth-of-type(1)", "base-12");
+        Assert.Equal("#node-base-12", await tab["#troubles a"].First.GetAttributeAsync("href"));
+        Assert.Equal(12, await tab["#nodes tbody"].CountAsync());
+
+        await tab.Page.ClickAsync("#nodes-all");
+
+        await tab.SeeAsync("#nodes tbody:nth-of-type(40)");
+        await tab.Page.ClickAsync("#nodes-all");
+        await tab.SeeAsync("#nodes-hidden", "28 more");
+        Assert.Empty(tab.Complaints);
+    }
+}

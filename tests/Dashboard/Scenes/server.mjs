@@ -1,0 +1,85 @@
+// Serves the page with scripted answers, each scene below a path of its own: node tests/Dashboard/Scenes/server.mjs [PORT]
+
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { fileURLToPath } from 'node:url';
+import { countAnew } from './answers.mjs';
+import { scenes } from './scenes.mjs';
+
+const source = new URL('../../../src/Gateway/Dashboard/', import.meta.url);
+const types = { html: 'text/html; charset=utf-8', css: 'text/css; charset=utf-8', js: 'text/javascript; charset=utf-8',
+  svg: 'image/svg+xml' };
+
+// The policy of the gateway itself, so that what breaks it there breaks it here.
+const endpoints = await readFile(new URL('PageEndpoints.cs', source), 'utf8');
+const policy = [...endpoints.match(/ContentPolicy =.*?";\n/s)[0].matchAll(/"([^"]*)"/g)].map(m => m[1]).join('');
+
+async function file(response, name) {
+  const bytes = await readFile(new URL(`Assets/${name}`, source));
+  response.writeHead(200, { 'Content-Type': types[name.split('.').at(-1)], 'Content-Security-Policy': policy,
+    'Cache-Control': 'no-store' });
+  response.end(bytes);
+}
+
+function json(response, status, body) {
+  response.writeHead(status, { 'Content-Type': 'application/json' });
+  response.end(JSON.stringify(body));
+}
+
+const list = items => ({ items, next: null });
+
+/** The answer of a scene to a GET below /v1, or undefined. */
+function answer(scene, path, query) {
+  const [kind, name, part] = path.split('/');
+  const isNamed = ({ chain }) => chain.name === decodeURIComponent(name ?? '') || String(chain.chainId) === name;
+  const detail = kind === 'chains' ? scene.chains.find(isNamed) : null;
+  switch (kind) {
+    case 'status': return {
+      version: '0.1.0', now: new Date(scene.now).toISOString(), uptimeSeconds: scene.uptime, anonymous: scene.anonymous,
+      chains: scene.chains.map(c => c.chain), verdict: scene.verdict,
+    };
+    case 'incidents': return list(scene.incidents);
+    case 'nodes': return list(scene.nodes);
+    case 'peers': return list(scene.peers);
+    case 'blocked': return list(scene.blocked);
+    case 'ranges': return list(scene.ranges.filter(r => (query.get('state') === 'open') === ['running',
+      'paused'].includes(r.state)));
+    case 'chains':
+      if (!detail) return undefined;
+      if (!part) return detail;
+      return {
+        history: scene.histories.find(h => h.chainId === detail.chain.chainId)?.at(Number(query.get('hours'))),
+          states: list(scene.states[detail.chain.chainId] ?? []),
+        targets: list(scene.targets[detail.chain.chainId] ?? []), store: detail.chain.store,
+      }[part];
+  }
+}
+
+const server = createServer(async (request, response) => {
+  try {
+    const url = new URL(request.url, 'http://localhost'), [, name, ...rest] = url.pathname.split('/'), path = rest.join('/');
+    if (!scenes[name]) return json(response, 404, { scenes: Object.keys(scenes) });
+    if (path === '') return await file(response, 'index.html');
+    if (rest[0] === 'page') return await file(response, rest[1]);
+    countAnew();
+    const scene = scenes[name](Date.now());
+    if (scene.locked) return json(response, 401, { code: 'unauthorized', detail: 'This needs a token.' });
+    if (path === 'v1/events') {
+      response.writeHead(200, { 'Content-Type': 'text/event-stream' });
+      response.write('retry: 2000\n\nevent: reset\ndata: {}\n\n');
+      if (scene.lost) response.end();
+      return;
+    }
+
+    if (request.method !== 'GET') return json(response, 409, { code: 'scene', detail: 'Nothing can be changed in a scene.' });
+    const found = answer(scene, path.slice('v1/'.length), url.searchParams);
+    return found === undefined ? json(response, 404, { code: 'not-found',
+      detail: 'A scene has nothing there.' }) : json(response, 200, found);
+  } catch (error) {
+    return json(response, 500, { code: 'error', detail: String(error) });
+  }
+});
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  server.listen(Number(process.argv[2] ?? 0), '127.0.0.1', () => console.log(`http://127.0.0.1:${server.address().port}/`));
+}

@@ -1,0 +1,23 @@
+using System.Diagnostics;
+using OpSync.Dashboard.Kit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Dashboard;
+
+/// <summary>What the page decides without a browser: words, proportions, requests.</summary>
+public sealed class ScriptTests
+{
+    [Fact]
+    public async Task Tests_of_the_scripts_pass()
+    {
+        string[] files = Directory.GetFiles(RepositoryRoot.Combine("tests", "Dashboard", "Scripts"), "*.test.mjs");
+        Assert.NotEmpty(files);
+        using Process run = Scenes.Run(["--test", .. files]);
+
+        string output = await run.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
+
+        await run.WaitForExitAsync(TestContext.Current.CancellationToken);
+        Assert.True(run.ExitCode == 0, output);
+    }
+}

@@ -1,0 +1,225 @@
+// What the page says about answers of the service.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Model } from '../../../src/Gateway/Dashboard/Assets/model.js';
+import { calm } from '../../../src/Gateway/Dashboard/Assets/format.js';
+import { happenings, latestOf, namesOf, remedyOf, standingsOf, subjectOf, together,
+  whenWas } from '../../../src/Gateway/Dashboard/Assets/incidents.js';
+import { Pace } from '../../../src/Gateway/Dashboard/Assets/rate.js';
+import { chainState, headline, knownOf, nodeState, peerState, rangeState, sourcesTold,
+  withReasons } from '../../../src/Gateway/Dashboard/Assets/labels.js';
+import { ago, chain, incident, node, peer, range, verdict } from '../Scenes/answers.mjs';
+import { scenes } from '../Scenes/scenes.mjs';
+
+const now = Date.parse('2026-12-01T09:00:00Z'), live = { state: 'live', since: null, wait: 0 };
+const chains = names => names.map((name, i) => chain(now, { name, chainId: i + 1 }).chain);
+
+test('The head has the verdict of the service, its worst level, and how much of the fleet is at the tip', () => {
+  const nodes = [node(now, {}), node(now, { name: 'b' })], down = incident(now, { level: 'critical', node: 'b', began: 60 });
+  assert.deepEqual(headline({ verdict: verdict([]), nodes, chains: chains(['a']) }, live), { tone: 'good', title: 'All is well.',
+    more: 'All 2 nodes are at the tip. a is live.' });
+  nodes[1].state = 'unreachable';
+  const told = headline({ verdict: verdict([down]), nodes, chains: chains(['a', 'b', 'c']) }, live);
+  assert.deepEqual(told, { tone: 'bad', title: 'One thing is not well.',
+    more: '1 of 2 nodes is at the tip. a, b and c are live.' });
+  assert.equal(headline({ verdict: verdict([{ ...down, level: 'warning' }]), nodes, chains: [] }, live).tone, 'warn');
+  assert.equal(headline({ verdict: verdict([{ ...down, level: 'notice' }]), nodes, chains: [] }, live).tone, 'good');
+});
+
+test('Nodes that are ahead or paused are counted as what they are, and a busy one with a young block is at the tip', () => {
+  const states = ['atTip', 'ahead', 'paused', 'syncing', 'waiting'], lags = [2, 0, 90, 3, 90];
+  const nodes = states.map((state, i) => node(now, { name: `n${i}`, state, lag: lags[i] }));
+  const told = given => headline({ verdict: verdict([]), nodes: given, chains: [] }, live).more;
+  assert.equal(told(nodes), '2 of 5 nodes are at the tip, 1 is ahead, 1 is paused.');
+  assert.equal(told(nodes.slice(4)), 'The node is not at the tip.');
+  assert.equal(told(nodes.slice(1, 2)), 'The node is ahead.');
+  assert.equal(told([node(now, {}), node(now, { name: 'b', keptAt: '1h' })]), '1 of 2 nodes is at the tip, 1 is kept behind.');
+});
+
+test('A second service for the same fleet has its say, unless nobody can tell it anything', () => {
+  const told = pair => headline({ verdict: { ...verdict([]), pair }, nodes: [], chains: [] }, live).more;
+  const pair = { address: 'http://10.0.0.9:8645', problem: null, verdict: 'All is well.' };
+  assert.equal(told(pair), 'The second service at http://10.0.0.9:8645 says: All is well.');
+  assert.equal(told({ ...pair, problem: 'nobody listens there' }), '');   // the list of troubles has it
+  assert.equal(told({ ...pair, verdict: null }), '');
+});
+
+test('What a node names, has executed, refuses and does not tell stand apart', () => {
+  const at = number => ({ block: { number }, since: '2026-12-01T09:00:00Z', note: null });
+  const refused = { ...at(400), note: 'wrong root' };
+  const known = knownOf({ facts: { named: at(400), executed: at(399), refused, untold: null } });
+  assert.deepEqual(known.slice(0, 2), [['Names', 'block 400'], ['Has executed', 'block 399']]);
+  assert.match(known[2][1], /^block 400, wrong root, since /);
+  assert.equal(known[3][1], null);
+  assert.ok(knownOf({}).every(([, text]) => !text));   // an older service tells none
+});
+
+test('What catches up is neither well nor in trouble', () => {
+  const told = headline({ verdict: verdict([], 'Catching up: 9 blocks.'), nodes: [], chains: [] }, live);
+  assert.deepEqual([told.tone, told.title], ['busy', 'Catching up: 9 blocks.']);
+});
+
+test('What has one cause is one incident, whatever its words', () => {
+  const one = (cause, text, given) => incident(now, { cause, text, began: 100, ...given });
+  const groups = together(standingsOf([one(1, 'a'), one(1, 'b'), one(2, 'a'), one(1, 'a', { ended: 50 })], null));
+  assert.deepEqual(groups.map(g => g.length), [2, 1, 1]);
+});
+
+test('The speed of a chain is that of the last seconds', () => {
+  const pace = new Pace();
+  pace.note(100, 0);
+  assert.equal(pace.at(1_000), null);
+  for (let s = 2; s <= 60; s += 2) pace.note(100 + s / 2, s * 1_000);
+  assert.ok(Math.abs(pace.at(60_000) - 0.5) < 0.06);
+  assert.ok(pace.at(70_000) > 0.2);
+  assert.equal(pace.at(100_000), 0);
+});
+
+test('A service that gives no verdict, or cannot be heard, is never called well', () => {
+  const nothing = { verdict: null, nodes: [], chains: [] }, well = { ...nothing, verdict: verdict([]) };
+  assert.match(headline(nothing, live).title, /cannot be told/);
+  assert.match(headline(well, { state: 'lost', since: '09:00:00', wait: 3 }).more, /from 09:00:00\. Next try in 3 s/);
+  assert.equal(headline(well, { state: 'lost', since: null, wait: 0 }).title, 'The service does not answer.');
+});
+
+test('The disk is spoken of only while its end is in sight', () => {
+  const lasting = daysLeft => headline({ verdict: verdict([]), nodes: [], chains: [{ ...chains(['a'])[0],
+    store: { daysLeft } }] }, live).more;
+  assert.equal(lasting(9.7), 'a is live. The disk lasts 9 more days.');
+  assert.equal(lasting(5_000), 'a is live.');
+  assert.equal(lasting(null), 'a is live.');
+});
+
+test('A thing is alarming only where the verdict says so', () => {
+  assert.deepEqual(nodeState({ state: 'waiting' }), ['busy', 'waiting']);
+  assert.deepEqual(nodeState({ state: 'waiting' }, { level: 'warning' }), ['warn', 'waiting']);
+  assert.deepEqual(nodeState({ state: 'syncing' }, { level: 'notice' }), ['busy', 'syncing']);
+  assert.deepEqual(nodeState({ state: 'newState' }), ['plain', 'new state']);
+  assert.deepEqual(chainState({ state: 'caughtUp', problem: null }, { level: 'critical', code: 'chainSilent' }), ['bad',
+    'stands still']);
+});
+
+test('Every trusted source is told of, whether its word counts or not', () => {
+  const [one, other, dead] = ['a:1', 'b:2', 'c:3'].map(host => ({ kind: 'opNode', host, problem: null }));
+  dead.problem = 'it does not answer';
+  const why = 'The word of c:3 does not count: it does not answer';
+  assert.deepEqual(sourcesTold([one, dead, other]), ['2 of 3 trusted sources count: a:1, b:2.', why]);
+  assert.deepEqual(sourcesTold([one]), ['The trusted source is a:1.', '']);
+  assert.deepEqual(sourcesTold([dead]), ['', why]);
+  assert.deepEqual(sourcesTold([dead, dead])[0], '0 of 2 trusted sources count.');
+  assert.deepEqual(sourcesTold([]), ['', '']);
+});
+
+test('A range that does not move says why, and one that ended how', () => {
+  const stall = { code: 'x', text: 'Nobody has it.' };
+  assert.deepEqual(rangeState(range(now, { first: 1, last: 2, stall })), ['warn', 'stalled', 'Nobody has it.']);
+  assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'complete' })).slice(0, 2), ['good', 'complete']);
+  assert.deepEqual(rangeState(range(now, { first: 1, last: 2, state: 'doesNotAttach' })), ['bad', 'does not attach',
+    'It ended: does not attach.']);
+});
+
+test('Ranges that wait for the same say so once', () => {
+  const stall = code => ({ code, text: 'Why.' }), stalled = ['a', 'a', 'b', 'a'].map((code, i) =>
+    range(now, { first: i, last: i, stall: stall(code) }));
+  const all = withReasons([...stalled, range(now, { first: 9, last: 9 }), range(now, { first: 8, last: 8 })]);
+  assert.deepEqual(all.map(item => item.isTold), [false, true, false, true, false, false]);
+});
+
+test('A peer that is out says until when', () => {
+  assert.deepEqual(peerState(peer(now, { state: 'banned', bannedUntil: ago(now, -7_200) }), now), ['bad', 'banned', 'for 2 h']);
+  assert.deepEqual(peerState(peer(now, { state: 'blocked', bannedUntil: '9999-12-31T23:59:59Z' }), now), ['bad', 'blocked',
+    'until lifted']);
+  assert.deepEqual(peerState(peer(now, { connected: false }), now), ['plain', 'not connected', '']);
+});
+
+test('What happened comes from the service, newest first, with what ended and what did not', () => {
+  const reorganisations = [{ chain: 'b', sequence: 1, first: 9, at: ago(now, 50) }];
+  const details = [chain(now, { name: 'a', chainId: 1 }), chain(now, { name: 'b', chainId: 2, reorganisations })];
+  const late = incident(now, { chainId: 2, text: 'Late.', began: 100, ended: 40 });
+  const down = incident(now, { chainId: 2, node: 'n', text: 'Down.', began: 30 });
+  const ranges = [range(now, { first: 1, last: 2, state: 'complete', ended: 70 }), range(now, { first: 3, last: 4 })];
+  const lie = { when: ago(now, 20), reason: 'HashMismatch', amount: -20 };
+  const peers = [peer(now, { ledger: [lie, { ...lie, reason: 'Good', amount: 1 }] })];
+  const told = happenings({ incidents: standingsOf([late, down], null), details, ranges, peers });
+  assert.deepEqual(told.map(t => [t.who?.slice(0, 6) ?? null, t.text, t.length]), [
+    ['Peer 1', 'sent a wrong block.', ''],
+    ['n', 'Down.', 'still so'],
+    ['b', 'Blocks from 9 on gave way to others: a reorganisation.', ''],
+    [null, 'Range 1 – 2 ended: complete.', ''],
+    ['b', 'Late.', 'for 60 s'],
+  ]);
+});
+
+test('What catches up happened only once it is over: until then the head of the page has it', () => {
+  const happened = given => happenings({ details: [], ranges: [], peers: [],
+    incidents: standingsOf([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100, ...given })], null) });
+  assert.equal(happened({}).length, 0);
+  assert.equal(happened({ ended: 40 })[0].length, 'for 60 s');
+  const catching = standingsOf([incident(now, { code: 'nodeCatchingUp', node: 'n', began: 100 })], null);
+  assert.equal(latestOf(catching, 'n'), null);
+});
+
+test('An incident that is open counts before a later one that ended', () => {
+  const both = [incident(now, { node: 'n', began: 100, ended: 50 }), incident(now, { node: 'n', began: 500 })];
+  const [over, open] = standingsOf(both, verdict([both[1]]));
+  assert.equal(latestOf([over, open], 'n'), open);
+  assert.equal(latestOf([over], 'n'), over);
+  assert.equal(latestOf([over], 'other'), null);
+  assert.equal(subjectOf(open, chains(['a'])), 'n');
+  assert.equal(subjectOf(incident(now, { chainId: 1, began: 1 }), chains(['a'])), null);
+  assert.equal(remedyOf({ code: 'noPeers' }), 'peer');
+  assert.equal(remedyOf({ code: 'ofALaterVersion' }), null);
+});
+
+test('An incident that the verdict has dropped is over, though the service has not ended it yet', () => {
+  const calm = incident(now, { node: 'n', began: 100 }), [seen] = standingsOf([calm], verdict([]));
+  assert.equal(whenWas(seen, now), 'just over');
+  assert.equal(whenWas(standingsOf([calm], verdict([calm]))[0], now), 'for 2 min now');
+  assert.equal(whenWas(standingsOf([{ ...calm, ended: ago(now, 40) }], verdict([]))[0], now), '40 s ago, for 60 s');
+  const model = new Model();
+  model.verdict = verdict([calm]);
+  model.incidents = [calm];
+  model.verdict = verdict([]);
+  assert.equal(model.incidents[0].standing, 'over');
+});
+
+test('An outage of several nodes has one length, from the first begin to the last end', () => {
+  const lost = (name, given) => incident(now, { node: name, text: 'No route.', cause: 1, began: 100, ...given });
+  const model = { details: [], ranges: [], peers: [] };
+  const [one] = happenings({ ...model,
+    incidents: standingsOf([lost('a', { began: 100, ended: 70 }), lost('b', { began: 90, ended: 40 })], null) });
+  assert.deepEqual([one.who, one.length], ['a and b', 'for 60 s']);
+  assert.deepEqual(namesOf([...'abcd'].map(n => lost(n)), []), { names: ['a', 'b', 'c', 'd'], others: 0 });
+  assert.deepEqual(namesOf([...'abcde'].map(n => lost(n)), []), { names: ['a', 'b', 'c'], others: 2 });
+});
+
+test('The worst node stands on top, and others in the order of their numbers', () => {
+  const model = new Model(), scene = scenes.forty(now);
+  model.load({ status: { now: new Date(now).toISOString(), verdict: scene.verdict }, details: scene.chains, ranges: [],
+    peers: [], nodes: scene.nodes });
+  assert.deepEqual(model.nodes.slice(0, 4).map(n => n.name), ['base-12', 'base-26', 'op-01', 'op-03']);
+});
+
+test('The age of a node’s newest block goes on, but not where the chain is not followed', () => {
+  const model = new Model();
+  assert.ok(model.lagOf({ headAt: ago(Date.now(), 100), lag: null }) >= 100);
+  assert.equal(model.lagOf({ headAt: null, lag: 7 }), 7);
+  assert.equal(model.lagOf({ headAt: null, lag: null }), null);
+});
+
+test('News that overtake an answer stay', async () => {
+  const model = new Model(), old = node(now, { state: 'starting' });
+  let give;
+  const taken = model.answer(new Promise(resolve => { give = resolve; }), thing => model.setNode(thing));
+  model.hear('node', { ...old, state: 'atTip' });
+  give(old);
+  await taken;
+  assert.equal(model.nodes[0].state, 'atTip');
+});
+
+test('Hashes and peer ids in a sentence are cut short', () => {
+  const id = `16Uiu2HAm${'b'.repeat(44)}`, hash = `0x${'a'.repeat(64)}`;
+  assert.equal(calm(`${id} sent ${hash}.`), '16Ui…bbbbbbbb sent 0xaaaaaaaa…aaaaaa.');
+  assert.equal(calm('Block 12 at 10.0.0.7:9545.'), 'Block 12 at 10.0.0.7:9545.');
+});

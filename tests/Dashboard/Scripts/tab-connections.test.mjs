@@ -1,0 +1,65 @@
+// Which of the tabs beside each other follow live events.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Seats } from '../../../src/Gateway/Dashboard/Assets/tab-connections.js';
+
+/** Tabs of one browser that hear each other at once. */
+function open(count) {
+  const channels = [];
+  const tabs = Array.from({ length: count }, () => {
+    const channel = new EventTarget();
+    channel.postMessage = data => {
+      for (const other of channels.filter(c => c !== channel)) other.dispatchEvent(Object.assign(new Event('message'), { data }));
+    };
+    channels.push(channel);
+    return new Seats(channel);
+  });
+  return tabs;
+}
+
+const seated = tabs => tabs.map((tab, i) => tab.hasOne ? i : null).filter(i => i !== null);
+
+test('The three tabs that came into view first have a seat, and the next one takes that of who goes', t => {
+  t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
+  const tabs = open(5), lost = [];
+  for (const tab of tabs) {
+    tab.lost = () => lost.push(tabs.indexOf(tab));
+    tab.show(true);
+    t.mock.timers.tick(10);
+  }
+
+  assert.deepEqual(seated(tabs), [0, 1, 2]);
+  tabs[1].show(false);
+  assert.deepEqual(seated(tabs.filter(tab => tab !== tabs[1])), [0, 1, 2]);
+  tabs[1].show(true);   // behind all that were seen meanwhile
+  assert.deepEqual(seated(tabs), [0, 2, 3]);
+  assert.deepEqual(lost, []);
+});
+
+test('Of tabs that open at the same moment some give their seat up, and a tab that broke down is not waited for', t => {
+  t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
+  const tabs = open(5);
+  let lost = 0;
+  for (const tab of tabs) {
+    tab.lost = () => lost++;
+    tab.show(true);
+  }
+
+  const first = seated(tabs);
+  assert.equal(first.length, 3);
+  assert.ok(lost <= 2);
+  const alive = tabs.filter((_, i) => i !== first[0]);
+  for (let second = 0; second < 20; second += 5) {
+    t.mock.timers.tick(5_000);
+    for (const tab of alive) tab.tell();
+  }
+
+  assert.equal(seated(alive).length, 3);
+});
+
+test('Without a way to talk to others each tab has a seat', () => {
+  const tab = new Seats(null);
+  tab.show(true);
+  assert.ok(tab.hasOne);
+});

@@ -1,0 +1,90 @@
+using Microsoft.Playwright;
+using OpSync.Dashboard.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Dashboard;
+
+/// <summary>An operator's first hour with the page: peers, a range, a liar.</summary>
+[Long]
+public sealed class SyncTests(Browser browser, DemoChain demo)
+{
+    /// <summary>Blocks a second asked of one peer: slow enough that a range can be seen under way.</summary>
+    private const string PeerRate = "60";
+
+    [Fact]
+    public async Task Ranges_posted_on_the_page_complete_also_beside_a_lying_peer()
+    {
+        using TempDirectory temp = new();
+        Task<Server>[] starting = [demo.StartHonestAsync(), demo.StartHonestAsync(), demo.StartLyingAsync()];
+        await using Service service = await demo.StartServiceAsync(temp["data"], arguments: ["--p2p-peer-rate", PeerRate]);
+        await using Tab tab = await browser.OpenAsync();
+        await tab.Page.GotoAsync(service.Address);
+
+        await tab.SeeAsync("#ranges-empty", "No range was posted");
+        await tab.SeeAsync("#peers-empty", "No peer yet");
+        await tab.SeeAsync("#link-text", "connected");
+        await tab.ShootAsync("empty");
+
+        Server[] servers = await Task.WhenAll(starting);
+        foreach (Server server in servers[..2])
+        {
+            await tab.AddPeerAsync(server.Address);
+            await tab.SeeAsync($"[data-peer='{server.PeerId}'] .chip", "ok");
+        }
+
+        ulong middle = demo.Last - 399;
+        await tab.PostRangeAsync(middle, demo.Last, demo.Last, demo.LastHash);
+        await tab.SeeNotAsync("#wish-dialog");
+        ILocator range = tab[".range"].First;
+        await tab.WatchShiftsAsync();
+        await tab.SeeAsync(".range .name", $"{middle:N0} – {demo.Last:N0}");
+        await Assertions.Expect(range.Locator("[role=progressbar]")).Not.ToHaveAttributeAsync(
+            "aria-valuenow", "0", new LocatorAssertionsToHaveAttributeOptions { Timeout = Browser.PatienceMs });
+        await tab.SeeAsync(".range header", "blocks/s");
+        await tab.ShootAsync("running");
+        await tab.SeeAsync(".range .chip", "complete");
+        await tab.SeeAsync("#past", "ended: complete");
+        await tab.SeeAsync(".chain .whole", "400 blocks without a gap");
+        Assert.InRange(await tab.ShiftsAsync(), 0, 0.05);
+        await tab.ShootAsync("complete");
+
+        Server liar = servers[2];
+        await tab.AddPeerAsync(liar.Address);
+        await tab.SeeAsync($"[data-peer='{liar.PeerId}']");
+
+        // A gap stays between the two ranges, which a click fills.
+        await tab.PostRangeAsync(demo.First, middle - 101, null, await demo.HashAsync(middle - 101));
+        await tab.SeeAsync(".chain .whole", "100 of 800 blocks are missing.");
+        await tab.Page.ClickAsync(".chain > .unfold");
+        await tab.SeeAsync(".gaps", $"{middle - 100:N0} – {middle - 1:N0}");
+        await tab.ShootAsync("gap");
+        await tab.Page.ClickAsync(".gaps li:first-child button");
+        await tab.SeeAsync(".chain .whole", $"{DemoChain.Blocks:N0} blocks without a gap");
+        await tab.ShootAsync("filled");
+        await ShootOthersAsync(service, liar);
+        Assert.Empty(tab.Complaints);
+    }
+
+    /// <summary>The same in the dark and on a phone, where nothing may stick out sideways.</summary>
+    private async Task ShootOthersAsync(Service service, Server liar)
+    {
+        await using Tab dark = await browser.OpenAsync(dark: true);
+        await dark.Page.GotoAsync(service.Address);
+        await dark.SeeAsync($"[data-peer='{liar.PeerId}']");
+        await dark.ShootAsync("dark");
+
+        await using Tab phone = await browser.OpenAsync(390, 844);
+        await phone.Page.GotoAsync(service.Address);
+        await phone.SeeAsync($"[data-peer='{liar.PeerId}']");
+        await phone.ShootAsync("phone");
+        await phone.Page.ClickAsync($"[data-peer='{liar.PeerId}'] .unfold");
+        foreach (int width in (int[])[320, 390, 600, 737, 960, 1_400])
+        {
+            await phone.Page.SetViewportSizeAsync(width, 900);
+            Assert.Equal(width, await phone.Page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+        }
+        Assert.Empty(dark.Complaints.Concat(phone.Complaints));
+    }
+}

@@ -1,0 +1,214 @@
+using System.Diagnostics;
+using System.Text.Json;
+using OpSync.Codec.Json;
+using OpSync.Codec.Keccak;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Rlp;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Blocks;
+
+/// <summary>Blocks go out and in through links, pipes and packed files, and in the form of execution clients.</summary>
+public sealed class BlockFileTests(SharedChains chains) : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Anchor => chains.MainnetBlocks.Anchor;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task A_link_stays_one_and_its_file_is_written_where_that_is()
+    {
+        Directory.CreateDirectory(_temp["large disk"]);
+        string link = _temp["link"];
+        File.CreateSymbolicLink(link, _temp["large disk/blocks"]);
+
+        await ExportAsync(link);
+        await ExportAsync(link, "--force");
+
+        Assert.NotNull(new FileInfo(link).LinkTarget);
+        Assert.Equal([_temp["large disk/blocks"]], Directory.GetFiles(_temp["large disk"]));
+        Assert.Equal(await File.ReadAllBytesAsync(chains.MainnetArchive, Token), await File.ReadAllBytesAsync(link, Token));
+    }
+
+    [Fact]
+    public async Task An_unfinished_file_of_another_program_stays()
+    {
+        await File.WriteAllTextAsync(_temp["blocks.partial"], "mine", Token);
+        await ExportAsync(_temp["blocks"]);
+        Assert.Equal("mine", await File.ReadAllTextAsync(_temp["blocks.partial"], Token));
+    }
+
+    [Fact]
+    public async Task A_pipe_is_written_to_and_read_from()
+    {
+        string pipe = _temp["pipe"];
+        using (Process made = Process.Start("mkfifo", [pipe])) await made.WaitForExitAsync(Token);
+
+        Task<byte[]> reading = Task.Run(() => File.ReadAllBytes(pipe), Token);
+        await ExportAsync(pipe);
+        byte[] read = await reading.WaitAsync(TestTime.Max, Token);
+        Task writing =
+            Task.Run(() => { using FileStream end = new(pipe, FileMode.Open, FileAccess.Write); end.Write(read); }, Token);
+        (await ImportAsync(pipe, Anchor)).ExpectExit(0);
+        await writing;
+
+        Assert.Equal(await File.ReadAllBytesAsync(chains.MainnetArchive, Token), read);
+        Assert.DoesNotContain(Directory.GetFiles(_temp["new"]), f => f.EndsWith(".partial", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("blocks.opsync.gz", "opsync", 0x1f)]
+    [InlineData("blocks.rlp", "rlp", 0xf9)]
+    [InlineData("blocks.rlp.gz", "rlp", 0x1f)]
+    public async Task What_is_exported_in_any_form_is_imported_the_same(string name, string format, int firstByte)
+    {
+        await ExportAsync(_temp[name], "--format", format);
+        (await ImportAsync(_temp[name], Anchor)).ExpectExit(0);
+        (await Opsync.RunAsync(["export", _temp["again"], .. Range, "--data-dir", _temp["new"]])).ExpectExit(0);
+
+        Assert.InRange((await File.ReadAllBytesAsync(_temp[name], Token))[0], firstByte, firstByte == 0xf9 ? 0xfa : firstByte);
+        Assert.Equal(
+            await File.ReadAllBytesAsync(chains.MainnetArchive, Token), await File.ReadAllBytesAsync(_temp["again"], Token));
+    }
+
+    [Theory]
+    [InlineData("opsync")]
+    [InlineData("rlp")]
+    public async Task Of_a_download_that_broke_off_the_whole_blocks_can_be_taken(string format)
+    {
+        await ExportAsync(_temp["whole"], "--format", format);
+        await File.WriteAllBytesAsync(_temp["cut"], (await File.ReadAllBytesAsync(_temp["whole"], Token))[..^100], Token);
+
+        string below = RealBlocks.Load("op-mainnet", 109279674, 109279678).Anchor;
+        Opsync.Result refused = (await ImportAsync(_temp["cut"], Anchor)).ExpectExit(1);
+        Opsync.Result taken = (await ImportAsync(_temp["cut"], below)).ExpectExit(0);
+
+        Assert.Contains($"--anchor {below}", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("5 new blocks stored", taken.Output, StringComparison.Ordinal);
+        Assert.Contains($"breaks off: its last whole block is {below}", taken.Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>geth begins with the genesis block, and writes one block behind the other: header, transactions, ommers, and from
+    /// Canyon on withdrawals (go-ethereum, core/types/block.go).</summary>
+    [Fact]
+    public async Task A_whole_chain_in_the_form_of_geth_is_taken_and_written_the_same()
+    {
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
+        using MemoryStream file = new();
+        for (int number = 0; number <= DevnetBlocks.Last; number++)
+        {
+            using JsonDocument json = JsonDocument.Parse(DevnetBlocks.Find($"0x{number:x}")!);
+            byte[] block = WriteBlock(json.RootElement, chain);
+            string size = json.RootElement.GetProperty("size").GetString()!;
+            Assert.Equal($"0x{block.Length:x}", size);
+            file.Write(block);
+        }
+
+        await File.WriteAllBytesAsync(_temp["geth.rlp"], file.ToArray(), Token);
+        string[] store = ["--rollup", DevnetBlocks.Rollup, "--data-dir", _temp["new"]];
+        Opsync.Result taken =
+            (await Opsync.RunAsync(["import", _temp["geth.rlp"], "--anchor", DevnetBlocks.Anchor, .. store])).ExpectExit(0);
+        Assert.Contains($"{DevnetBlocks.Last + 1} new blocks stored", taken.Output, StringComparison.Ordinal);
+        string[] all = ["--format", "rlp", "--first", "0", "--last", $"{DevnetBlocks.Last}"];
+        (await Opsync.RunAsync(["export", _temp["again.rlp"], .. all, .. store])).ExpectExit(0);
+        Assert.Equal(file.ToArray(), await File.ReadAllBytesAsync(_temp["again.rlp"], Token));
+    }
+
+    /// <summary>Ethereum's Amsterdam upgrade adds two fields to a header.</summary>
+    [Fact]
+    public async Task A_block_of_a_later_upgrade_asks_for_a_newer_version()
+    {
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
+        using JsonDocument json = JsonDocument.Parse(DevnetBlocks.Find("0x1")!);
+        byte[] header = new byte[BlockHeaderView.SizeMax];
+        RlpReader reader = new(header.AsSpan(0, BlockHeaderJson.Read(json.RootElement, chain, header)));
+        Assert.True(reader.TryReadList(out RlpReader fields));
+        List<byte> items = [.. fields.Rest];
+        int count = 0;
+        while (fields.TryReadString(out _)) count++;
+        items.AddRange(Enumerable.Repeat((byte)0x80, 23 - count));
+        byte[] block = Wrap([.. Wrap([.. items], isList: true), 0xc0, 0xc0, 0xc0], isList: true);
+        await File.WriteAllBytesAsync(_temp["later.rlp"], block, Token);
+
+        Opsync.Result refused = await Opsync.RunAsync(
+            "import", _temp["later.rlp"], "--anchor", DevnetBlocks.Anchor, "--rollup", DevnetBlocks.Rollup,
+            "--data-dir", _temp["new"]);
+        Assert.Contains("an upgrade that this OpSync does not know", refused.ExpectExit(1).Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>A chain that is followed begins above its genesis block.</summary>
+    [Fact]
+    public async Task Where_the_genesis_block_lacks_the_command_that_fetches_it_is_named_and_works()
+    {
+        await using RpcEndpoint provider = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        await using Service service = await Service.StartAsync(
+            "--rollup", DevnetBlocks.Rollup, "--endpoint", $"{provider.Url}", "--data-dir", _temp["new"]);
+        string[] export = ["export", _temp["genesis"], "--first", "0", "--last", "0", "--data-dir", _temp["new"]];
+        string error = (await Opsync.RunAsync(export)).ExpectExit(1).Error;
+        string command = error.Split('\'')[1].Replace("URL", service.Address, StringComparison.Ordinal);
+
+        (await Opsync.RunAsync(command.Split(' ')[1..])).ExpectExit(0);
+        (await Opsync.RunAsync(export)).ExpectExit(0);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Two_commands_hand_blocks_over_through_a_pipe_of_the_shell()
+    {
+        await chains.MainnetAsync();
+        string opsync = $"dotnet exec '{Path.Combine(AppContext.BaseDirectory, "opsync.dll")}'";
+        string command = $"{opsync} export - {string.Join(' ', Range)} --data-dir '{await SourceAsync()}' | gzip"
+            + $" | {opsync} import - --network op-mainnet --anchor {Anchor} --data-dir '{_temp["new"]}'";
+        using Process shell =
+            Process.Start(new ProcessStartInfo("bash", ["-o", "pipefail", "-c", command]) { RedirectStandardOutput = true })!;
+
+        Assert.Contains("6 new blocks stored", await shell.StandardOutput.ReadToEndAsync(Token), StringComparison.Ordinal);
+        await shell.WaitForExitAsync(Token);
+        Assert.Equal(0, shell.ExitCode);
+    }
+
+    /// <summary>Writes a block that op-geth gave as JSON.</summary>
+    private static byte[] WriteBlock(JsonElement json, ChainSpec chain)
+    {
+        byte[] header = new byte[BlockHeaderView.SizeMax];
+        header = header[..BlockHeaderJson.Read(json, chain, header)];
+        Assert.Equal(json.GetProperty("hash").GetString(), Keccak256.Hash(header).ToString());
+        List<byte> transactions = [];
+        foreach (JsonElement transaction in json.GetProperty("transactions").EnumerateArray())
+        {
+            Assert.Null(TransactionJson.Read(transaction, out byte[] bytes));
+            transactions.AddRange(bytes[0] >= 0xc0 ? bytes : Wrap(bytes, isList: false));
+        }
+
+        byte[] empty = [0xc0];
+        byte[] withdrawals = json.TryGetProperty("withdrawals", out _) ? empty : [];
+        return Wrap([.. header, .. Wrap([.. transactions], isList: true), .. empty, .. withdrawals], isList: true);
+    }
+
+    private static byte[] Wrap(byte[] content, bool isList)
+    {
+        byte[] target = new byte[RlpWriter.HeaderSizeMax + content.Length];
+        RlpWriter writer = new(target);
+        if (isList) writer.WriteListHeader(content.Length);
+        if (isList) writer.WriteRaw(content);
+        else writer.WriteString(content);
+        return target[..writer.Written];
+    }
+
+    private static string[] Range => ["--first", "109279674", "--last", "109279679"];
+
+    private async Task<string> SourceAsync() => (await chains.MainnetAsync()).DataDir;
+
+    private async Task ExportAsync(string file, params string[] more) =>
+        (await Opsync.RunAsync(["export", file, .. Range, "--data-dir", await SourceAsync(), .. more])).ExpectExit(0);
+
+    private Task<Opsync.Result> ImportAsync(string file, string anchor) =>
+        Opsync.RunAsync("import", file, "--network", "op-mainnet", "--anchor", anchor, "--data-dir", _temp["new"]);
+}

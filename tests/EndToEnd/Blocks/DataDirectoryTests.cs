@@ -1,0 +1,38 @@
+using System.Diagnostics;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Blocks;
+
+/// <summary>A data directory that cannot be used is refused with words that help, and one in use survives whatever its user does.</summary>
+public sealed class DataDirectoryTests(SharedChains chains)
+{
+    [Long]
+    [Fact]
+    public async Task A_second_writer_and_another_chain_are_refused_and_an_interrupted_sync_goes_on()
+    {
+        ServedChain chain = await chains.SmallAsync();
+        using TempDirectory temp = new();
+        string[] sync = chain.Sync(temp["target"]);
+
+        using Process slow = Opsync.Start([.. sync, "--peer-rate", "20"]);
+        Task<string> output = slow.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
+        await StoreWatch.UntilAsync(temp["target"], 1, slow);
+        Opsync.Result second = (await Opsync.RunAsync(sync)).ExpectExit(1);
+        Assert.Contains(temp["target"], second.Output, StringComparison.Ordinal);
+        Assert.Contains("in use", second.Output, StringComparison.Ordinal);
+
+        await Opsync.SignalAsync(slow, "-TERM");
+        await slow.WaitForExitAsync(TestContext.Current.CancellationToken);
+        Opsync.Result interrupted = new Opsync.Result(slow.ExitCode, await output, "").ExpectExit(3);
+        Assert.Contains("the same command goes on", (string?)interrupted.Json["reason"], StringComparison.Ordinal);
+        Assert.InRange((ulong)interrupted.Json["stored"]!, 1ul, chain.Last - 1);
+
+        Opsync.Result elsewhere = (await Opsync.RunAsync([.. sync.Except(chain.Names), "--network", "op-sepolia"])).ExpectExit(1);
+        Assert.Contains("belongs to chain", elsewhere.Output, StringComparison.Ordinal);
+
+        Assert.Equal(chain.Last, (ulong)(await Opsync.RunAsync([.. sync, "--peer-rate", "5000"])).ExpectExit(0).Json["stored"]!);
+    }
+}

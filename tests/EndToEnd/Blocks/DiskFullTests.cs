@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Blocks;
+
+/// <summary>A full disk stalls a sync with words that help, and loses nothing.</summary>
+public sealed class DiskFullTests
+{
+    /// <summary>21 MB, of which the small disk takes a part.</summary>
+    private const int Blocks = 700;
+
+    [Long]
+    [Fact]
+    public async Task A_full_disk_ends_incomplete_with_what_to_free_and_goes_on_once_there_is_room()
+    {
+        using TempDirectory temp = new();
+        await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 14);
+        string data = Path.Combine(disk.Path, "data");
+        string[] tip = (await Opsync.RunAsync(
+            "demo-chain", "--rollup", temp["rollup.json"], "--data-dir", temp["source"], "--blocks", $"{Blocks}")).ExpectExit(0).Output.Split(' ');
+        await using Server server = await Server.StartAsync("--rollup", temp["rollup.json"], "--data-dir", temp["source"]);
+        string[] sync =
+        [
+            "sync", "--rollup", temp["rollup.json"], "--peer", server.Address, "--first", "1", "--last", $"{Blocks}", "--anchor", tip[0],
+            "--data-dir", data, "--peer-rate", "5000", "--json",
+        ];
+
+        // From an empty disk each time: on one that is full already a sync does not even begin.
+        JsonObject full = await Opsync.RunUntilAsync(
+            j => ((string)j["reason"]!).Contains(disk.Path, StringComparison.Ordinal), sync,
+            again: () => Directory.Delete(data, recursive: true));
+
+        Assert.Contains(disk.Path, (string?)full["reason"], StringComparison.Ordinal);
+        Assert.Contains("full", (string?)full["reason"], StringComparison.OrdinalIgnoreCase);
+        long stored = (long)full["stored"]!;
+        Assert.InRange(stored, 1, Blocks - 1);
+        Opsync.Result counted = await Opsync.RunAsync("blocks", "count", "--data-dir", data, "--json");
+        Assert.Equal(stored, (long)counted.ExpectExit(0).Json["blocks"]!);
+
+        await disk.ResizeAsync(megabytes: 200);
+        JsonObject roomy = (await Opsync.RunAsync(sync)).ExpectExit(0).Json;
+        Assert.Equal(Blocks, (long)roomy["stored"]!);
+        (await Opsync.RunAsync("blocks", "verify", "--rollup", temp["rollup.json"], "--data-dir", data, "--anchor", tip[0]))
+            .ExpectExit(0);
+    }
+
+    [Long]
+    [Fact]
+    public async Task A_service_on_a_full_disk_says_so_starts_and_goes_on_once_it_is_pruned()
+    {
+        const int blocks = 2_200, half = blocks / 2;   // 66 MB, of which the small disk takes two thirds
+        using TempDirectory temp = new();
+        await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 64);
+        string[] names = ["--rollup", temp["rollup.json"]], source = [.. names, "--data-dir", temp["source"]];
+        Opsync.Result made = await Opsync.RunAsync(["demo-chain", .. source, "--blocks", $"{blocks}"]);
+        string[] tip = made.ExpectExit(0).Output.Split(' ', ':');
+        Opsync.Result shown = await Opsync.RunAsync(["blocks", "show", $"{half}", .. source, "--json"]);
+        string middle = (string)shown.ExpectExit(0).Json["hash"]!;
+        await using Server server = await Server.StartAsync(source);
+        string[] up =
+            [.. names, "--data-dir", Path.Combine(disk.Path, "data"), "--peer", server.Address, "--p2p-peer-rate", "5000"];
+        string upper;
+        await using (Service first = await Service.StartAsync(up))
+        {
+            string lower = await first.PostRangeAsync(1, half, middle);
+            await first.UntilAsync(lower, r => (string?)r["state"] == "complete");
+            upper = await first.PostRangeAsync(half + 1, blocks, tip[1]);
+            await first.UntilAsync(upper, r => $"{r["stall"]?["text"]}".Contains("No space", StringComparison.Ordinal));
+        }
+
+        // It starts on the full disk, and whoever looks after it can see what is wrong and help.
+        await using Service service = await Service.StartAsync(up);
+        using HttpResponseMessage ready = await service.Http.GetAsync("/readyz", TestContext.Current.CancellationToken);
+        Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, ready.StatusCode);
+        string reason = await ready.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+        Assert.Contains("opsync blocks prune", reason, StringComparison.Ordinal);
+        using HttpResponseMessage reads = await service.Http.GetAsync("/readyz/reads", TestContext.Current.CancellationToken);
+        Assert.Equal(System.Net.HttpStatusCode.OK, reads.StatusCode);
+        string[] there = ["--gateway", service.Address];
+        string status = (await Opsync.RunAsync(["status", .. there])).ExpectExit(0).Output;
+        Assert.Matches("The disk of .+ is full", status);
+        (await Opsync.RunAsync(["blocks", "prune", .. there, "--below", $"{half}", "--force"])).ExpectExit(0);
+        JsonNode done = await service.UntilAsync(upper, r => (string?)r["state"] != "running");
+        Assert.Equal("complete", (string?)done["state"]);
+
+        // What is left of the deleted blocks' files is moved together first.
+        await TestTime.UntilAsync(
+            async () =>
+            {
+                CancellationToken stop = TestContext.Current.CancellationToken;
+                using HttpResponseMessage well = await service.Http.GetAsync("/readyz", stop);
+                return (well.StatusCode, Text: await well.Content.ReadAsStringAsync(stop));
+            },
+            static well => well.StatusCode == System.Net.HttpStatusCode.OK,
+            static well => well.Text);
+    }
+
+    /// <summary>It writes before it frees anything. What the service keeps free for that is there without it, too.</summary>
+    [Long]
+    [Fact]
+    public async Task A_prune_on_a_disk_without_any_room_says_what_is_left_and_uses_what_a_service_kept()
+    {
+        const int blocks = 200, below = 101, mebibyte = 1 << 20;
+        using TempDirectory temp = new();
+        await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 20);
+        string data = Path.Combine(disk.Path, "data");
+        string[] prune = ["blocks", "prune", "--data-dir", data, "--below", $"{below}", "--yes", "--json"];
+        (await Opsync.RunAsync(
+            "demo-chain", "--rollup", temp["rollup.json"], "--data-dir", data, "--blocks", $"{blocks}")).ExpectExit(0);
+
+        string other = disk.Fill();
+        Assert.Contains("disk is full", (await Opsync.RunAsync(prune)).ExpectExit(1).Error, StringComparison.Ordinal);
+
+        File.Delete(other);
+        Opsync.Result count = await Opsync.RunAsync(["blocks", "count", .. prune[2..4], "--json"]);
+        Assert.Equal(blocks, (long)count.ExpectExit(0).Json["blocks"]!);
+        await File.WriteAllBytesAsync(Path.Combine(data, "ballast"), new byte[mebibyte], TestContext.Current.CancellationToken);
+        disk.Fill();
+        Assert.Equal(below - 1, (long)(await Opsync.RunAsync(prune)).ExpectExit(0).Json["pruned"]!);
+    }
+}

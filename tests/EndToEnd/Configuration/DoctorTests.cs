@@ -1,0 +1,202 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using OpSync.Cli.Diagnostics;
+using OpSync.Codec.OpStack;
+using OpSync.Hosting.Configuration;
+using OpSync.Model;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Configuration;
+
+/// <summary><c>opsync doctor</c> names each link that does not work, and what to change.</summary>
+public sealed class DoctorTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task Each_link_that_does_not_work_is_named_with_what_to_change()
+    {
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
+        await using RpcEndpoint source = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Method = DevnetOpNode.AnswerClosed };
+        await using ScriptedEngine locked = new(chain), foreign = new(chain, chainId: 10);
+        string nobody = $"/ip4/127.0.0.1/tcp/{FreePort.Find()}/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
+        await File.WriteAllTextAsync(_temp["wrong.hex"], new string('1', 64), Token);
+        await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(foreign.JwtSecret), Token);
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "/proc/opsync", "alerts": {
+                "webhook": "http://127.0.0.1:{{FreePort.Find()}}/SECRET",
+                "heartbeat": "http://127.0.0.1:{{FreePort.Find()}}/SECRET" },
+              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{source.Url}}", "peers": [ "{{nobody}}" ] } ],
+              "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" }, "nodes": [
+              { "name": "closed", "opNode": "{{source.Url}}" }, { "name": "copied", "opNode": "{{source.Url}}" },
+              { "name": "locked", "engine": "{{locked.Url}}", "jwtSecret": "wrong.hex" },
+              { "name": "foreign", "engine": "{{foreign.Url}}", "jwtSecret": "jwt.hex" } ] }
+            """);
+
+        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+
+        Assert.Contains("--rpc.enable-admin", Of("node closed").FullText, StringComparison.Ordinal);
+        Assert.Contains("Compare the JWT secret", Of("node locked").FullText, StringComparison.Ordinal);
+        Assert.Contains("of chain 10 and not of 901", Of("node foreign").FullText, StringComparison.Ordinal);
+        Assert.Contains("stands still", Of("source of chain-901").FullText, StringComparison.Ordinal);   // recorded days ago
+        Assert.Contains("connection refused", Of("peer 16Uiu2HAm26wE").FullText, StringComparison.Ordinal);
+        Assert.Contains("cannot write to /proc", Of("disk").FullText, StringComparison.Ordinal);
+        Assert.Contains("connection refused", Of("webhook 127.0.0.1").FullText, StringComparison.Ordinal);
+        Assert.Contains("connection refused", Of("heartbeat 127.0.0.1").FullText, StringComparison.Ordinal);
+        const string twin = "'copied' is left out: it is the client of 'closed'";
+        Assert.Contains(trials, static t => t.Text.Contains(twin, StringComparison.Ordinal));
+        Assert.DoesNotContain(trials, static t => t.FullText.Contains("SECRET", StringComparison.Ordinal));
+        Assert.All(trials.Where(static t => t.About is "clock" or "ports"), static t => Assert.Null(t.Level));
+
+        CheckResult Of(string about) => Assert.Single(trials, t => t.About == about && t.NeedsAction);
+    }
+
+    /// <summary>proxyd refuses a method that is not on its list with 403, as an Engine API refuses a caller without a
+    /// token.</summary>
+    [Fact]
+    public async Task Endpoint_behind_proxyd_is_no_engine_API_and_receivers_get_a_trial_message()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Listed = ["eth_chainId", "eth_getBlockByNumber"],
+        };
+        await using RpcEndpoint chat = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Refusal = static _ => (200, "ok", null) };
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+              "alerts": { "webhook": "{{chat.Url}}" },
+              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "endpoints": [ "{{endpoint.Url}}" ] } ] }
+            """);
+
+        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: true, Token);
+
+        CheckResult trial = Assert.Single(trials, static t => t.About.StartsWith("endpoint", StringComparison.Ordinal));
+        Assert.Contains("client answers, at block ", trial.Text, StringComparison.Ordinal);
+        Assert.Contains(trials, static t => t is { Level: null, Text: "It took a trial message." });
+        Assert.Equal(1, chat.Requests);
+    }
+
+    /// <summary>The service asks a source for its heads only. A node that it feeds must tell its chain.</summary>
+    [Fact]
+    public async Task Op_node_behind_proxyd_is_a_good_source_though_it_does_not_tell_its_chain()
+    {
+        await using RpcEndpoint proxyd = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Method = DevnetOpNode.Answer,
+            Listed = ["optimism_syncStatus"],
+        };
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{proxyd.Url}}" } ],
+              "nodes": [ { "name": "a", "opNode": "{{proxyd.Url}}" } ] }
+            """);
+
+        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+
+        CheckResult source = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
+        Assert.Contains($"op-node answers, at block {DevnetOpNode.Head}", source.Text, StringComparison.Ordinal);
+        CheckResult node = Assert.Single(trials, static t => t.About == "node a");
+        Assert.Contains("pass optimism_rollupConfig on", node.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>A message from another chain can make a block invalid that an op-node calls safe.</summary>
+    [Theory]
+    [InlineData(1_301, false, true)]
+    [InlineData(1_301, true, false)]
+    [InlineData(901, false, false)]
+    public async Task Source_that_is_no_supernode_is_told_of_on_a_chain_with_interop(ulong id, bool isSupernode, bool isTold)
+    {
+        string Of(string text) => Regex.Replace(text, "(?<=\"l2_chain_id\": ?)901", $"{id}");
+        await using RpcEndpoint source = new(id, DevnetBlocks.Find)
+        {
+            Method = method => isSupernode && method == "supernode_syncStatus"
+                ? "\"result\":{}" : Of(DevnetOpNode.Answer(method)),
+        };
+        await File.WriteAllTextAsync(_temp["rollup.json"], Of(await File.ReadAllTextAsync(DevnetBlocks.Rollup, Token)), Token);
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+              "chains": [ { "rollup": "rollup.json", "source": "{{source.Url}}" } ] }
+            """);
+
+        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+
+        CheckResult trial = Assert.Single(trials, static t => t.About.StartsWith("source of", StringComparison.Ordinal));
+        Assert.Contains("op-node v", trial.Text, StringComparison.Ordinal);
+        Assert.Equal(isTold, trial.FullText.Contains("Name an op-supernode", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData(""", "driver": "op-supernode" """, false)]
+    public async Task Client_beside_a_supernode_is_told_of_until_the_configuration_says_who_drives_it(string driver, bool isTold)
+    {
+        await using RpcEndpoint source = new(901, DevnetBlocks.Find)
+        {
+            Method = static method => method == "supernode_syncStatus" ? "\"result\":{}" : DevnetOpNode.Answer(method),
+        };
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+              "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}", "source": "{{source.Url}}" } ],
+              "nodes": [ { "name": "a", "engine": "http://127.0.0.1:{{FreePort.Find()}}"{{driver}} } ] }
+            """);
+
+        IReadOnlyList<CheckResult> trials = await DoctorCommand.RunChecksAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+
+        Assert.Equal(isTold, trials.Any(static t => t.Text.Contains("op-supernode", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Mistakes_of_the_configuration_come_first_and_the_exit_code_tells()
+    {
+        await File.WriteAllTextAsync(_temp["x.json"], """{ "chains": [ { "network": "op-manet" } ] }""", Token);
+
+        JsonObject json = (await Opsync.RunAsync("doctor", "--config", _temp["x.json"], "--json")).ExpectExit(1).Json;
+
+        Assert.False((bool)json["ok"]!);
+        Assert.Contains("op-manet", (string)json["trials"]![0]!["text"]!, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(null, 0.4, -0.9, 1.2)]
+    [InlineData("clock is 20 s behind", 20.0, 19.5, 21.0)]
+    [InlineData("clock is 1 min 0 s ahead", -60.0, -60.0, 0.0)]
+    [InlineData("The clock of server-2 is 30 s ahead", 0.1, 0.2, 30.0)]
+    public void Clock_that_most_disagree_with_is_ours(string? expected, params double[] ahead)
+    {
+        CheckResult trial = ClockSkewHandler.Evaluate(ahead.Index().ToDictionary(static a => $"server-{a.Index}", static a => a.Item))!;
+        if (expected is null) Assert.Null(trial.Level);
+        else Assert.Contains(expected, trial.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Head_that_moves_is_behind_and_one_that_stands_still_is_wrong()
+    {
+        DateTimeOffset now = DateTimeOffset.UnixEpoch.AddDays(20_000);
+        ProbedNode node = new(new Uri("http://10.0.0.7:9545"), ProbedNodeKind.OpNode) { ChainId = 10, Head = (100, now.AddHours(-1)) };
+
+        Assert.Null(Judge(node with { Head = (100, now.AddSeconds(-2)) }, null));
+        Assert.Equal(Severity.Notice, Judge(node, node with { Head = (900, now.AddMinutes(-30)) }));
+        Assert.Equal(Severity.Warning, Judge(node, node));
+
+        Severity? Judge(ProbedNode first, ProbedNode? later) =>
+            NodeChecks.Evaluate("x", first, later, 10, isDriven: false, now).Level;
+    }
+
+    private async Task<SettingValues> ReadAsync(string json)
+    {
+        await File.WriteAllTextAsync(_temp["opsync.json"], json, Token);
+        SettingValues values = new();
+        values.AddFile(_temp["opsync.json"]);
+        return values;
+    }
+}

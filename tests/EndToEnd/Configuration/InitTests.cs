@@ -1,0 +1,216 @@
+using System.Text.Json.Nodes;
+using OpSync.Cli.Diagnostics;
+using OpSync.Cli.Init;
+using OpSync.Codec.OpStack;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Configuration;
+
+/// <summary><c>opsync init</c> makes a configuration of what nodes say, and asks for what they cannot tell.</summary>
+public sealed class InitTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private string Config => _temp["opsync.json"];
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task Op_node_engine_and_client_become_source_nodes_and_endpoint()
+    {
+        await using RpcEndpoint opNode = OpNode(), client = Client();
+        await using ScriptedEngine engine = new(await ChainAsync());
+        string secret = await SecretAsync(engine);
+        string[] command = ["init", opNode.Url.ToString(), engine.Url.ToString(), client.Url.ToString(), "--config", Config];
+
+        Opsync.Result closed = await Opsync.RunAsync(command);
+        Opsync.Result done = await Opsync.RunAsync([.. command, "--jwt-secret", secret]);
+        Opsync.Result again = await Opsync.RunAsync([.. command, "--jwt-secret", secret]);
+
+        // A script is told the flag of what it left out.
+        Assert.Contains("--jwt-secret", closed.ExpectExit(2).Error, StringComparison.Ordinal);
+        Assert.Contains("opsync up --config", done.ExpectExit(0).Output, StringComparison.Ordinal);
+        Assert.Contains("--force", again.ExpectExit(2).Error, StringComparison.Ordinal);
+
+        JsonNode written = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!;
+        JsonNode chain = written["chains"]!.AsArray().Single()!;
+        Assert.Equal(("rollup.json", opNode.Url.ToString()), ((string)chain["rollup"]!, (string)chain["source"]!));
+        Assert.Equal([client.Url.ToString()], chain["endpoints"]!.AsArray().Select(static e => (string)e!));
+        Assert.Null(chain["peers"]);   // nobody listens where they did when this was recorded
+        Assert.Equal(
+            [("op-node", opNode.Url.ToString()), ("geth", engine.Url.ToString())],
+            written["nodes"]!.AsArray().Select(static n => ((string)n!["name"]!, (string)(n["opNode"] ?? n["engine"])!)));
+        Assert.Equal("jwt.hex", (string)written["nodes"]![1]!["jwtSecret"]!);
+        Assert.Equal(client.Url.ToString(), (string)written["nodes"]![1]!["rpc"]!);
+        Opsync.Result check = await Opsync.RunAsync("config", "check", "--config", Config);
+        Assert.Contains("chain 901", check.ExpectExit(0).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Several_op_nodes_are_trusted_together_unless_one_is_named()
+    {
+        await using RpcEndpoint first = OpNode(), second = OpNode();
+        string[] command = ["init", first.Url.ToString(), second.Url.ToString(), "--config", Config];
+
+        Assert.Contains(
+            "none of the nodes", (await Opsync.RunAsync([.. command, "--source", "http://127.0.0.1:1"])).ExpectExit(2).Error,
+            StringComparison.Ordinal);
+        Assert.False(File.Exists(Config));
+        (await Opsync.RunAsync([.. command, "--l1", "http://10.0.0.9:8545"])).ExpectExit(0);
+        JsonNode chain = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!["chains"]![0]!;
+        Assert.Equal([first.Url.ToString(), second.Url.ToString()], chain["source"]!.AsArray().Select(static u => (string)u!));
+        Assert.Equal("http://10.0.0.9:8545", (string?)chain["l1"]);
+        (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
+
+        (await Opsync.RunAsync([.. command, "--source", second.Url.ToString(), "--force"])).ExpectExit(0);
+        chain = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!["chains"]![0]!;
+        Assert.Equal(second.Url.ToString(), (string)chain["source"]!);
+    }
+
+    /// <summary>Its key may have changed since this program was made.</summary>
+    [Theory]
+    [InlineData("l1", "http://l1.example:8545")]
+    [InlineData("signer", "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3")]
+    public async Task Who_vouches_is_written_also_for_a_network_whose_signer_is_built_in(string setting, string value)
+    {
+        await using RpcEndpoint client = Client(130);
+
+        (await Opsync.RunAsync(
+            "init", client.Url.ToString(), "--source", "none", $"--{setting}", value, "--config", Config)).ExpectExit(0);
+
+        JsonNode chain = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!["chains"]![0]!;
+        Assert.Equal(("unichain-mainnet", value), ((string?)chain["network"], (string?)chain[setting]));
+        (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
+    }
+
+    /// <summary>base-consensus is no sequencer, writes the name of a chain for its number, and has a name of its own among
+    /// peers. Half a character and other odd answers end nothing.</summary>
+    [Fact]
+    public async Task Base_consensus_is_understood()
+    {
+        Assert.True(SuperchainRegistry.TryGet("base-mainnet", out _, out ReadOnlyMemory<byte> rollup));
+        JsonNode config = JsonNode.Parse(rollup.Span)!;
+        config["l2_chain_id"] = "base";
+        await using RpcEndpoint node = new(8453, static _ => null)
+        {
+            Method = method => method switch
+            {
+                "optimism_rollupConfig" => $"\"result\":{config.ToJsonString()}",
+                "optimism_version" => "\"result\":\"\\ud800\"",
+                "opp2p_self" => "\"result\":{\"userAgent\":\"base\",\"peerID\":7}",
+                "admin_sequencerActive" => "\"error\":{\"code\":-32601,\"message\":\"Method not found\"}",
+                _ => DevnetOpNode.Answer(method),
+            },
+        };
+
+        Opsync.Result done = (await Opsync.RunAsync("init", node.Url.ToString(), "--config", Config)).ExpectExit(0);
+
+        Assert.Contains("base-consensus", done.Output, StringComparison.Ordinal);
+        JsonNode written = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!;
+        Assert.Equal(node.Url.ToString(), (string)written["nodes"]!.AsArray().Single()!["opNode"]!);
+        Opsync.Result check = await Opsync.RunAsync("config", "check", "--config", Config);
+        Assert.Contains("chain 8453", check.ExpectExit(0).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Somebody_at_a_terminal_is_asked_until_the_answers_fit()
+    {
+        await using RpcEndpoint first = OpNode(), second = OpNode();
+        await using ScriptedEngine engine = new(await ChainAsync());
+        string secret = await SecretAsync(engine), other = _temp["other.hex"];
+        await File.WriteAllTextAsync(other, new string('1', 64), Token);
+        const string signer = "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3";
+        Queue<string> said = new([_temp["nowhere"], other, secret, "7", signer]);
+        List<string> questions = [];
+        InitAnswers answers = new() { Urls = [first.Url.ToString(), second.Url.ToString(), engine.Url.ToString()] };
+
+        int exitCode = await InitCommand.RunAsync(answers, Config, null, isForced: false, question =>
+        {
+            questions.Add(question);
+            return Task.FromResult<string?>(said.Dequeue());
+        }, Token);
+
+        Assert.Equal((0, 0), (exitCode, said.Count));
+        Assert.Equal(3, questions.Count(static q => q.Contains("JWT secret", StringComparison.Ordinal)));
+        JsonNode written = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!;
+        Assert.Equal((2, signer), (written["chains"]![0]!["source"]!.AsArray().Count, (string)written["chains"]![0]!["signer"]!));
+        Assert.Equal("jwt.hex", (string)written["nodes"]![2]!["jwtSecret"]!);
+        if (!OperatingSystem.IsWindows())   // a URL in it may have a password
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Config));
+    }
+
+    [Fact]
+    public async Task Node_that_does_not_answer_is_named_and_nothing_is_written()
+    {
+        await using RpcEndpoint opNode = OpNode();
+        string nobody = $"http://127.0.0.1:{FreePort.Find()}";
+
+        Opsync.Result result = (await Opsync.RunAsync("init", opNode.Url.ToString(), nobody, "--config", Config)).ExpectExit(1);
+
+        Assert.Contains($"{nobody}  It does not answer: connection refused", result.Output, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(_temp.Path));
+    }
+
+    /// <summary>Two nodes of one client would be in each other's way.</summary>
+    [Fact]
+    public async Task Node_with_two_names_counts_once()
+    {
+        ProbedNode[] found =
+        [
+            Engine("http://127.0.0.1:8551"), Engine("http://localhost:8551"), Engine("http://localhost:8552"),
+            Engine("http://localhost:8551/other"), Engine("https://localhost:8551"), Engine("https://127.0.0.1:8551"),
+        ];
+
+        IReadOnlyList<ProbedNode> marked = await DuplicateNodeDetector.MarkAsync(found, Token);
+
+        Assert.Equal([null, "http://127.0.0.1:8551", null, null, null, null], marked.Select(static n => n.DuplicateOf));
+
+        static ProbedNode Engine(string url) => new(new Uri(url), ProbedNodeKind.Engine) { ChainId = 10 };
+    }
+
+    [Fact]
+    public void Known_network_needs_no_file_and_its_strangers_are_left_to_discovery()
+    {
+        const string self = "/ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR";
+        const string stranger = "/ip4/8.8.4.4/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
+        InitChain chain = new(10, "op-mainnet", "op-mainnet", null);
+        ProbedNode node = new(new Uri("http://10.0.0.7:9545"), ProbedNodeKind.OpNode)
+        {
+            ChainId = 10,
+            Peer = self,
+            ConnectedPeers = [stranger],
+        };
+
+        Assert.Equal([self], InitConfigBuilder.PeersOf(chain, [node]));
+        Assert.Equal([self, stranger], InitConfigBuilder.PeersOf(chain with { Network = null }, [node]));
+        string json = InitConfigBuilder.Build(
+            [chain with { Sources = [node] }], [node], new HashSet<string> { self }, null, _temp.Path).Json;
+        JsonNode written = JsonNode.Parse(json)!["chains"]![0]!;
+        Assert.Equal(("op-mainnet", self), ((string)written["network"]!, (string)written["peers"]![0]!));
+        Assert.Null(written["rollup"]);
+    }
+
+    private static RpcEndpoint OpNode() => new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Method = DevnetOpNode.Answer };
+
+    private static RpcEndpoint Client(ulong? chain = null) => new(chain ?? DevnetBlocks.ChainId, DevnetBlocks.Find)
+    {
+        Method = static m => m is "eth_chainId" or "web3_clientVersion" or "eth_getBlockByNumber"
+            ? null : DevnetOpNode.AnswerClosed("none"),
+    };
+
+    private async Task<string> SecretAsync(ScriptedEngine engine)
+    {
+        await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(engine.JwtSecret), Token);
+        return _temp["jwt.hex"];
+    }
+
+    private static async Task<ChainSpec> ChainAsync()
+    {
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token), out ChainSpec? chain, out _));
+        return chain;
+    }
+}

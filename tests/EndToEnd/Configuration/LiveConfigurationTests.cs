@@ -1,0 +1,291 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Http.Json;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using OpSync.Codec.OpStack;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Configuration;
+
+/// <summary>The configuration changes while a service runs, and its clients notice nothing.</summary>
+public sealed class LiveConfigurationTests : IDisposable
+{
+    private static int Changes => Rounds.Of(250, 1_000);
+
+    private readonly TempDirectory _temp = new();
+    private readonly List<ScriptedEngine> _engines = [];
+    private string _config = "";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task Nodes_and_tokens_change_with_the_file_and_a_mistake_changes_nothing()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
+        await MakeEnginesAsync(sequencer, 2);
+        Write([0], "one");
+        await using Service service = await StartAsync();
+        await UntilAsync(service, "one", 0);
+
+        // A node that a command has added moves into the file by its name.
+        await File.WriteAllTextAsync(_temp["token"], "one", Token);
+        string[] remote = ["--gateway", service.Address, "--token-file", _temp["token"]];
+        (await Opsync.RunAsync(
+            ["nodes", "add", "n1", "--engine", $"{_engines[1].Url}", "--jwt-secret", _temp["jwt.hex"], .. remote])).ExpectExit(0);
+        await UntilAsync(service, "one", 0, 1);
+        Write([0, 1], "two");
+        await UntilAsync(service, "two", 0, 1);
+        await File.WriteAllTextAsync(_temp["token"], "two", Token);
+        await TestTime.UntilAsync(
+            async () => (await Opsync.RunAsync(["nodes", "show", "n1", "--json", .. remote])).ExpectExit(0).Json,
+            static n => (bool)n["configured"]!);
+        Assert.Contains("The configuration names this node", (await Opsync.RunAsync(
+            ["nodes", "remove", "n1", .. remote])).ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await AskAsync(service, "one")).StatusCode);
+
+        string good = _config;
+        Save(good.Replace("\"nodes\"", "\"knots\"", StringComparison.Ordinal));
+        await UntilTroubleAsync(service, "two", "configurationMistake");
+        await UntilAsync(service, "two", 0, 1);
+        Save(good.Replace("\"follow\"", "\"dataDir\": \"elsewhere\", \"follow\"", StringComparison.Ordinal));
+        await UntilTroubleAsync(service, "two", "restartNeeded");
+        Write([1], "two");
+        await UntilAsync(service, "two", 1);
+        await service.SignalAsync("-HUP");
+        await UntilTroubleAsync(service, "two", null);
+
+        // A second start here, and a command, know the service by the same file.
+        Assert.Contains("OpSync runs already", (await Opsync.RunAsync(
+            "up", "--config", _temp["opsync.json"])).ExpectExit(1).Error, StringComparison.Ordinal);
+
+        // A command that has read the file of another service names that one.
+        service.Http.DefaultRequestHeaders.Add("OpSync-Service", "another");
+        Assert.Equal(HttpStatusCode.MisdirectedRequest, (await AskAsync(service, "two")).StatusCode);
+        foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
+    }
+
+    [Long]
+    [Fact]
+    public async Task Fork_time_in_a_rollup_file_counts_without_a_restart()
+    {
+        const ulong Time = 4_000_000_000;
+        await using LeashedSequencer sequencer = await LeashedSequencer.StartAsync(_temp.Path, Token);
+        await MakeEnginesAsync(sequencer.Rollup, sequencer.Address, sequencer.Signer, 1);
+        Write([0], "one");
+        await using Service service = await StartAsync();
+        await UntilAsync(service, "one", 0);
+
+        JsonNode rollup = JsonNode.Parse(await File.ReadAllTextAsync(sequencer.Rollup, Token))!;
+        rollup[RollupConfig.KeyOf(Fork.Jovian)] = Time;
+        await File.WriteAllTextAsync(sequencer.Rollup, rollup.ToJsonString(), Token);
+        string kept = _temp[$"data/{rollup["l2_chain_id"]}/chain.json"];
+        await TestTime.UntilAsync(() => File.ReadAllTextAsync(kept, Token), HasTime);
+        service.Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", "one");
+        await TestTime.UntilAsync(
+            async () => await (await service.Http.PostAsJsonAsync(
+                $"/rpc/{rollup["l2_chain_id"]}", new { jsonrpc = "2.0", id = 1, method = "optimism_rollupConfig" }, Token))
+                .Content.ReadAsStringAsync(Token),
+            HasTime, static text => text);
+        await UntilTroubleAsync(service, "one", null);
+        sequencer.Leash = () => _engines[0].Head + 2;
+        await sequencer.GrowAsync(4);
+        await _engines[0].DisposeAsync();
+
+        static bool HasTime(string text) => text.Contains($"{Time}", StringComparison.Ordinal);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Second_service_with_a_database_is_told_from_another_program_at_its_port()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer postgres = await PostgresServer.StartAsync();
+        string database = await postgres.CreateDatabaseAsync();
+        string[] settings = ["--rollup", DevnetBlocks.Rollup, "--data-dir", _temp["data"], "--postgres"];
+        await using Service service = await Service.StartAsync([.. settings, database]);
+        Assert.Contains("OpSync runs already", await StartAgainAsync(database), StringComparison.Ordinal);
+        Assert.Contains("another program", await StartAgainAsync(await postgres.CreateDatabaseAsync()), StringComparison.Ordinal);
+
+        // So 'opsync init' knows it, too.
+        Save($$"""{ "postgres": "{{database}}", "chains": [ { "rollup": "{{DevnetBlocks.Rollup}}" } ] }""");
+        File.Copy(_temp["opsync.json"], _temp["opsync.json.bak"]);
+        Assert.NotNull(await OpSync.Cli.Config.ExistingConfig.DescribeReloadAsync(_temp["opsync.json"], Token));
+
+        async Task<string> StartAgainAsync(string at) =>
+            (await Opsync.RunAsync(["up", "--http-listen", service.EndPoint, .. settings, at])).ExpectExit(1).Error;
+    }
+
+    /// <summary>A client reads its secret when it is started: until then it wants the former one.</summary>
+    [Long]
+    [Fact]
+    public async Task Clients_are_fed_before_and_after_they_take_another_secret()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
+        await MakeEnginesAsync(sequencer, 2);
+        Write([0, 1], "one");
+        await using Service service = await StartAsync();
+        await UntilAsync(service, "one", 0, 1);
+
+        await File.WriteAllTextAsync(_temp["jwt.hex"], new string('7', 64), Token);
+        Write([0, 1], "two");
+        await UntilAsync(service, "two", 0, 1);
+        await UntilFedAsync();
+        _engines[0].JwtSecret.AsSpan().Fill(0x77);   // it was started again
+        await UntilFedAsync();
+        foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
+
+        Task UntilFedAsync()
+        {
+            ulong head = _engines.Max(static e => e.Head);
+            return TestTime.UntilAsync(() => Task.FromResult(_engines.Min(static e => e.Head)), h => h >= head + 5);
+        }
+    }
+
+    /// <summary>Half of a fleet leaves and comes back while keys and certificates change. Nobody else falls behind.</summary>
+    [Long]
+    [Fact]
+    public async Task Forty_clients_stay_at_the_tip_while_the_file_changes()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer postgres = await PostgresServer.StartAsync();
+        using Certificates certificates = new(_temp["tls"]);
+        await using LeashedSequencer sequencer = await LeashedSequencer.StartAsync(_temp.Path, Token);
+        await MakeEnginesAsync(sequencer.Rollup, sequencer.Address, sequencer.Signer, 40);
+        int siloPort = FreePort.Find(), gatewayPort = FreePort.Find();
+        _template = $$"""
+            { "postgres": "{{await postgres.CreateDatabaseAsync()}}", "health": { "listen": "127.0.0.1:{{FreePort.Find()}}" },
+              "cluster": { "address": "127.0.0.1", "siloPort": {{siloPort}}, "gatewayPort": {{gatewayPort}},
+                "tls": { "certificate": "tls/tls.crt", "key": "tls/tls.key", "ca": "tls/ca.crt" } },
+            """ + _template.TrimStart()[1..];
+        int[] all = [.. Enumerable.Range(0, 40)], half = [.. all.Where(static i => i % 2 == 0)];
+        Write(all, "one");
+        await using Service silo = await Service.StartAsAsync("silo", "--config", _temp["opsync.json"]);
+        await using Service service = await Service.StartAsAsync("gateway", "--config", _temp["opsync.json"]);
+        await UntilAsync(service, "one", all);
+
+        // From here on, the chain goes on only while no client that stays is more than two blocks behind it.
+        await sequencer.GrowAsync(5);
+        sequencer.Leash = () => half.Min(i => _engines[i].Head) + 2;
+        for (int round = 0; round < 3; round++)
+        {
+            string token = $"round-{round}";
+            Write(half, token);
+            await UntilAsync(service, token, half);
+            await sequencer.GrowAsync(3);
+            await File.WriteAllTextAsync(_temp["headers"], $"http://127.0.0.1:1\nX-Api-Key: {round}\n", Token);
+            certificates.Renew();
+            Save(_config[..^10]);
+            await UntilTroubleAsync(service, token, "configurationMistake");
+            await TestTime.UntilAsync(() => certificates.ShownAtAsync(gatewayPort), s => s == certificates.Current.SerialNumber);
+            await sequencer.GrowAsync(3);
+
+            // The others must not wait for those that come back: these hang until the chain has grown, and are restarted.
+            ScriptedEngine[] hanging = round == 0 ? [.. all.Except(half).Select(i => _engines[i])] : [];
+            foreach (ScriptedEngine engine in hanging) engine.IsStuck = true;
+            Write(all, token);
+            await TestTime.UntilAsync(
+                async () => (await AskAsync(service, token, "/v1/nodes/n39")).StatusCode, static s => s == HttpStatusCode.OK);
+            await sequencer.GrowAsync(5);
+            foreach (ScriptedEngine engine in hanging) (engine.IsStuck, engine.IsUp, engine.IsUp) = (false, false, true);
+            await UntilAsync(service, token, all);
+        }
+
+        Assert.All(_engines, static e => Assert.Empty(e.Model.Mistakes));
+
+        // No command removes a node of the file, so the last ones have to leave with it, too.
+        Write([], "last");
+        await UntilAsync(service, "last");
+        foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
+    }
+
+    /// <summary>Nothing of a former configuration stays in memory.</summary>
+    [Long]
+    [Fact]
+    public async Task Memory_stays_flat_over_many_changes()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
+        await MakeEnginesAsync(sequencer, 4);
+        Write([0, 1, 2, 3], "first");
+        await using Service service = await StartAsync();
+        await UntilAsync(service, "first", 0, 1, 2, 3);
+        long early = 0;
+        for (int change = 1; change <= Changes; change++)
+        {
+            Write(change % 2 == 0 ? [0, 1, 2, 3] : [0, 2], $"token-{change}");
+            await service.SignalAsync("-HUP");
+            await TestTime.UntilAsync(
+                async () => (await AskAsync(service, $"token-{change}")).StatusCode, static s => s == HttpStatusCode.OK);
+            if (change == Changes / 5) early = service.MemoryPeak;
+        }
+
+        long grown = (service.MemoryPeak - early) >> 20;
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"{early >> 20} MiB after {Changes / 5} changes, {grown} MiB more after {Changes}");
+        Assert.True(grown < 48, $"{Changes * 4 / 5} changes took {grown} MiB.");
+        foreach (ScriptedEngine engine in _engines) await engine.DisposeAsync();
+    }
+
+    private Task MakeEnginesAsync(Sequencer sequencer, int count) =>
+        MakeEnginesAsync(sequencer.Rollup, sequencer.Address, sequencer.Signer, count);
+
+    private async Task MakeEnginesAsync(string rollup, string peer, string signer, int count)
+    {
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(rollup, Token), out ChainSpec? chain, out _));
+        for (int i = 0; i < count; i++) _engines.Add(new ScriptedEngine(chain));
+        await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(_engines[0].JwtSecret), Token);
+        await File.WriteAllTextAsync(_temp["headers"], "", Token);
+        _config = $$"""
+            { "dataDir": "data", "fetch": { "headers": "headers" }, "p2p": { "listen": "none" }, "nodes": [ NODES ],
+              "chains": [ { "rollup": "{{rollup}}", "peers": "{{peer}}", "signer": "{{signer}}",
+                            "follow": { "depth": "all" } } ],
+              "http": { "listen": "127.0.0.1:{{FreePort.Find()}}",
+                        "tokens": [ { "name": "t", "hash": "HASH", "scopes": "read,admin" } ] } }
+            """;
+        _template = _config;
+    }
+
+    private string _template = "";
+
+    private void Write(int[] nodes, string token)
+    {
+        string list = string.Join(",\n", nodes.Select(
+            i => $$"""{ "name": "n{{i}}", "engine": "{{_engines[i].Url}}", "jwtSecret": "jwt.hex" }"""));
+        _config = _template.Replace("NODES", list, StringComparison.Ordinal).Replace(
+            "HASH", Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token))), StringComparison.Ordinal);
+        Save(_config);
+    }
+
+    private void Save(string text) => File.WriteAllText(_temp["opsync.json"], text);
+
+    private Task<Service> StartAsync() => Service.StartAsync("--config", _temp["opsync.json"], "--http-listen", Listen());
+
+    private string Listen() => (string)JsonNode.Parse(_config)!["http"]!["listen"]!;
+
+    /// <summary>Waits until the service has these nodes and no other ones, all at the tip.</summary>
+    private static Task UntilAsync(Service service, string token, params int[] nodes) => TestTime.UntilAsync(
+        async () => await (await AskAsync(service, token)).Content.ReadAsStringAsync(Token),
+        text => JsonNode.Parse(text)!["items"] is JsonArray items && items.Count == nodes.Length
+            && nodes.All(i => items.Any(n => (string?)n!["name"] == $"n{i}" && (string?)n["state"] == "atTip")),
+        static text => text);
+
+    private static Task UntilTroubleAsync(Service service, string token, string? code) => TestTime.UntilAsync(
+        async () => await (await AskAsync(service, token, "/v1/status")).Content.ReadAsStringAsync(Token),
+        text => code is not null ? text.Contains($"\"{code}\"", StringComparison.Ordinal)
+            : !text.Contains("\"configurationMistake", StringComparison.Ordinal)
+                && !text.Contains("\"restartNeeded", StringComparison.Ordinal),
+        static text => text);
+
+    private static async Task<HttpResponseMessage> AskAsync(Service service, string token, string path = "/v1/nodes?limit=200")
+    {
+        using HttpRequestMessage request = new(HttpMethod.Get, path);
+        request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        return await service.Http.SendAsync(request, Token);
+    }
+}

@@ -1,0 +1,84 @@
+using System.Net;
+using System.Net.Sockets;
+using OpSync.Cli.Arguments;
+using OpSync.Cli.Output;
+using OpSync.EndToEnd.Kit;
+using OpSync.Hosting;
+using OpSync.Hosting.Configuration;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Fetching;
+
+/// <summary>What is to be expected is told in a line that says what to do, and nothing of anybody's is lost without a word.</summary>
+public sealed class ExpectedEventsTests(SharedChains chains)
+{
+    [Theory]
+    [InlineData("http.listen", "127.0.0.1:PORT", "Set http.listen (--http-listen)")]
+    [InlineData("p2p.listen", "/ip4/127.0.0.1/tcp/PORT", "Set p2p.listen (--p2p-listen)")]
+    [InlineData("eth.listen", "127.0.0.1:PORT", "Set eth.listen (--eth-listen)")]
+    public void Port_in_use_is_named_with_its_setting(string setting, string address, string expected)
+    {
+        using TcpListener taken = new(IPAddress.Loopback, 0);
+        taken.Start();
+        string port = $"{((IPEndPoint)taken.LocalEndpoint).Port}";
+        SettingValues values = new();
+        foreach ((string path, string value) in ((string, string)[])[("http.listen", "127.0.0.1:0"), ("p2p.listen", "none"), ("chains[0].network", "op-mainnet"), (setting, address.Replace("PORT", port, StringComparison.Ordinal))])
+        {
+            values.AddText(path, value, "test");
+        }
+
+        string message = Assert.Throws<IOException>(() => PortCheck.Check(new ServiceConfigParser(values, Role.Up).Parse()!)).Message;
+
+        Assert.Contains($":{port}: another program has this port. {expected}", message, StringComparison.Ordinal);
+        Assert.DoesNotContain('\n', message);
+    }
+
+    [Fact]
+    public async Task Configuration_file_that_nobody_named_is_named()
+    {
+        using TempDirectory temp = new();
+        Directory.CreateDirectory(temp["here"]);
+        await File.WriteAllTextAsync(
+            temp["here/opsync.json"], """{"chains":[{"network":"op-mainnet"}]}""", TestContext.Current.CancellationToken);
+
+        Opsync.Result check = await Opsync.RunBehindAsync(
+            ["sh", "-c", "cd \"$0\" && exec \"$@\"", temp["here"]], ["config", "check"]);
+
+        string expected = $"Settings are taken from {temp["here/opsync.json"]}.";
+        Assert.Contains(expected, check.ExpectExit(0).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Height_below_the_genesis_is_refused()
+    {
+        using TempDirectory temp = new();
+        ChainLocation site = ChainLocation.Find(temp["data"], "op-mainnet", null);
+
+        site.CheckHeight("--first", 105_235_063);
+
+        Assert.Contains("below the genesis block 105235063", Assert.Throws<UsageException>(() => site.CheckHeight("--first", 105_235_062)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("y", true)]
+    [InlineData(" YES ", true)]
+    [InlineData("", false)]
+    [InlineData("no", false)]
+    [InlineData(null, false)]
+    public void Only_a_yes_is_a_yes(string? answer, bool expected) => Assert.Equal(expected, Prompt.IsYes(answer));
+
+    /// <summary>Released versions did so, and scripts rely on it; at a terminal the command asks first.</summary>
+    [Fact]
+    public async Task Export_of_a_script_replaces_its_file()
+    {
+        ServedChain chain = await chains.SmallAsync();
+        using TempDirectory temp = new();
+        await File.WriteAllTextAsync(temp["blocks"], "older", TestContext.Current.CancellationToken);
+
+        (await Opsync.RunAsync(["export", .. chain.Names, "--data-dir", chain.DataDir, "--first", "1", "--last", "2", temp["blocks"]])).ExpectExit(0);
+
+        Assert.True(new FileInfo(temp["blocks"]).Length > 1_000);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.OpStack;
+using OpSync.Demo.Samples;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Multiaddrs;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Libp2p.Swarms;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Fetching;
+
+/// <summary>Services that follow a sequencer in another process.</summary>
+public sealed class FollowTests : IDisposable
+{
+    private readonly TempDirectory _directory = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    [Long]
+    public async Task Service_that_was_off_closes_the_gap_and_is_live_again()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "500");
+        string data = Path.Combine(_directory.Path, "service");
+        JsonNode before;
+        await using (Service service = await sequencer.FollowAsync(data))
+        {
+            before = await UntilAsync(service, static c => (string?)c["state"] == "live");
+            Assert.Equal(0, await service.StopAsync());
+        }
+
+        ulong last = (ulong)before["stored"]!["number"]!;
+        await using Service again = await sequencer.FollowAsync(data);
+        JsonNode after = await UntilAsync(again, c => (string?)c["state"] == "live" && (long)c["missing"]! == 0
+            && (ulong)c["stored"]!["number"]! > last + 4
+            // A block below the first one that was heard may be stored, too.
+            && (ulong)c["stored"]!["number"]! - (ulong)c["from"]! + 1 <= (ulong)c["blocks"]!);
+        Assert.Equal((ulong)before["from"]!, (ulong)after["from"]!);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Service_that_starts_while_the_sequencer_stands_still_has_its_newest_block()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "600000");
+        await using Service service = await sequencer.FollowAsync(Path.Combine(_directory.Path, "service"));
+        JsonNode chain = await UntilAsync(service, static c => c["stored"] is not null);
+        Assert.Equal((30, 0), ((int)chain["stored"]!["number"]!, (int)chain["missing"]!));
+    }
+
+    [Fact]
+    [Long]
+    public async Task Long_gap_is_filled_from_below_where_peers_have_signatures()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "9000", "--block-ms", "1000");
+        await using Service service = await sequencer.FollowAsync(
+            Path.Combine(_directory.Path, "service"), "--set", "chains[0].follow.depth=all");
+        JsonNode ranges = await TestTime.UntilAsync(
+            async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/ranges?own=true", Token))!["items"]!,
+            static items => items.AsArray().Any(static r => (int)r!["first"]! == 1),
+            static items => items.ToJsonString());
+        Assert.Equal(8_192, (int)ranges.AsArray().First(static r => (int)r!["first"]! == 1)!["last"]!);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Missing_block_is_found_for_a_peer_that_asks_and_is_not_stored()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30");
+        int port = FreePort.Find();
+        await using Service service = await sequencer.FollowAsync(
+            Path.Combine(_directory.Path, "service"), "--set", $"p2p.listen=/ip4/127.0.0.1/tcp/{port}");
+        await UntilAsync(service, static c => (string?)c["state"] == "live");
+
+        using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
+        await using Swarm asker = new(
+            new SwarmOptions { AgentVersion = "optimism" }, identity, NullLogger.Instance, TimeProvider.System);
+        Assert.True(Multiaddr.TryParse($"/ip4/127.0.0.1/tcp/{port}", out Multiaddr? address));
+        DialResult dialled = await asker.DialAsync(null, [address], Token);
+        Assert.True(dialled.IsConnected, dialled.Detail);
+
+        // Several ask for one old block at a time: the service has none of the old ones, and its peer has all.
+        RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _);
+        PayloadResponseReader reader = new(chain!);
+        byte[][] answers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => AskAsync(asker, dialled.Connection!.Peer, 5)));
+        Assert.All(answers, a => Assert.Equal(PayloadFault.None, reader.Read(a, 5, out _)));
+        using HttpResponseMessage stored = await service.Http.GetAsync(
+            $"/v1/chains/{SampleChainOptions.DefaultChainId}/blocks/5?format=json", Token);
+        Assert.Equal(HttpStatusCode.NotFound, stored.StatusCode);
+
+        // Nobody can have a block of tomorrow.
+        Assert.Equal((byte)ResultCode.InvalidRequest, Assert.Single(await AskAsync(asker, dialled.Connection!.Peer, 50_000)));
+    }
+
+    [Fact]
+    public async Task Sync_without_anchor_and_end_goes_up_to_the_block_that_was_signed_last()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_directory.Path, "--blocks", "30", "--block-ms", "500");
+        Opsync.Result result = (await Opsync.RunAsync(
+            "sync", "--rollup", sequencer.Rollup, "--peer", sequencer.Address, "--signer", sequencer.Signer, "--first", "3",
+            "--data-dir", Path.Combine(_directory.Path, "alone"), "--json")).ExpectExit(0);
+        Assert.Equal(("complete", 3), ((string?)result.Json["result"], (int)result.Json["first"]!));
+        Assert.True((int)result.Json["last"]! > 30, result.Output);
+        Assert.Equal((int)result.Json["last"]! - 2, (int)result.Json["stored"]!);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Tour_of_the_demo_comes_to_its_end_whatever_is_set_up_where_it_runs()
+    {
+        string theirs = Path.Combine(_directory.Path, "opsync.json");
+        await File.WriteAllTextAsync(theirs, "{ \"dataDir\": \"theirs\", \"wrong\": 1 }", Token);
+        Opsync.Result result = (await Opsync.RunBehindAsync(
+            ["env", "-C", _directory.Path, "OPSYNC_GATEWAY=http://127.0.0.1:9", "OPSYNC_LOG_LEVEL=wrong"], ["demo", "--tour"]))
+            .ExpectExit(0);
+        Assert.False(Path.Exists(Path.Combine(_directory.Path, "theirs")));
+        Assert.Contains("The chain is whole", result.Output, StringComparison.Ordinal);
+        Assert.Contains("it answers 2500000000000000 wei", result.Output, StringComparison.Ordinal);
+    }
+
+    private static async Task<byte[]> AskAsync(Swarm asker, PeerId peer, ulong number)
+    {
+        byte[] request = new byte[PayloadByNumber.RequestSize];
+        PayloadByNumber.WriteRequest(number, request);
+        ExchangeLimits limits = new() { ReadTimeout = TimeSpan.FromSeconds(30), ResponseSizeMax = PayloadByNumber.SizeMax };
+        ExchangeResult result = await Exchange.RequestAsync(
+            asker, peer, [PayloadByNumber.ProtocolId(SampleChainOptions.DefaultChainId)], request, limits, Token);
+        using PooledResponse? response = result.Response;
+        Assert.True(response is not null, result.Outcome.ToString());
+        return response.Memory.ToArray();
+    }
+
+    private static Task<JsonNode> UntilAsync(Service service, Func<JsonNode, bool> condition) => TestTime.UntilAsync(
+        async () => (await service.Http.GetFromJsonAsync<JsonNode>("/v1/chains", Token))!["items"]![0]!,
+        condition,
+        static chain => chain.ToJsonString());
+}

@@ -1,0 +1,113 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Fetching;
+
+/// <summary>Processes that find each other by discovery, and that exchange blocks as execution clients do.</summary>
+public sealed class NetworkTests(SharedChains chains) : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task Range_is_filled_from_an_execution_client_that_is_named_by_its_url()
+    {
+        ServedChain chain = await chains.SmallAsync();
+        await using Service service = await Service.StartAsync(
+            [.. chain.Names, "--data-dir", _temp["data"], "--peer", chain.Server.Enode!]);
+        JsonObject done = (await Opsync.RunAsync(
+            "sync", "--gateway", service.Address, "--first", $"{chain.First}", "--last", $"{chain.Last}", "--anchor",
+            chain.Anchor,
+            "--timeout", "60", "--json")).ExpectExit(0).Json;
+        Assert.Equal(("complete", chain.Last - chain.First + 1), ((string)done["state"]!, (ulong)done["stored"]!));
+        JsonObject peers = (await Opsync.RunAsync("peers", "list", "--gateway", service.Address, "--json")).ExpectExit(0).Json;
+        Assert.StartsWith("eth:", (string)peers["items"]![0]!["peerId"]!, StringComparison.Ordinal);
+    }
+
+    /// <summary>With the URL that geth tells if it takes no part in discovery.</summary>
+    [Fact]
+    public async Task Command_alone_fills_a_range_from_an_execution_client()
+    {
+        ServedChain chain = await chains.SmallAsync();
+        JsonObject done = (await Opsync.RunAsync(
+            ["sync", .. chain.Names, "--data-dir", _temp["alone"], "--peer", chain.Server.Enode! + "?discport=0",
+                "--first", $"{chain.First}", "--last", $"{chain.Last}", "--anchor", chain.Anchor, "--timeout", "60", "--json"]))
+            .ExpectExit(0).Json;
+        Assert.Equal("complete", (string)done["result"]!);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Service_finds_another_by_its_record_and_keeps_it_over_a_restart()
+    {
+        ServedChain chain = await chains.SmallAsync();
+        string[] common =
+            [.. chain.Names, "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0", "--p2p-discovery", "true"];
+
+        // The first one begins with nobody: its own port 1 does not answer.
+        string nobody = chain.Server.Enode![..chain.Server.Enode!.IndexOf('@')] + "@127.0.0.1:1";
+        using Process known = Opsync.Start(["up", .. common, "--data-dir", _temp["known"], "--p2p-bootnodes", nobody]);
+        try
+        {
+            string[] said = await ReadUntilAsync(known, "enode:");
+            string record = Assert.Single(said, static l => l.StartsWith("enr:", StringComparison.Ordinal));
+            string id = said[1][(said[1].LastIndexOf('/') + 1)..];
+            await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", record], id);
+
+            // This time nobody tells: the peer is known.
+            await FindAsync([.. common, "--data-dir", _temp["new"], "--p2p-bootnodes", nobody], id);
+        }
+        finally
+        {
+            known.Kill(entireProcessTree: true);
+            await known.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    private static async Task FindAsync(string[] arguments, string id)
+    {
+        using Process service = Opsync.Start(["up", .. arguments]);
+        try
+        {
+            string gateway = (await ReadUntilAsync(service, "enode:"))[0];
+            using HttpClient http = new() { BaseAddress = new Uri(gateway) };
+            using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(100));
+            using CancellationTokenSource patience = new(TestTime.Max);
+            while (true)
+            {
+                JsonArray peers = JsonNode.Parse(
+                    await http.GetStringAsync(new Uri("/v1/peers", UriKind.Relative), Token))!["items"]!.AsArray();
+                if (peers.Any(p => (string)p!["peerId"]! == id && (bool)p["connected"]!)) break;
+                await timer.WaitForNextTickAsync(patience.Token);
+            }
+
+            await Opsync.SignalAsync(service, "-TERM");
+            await service.WaitForExitAsync(patience.Token);
+            Assert.Equal(0, service.ExitCode);
+        }
+        finally
+        {
+            if (!service.HasExited) service.Kill(entireProcessTree: true);
+            await service.WaitForExitAsync(CancellationToken.None);
+        }
+    }
+
+    private static async Task<string[]> ReadUntilAsync(Process process, string start)
+    {
+        List<string> lines = [];
+        while (lines.Count == 0 || !lines[^1].StartsWith(start, StringComparison.Ordinal))
+        {
+            lines.Add(await process.StandardOutput.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token)
+                ?? throw new InvalidOperationException(await process.StandardError.ReadToEndAsync(Token)));
+        }
+
+        return [.. lines];
+    }
+}

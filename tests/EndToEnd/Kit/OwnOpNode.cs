@@ -1,0 +1,50 @@
+using OpSync.Codec.OpStack;
+using OpSync.TestKit;
+
+namespace OpSync.EndToEnd.Kit;
+
+/// <summary>An op-node with an execution client of its own: it hands each block of the sequencer over as soon as it is
+/// due.</summary>
+internal sealed class OwnOpNode : IAsyncDisposable
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(50);
+
+    private readonly SampleSource _chain;
+    private readonly ScriptedEngine _client;
+    private readonly CancellationTokenSource _end = new();
+    private readonly Task _driving;
+
+    /// <param name="chain">Knows the blocks.</param>
+    public OwnOpNode(SampleSource chain, ScriptedEngine client)
+    {
+        (_chain, _client) = (chain, client);
+        _driving = Task.Run(DriveAsync);
+    }
+
+    /// <summary>False while it is down.</summary>
+    public bool IsUp { get; set; } = true;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _end.CancelAsync();
+        await _driving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _end.Dispose();
+    }
+
+    private async Task DriveAsync()
+    {
+        using PeriodicTimer timer = new(Period);
+        while (await timer.WaitForNextTickAsync(_end.Token))
+        {
+            for (ulong n = _client.Head + 1, newest = _chain.Newest; IsUp && n <= newest; n++)
+            {
+                L2BlockRef block = _chain.At(n);
+                _client.Do(client =>
+                {
+                    client.NewPayload(block.Id, block.ParentHash);
+                    client.Choose(block.Id, null, null);
+                });
+            }
+        }
+    }
+}

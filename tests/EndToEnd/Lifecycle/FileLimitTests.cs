@@ -1,0 +1,82 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Text;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Lifecycle;
+
+/// <summary>A service that may open few files, as most have by default.</summary>
+public sealed class FileLimitTests(SharedChains chains)
+{
+    private const int Callers = 800;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Long]
+    [Fact]
+    public async Task Callers_that_keep_their_connections_leave_files_for_the_rest()
+    {
+        Skip.UnlessLinux();
+        using TempDirectory temp = new();
+        int port = FreePort.Find();
+        string[] few = ["sh", "-c", "ulimit -n 1024; exec \"$@\"", "sh"];
+        using Process up = Opsync.StartBehind(few,
+        [
+            "up", .. (await chains.SmallAsync()).Names, "--data-dir", temp["data"], "--p2p-listen", "none", "--http-listen",
+            $"127.0.0.1:{port}",
+        ]);
+        Task<string> errors = up.StandardError.ReadToEndAsync(Token);
+        Assert.NotNull(await up.StandardOutput.ReadLineAsync(Token));
+        List<TcpClient> callers = [];
+        List<bool> answers = [];
+        try
+        {
+            for (int i = 0; i < Callers; i++)
+            {
+                callers.Add(new TcpClient());
+                answers.Add(await AskAsync(callers[i], port));
+            }
+
+            Assert.Equal(512, answers.Count(static a => a));
+            callers[0].Dispose();   // whoever comes next gets its place
+            await TestTime.UntilAsync(
+                async () =>
+                {
+                    using TcpClient next = new();
+                    return await AskAsync(next, port);
+                },
+                static isIn => isIn);
+        }
+        finally
+        {
+            foreach (TcpClient caller in callers) caller.Dispose();
+            await Opsync.SignalAsync(up, "-TERM");
+            await up.WaitForExitAsync(CancellationToken.None);
+        }
+
+        string log = await errors;
+        Assert.Contains("may open 1024 files, so 512 callers", log, StringComparison.Ordinal);
+        Assert.Contains("512 callers are connected, and further ones are refused", log, StringComparison.Ordinal);
+    }
+
+    /// <summary>Asks whether the service is ready, and keeps the connection.</summary>
+    private static async Task<bool> AskAsync(TcpClient caller, int port)
+    {
+        byte[] answer = new byte[1_024];
+        try
+        {
+            if (!caller.Connected) await caller.ConnectAsync("127.0.0.1", port, Token);
+            string request = $"GET /readyz HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\n\r\n";
+            await caller.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request), Token);
+            int size = await caller.GetStream().ReadAsync(answer, Token).AsTask().WaitAsync(TestTime.Max, Token);
+            return Encoding.ASCII.GetString(answer, 0, size).StartsWith("HTTP/1.1 200", StringComparison.Ordinal);
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            return false;
+        }
+    }
+}

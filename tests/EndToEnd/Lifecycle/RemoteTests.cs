@@ -1,0 +1,177 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using OpSync.Cli.Output;
+using OpSync.Cli.Remote;
+using OpSync.Gateway.Json;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Lifecycle;
+
+/// <summary>Commands that ask a gateway, and what they find in its place.</summary>
+public sealed class RemoteTests : IDisposable
+{
+    private const string Status = """
+        {"version":"9.9.9","now":"2030-01-01T00:00:00Z","uptimeSeconds":1,"anonymous":"all","chains":[],"nodes":[],"news":{"of":"later"}}
+        """;
+
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task A_gateway_below_a_path_is_asked_there_and_may_tell_more_than_is_known()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Task<string> asked = AnswerAsync(listener, Status);
+
+        Opsync.Result result = await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}/ops/sync", "--json");
+
+        Assert.Equal("9.9.9", (string)result.ExpectExit(0).Json["version"]!);
+        Assert.StartsWith("GET /ops/sync/v1/status ", await asked, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Who_stops_watching_is_told_that_the_range_goes_on()
+    {
+        const string range = """
+            {"id":"10-7","chainId":10,"first":1,"last":9,"state":"running","stored":0,"total":9,"bytes":0,"cursor":9,"inFlight":0,
+            "quarantined":0,"stall":null,"blocksPerSecond":0,"bytesPerSecond":0,"timeLeft":{"lowSeconds":null,"highSeconds":null,
+            "unknown":""},"shares":[],"deadline":null,"priority":0,"missing":[],"contradictions":[]}
+            """;
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Task<string> asked = AnswerAsync(listener, range);
+        using Process watch = Opsync.Start("ranges", "watch", "10-7", "--gateway", $"http://{listener.LocalEndpoint}");
+        Task<string> error = watch.StandardError.ReadToEndAsync(Token);
+        await asked;
+        using TcpClient next = await listener.AcceptTcpClientAsync(Token);   // it asks again: now it watches
+
+        await Opsync.SignalAsync(watch, "-TERM");   // as ctrl-C does; a process in the background may be deaf to that
+
+        Assert.Contains("The range goes on at ", await error, StringComparison.Ordinal);
+        Assert.Contains("'opsync ranges watch 10-7'", await error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_answer_without_an_end_is_given_up()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Task answering = AnswerForEverAsync();
+        using (GatewayClient client = new(new Uri($"http://{listener.LocalEndpoint}"), token: null))
+        {
+            RemoteException e = await Assert.ThrowsAsync<RemoteException>(
+                () => client.GetAsync<StatusJson>("/v1/status", Token));
+            Assert.Contains("its answer has no end", e.Message, StringComparison.Ordinal);
+        }
+
+        await answering;
+
+        async Task AnswerForEverAsync()
+        {
+            using TcpClient asking = await listener.AcceptTcpClientAsync(Token);
+            NetworkStream stream = asking.GetStream();
+            await stream.WriteAsync("HTTP/1.1 200 OK\r\n\r\n"u8.ToArray(), Token);
+            try
+            {
+                while (true) await stream.WriteAsync(new byte[1 << 16], Token);
+            }
+            catch (IOException)
+            {
+                // Nobody listens any more.
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_service_that_stops_is_missed_within_seconds()
+    {
+        using CapturedConsole console = new();
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        using GatewayClient client = new(new Uri("http://127.0.0.1:1"), token: null);
+        using LiveLine live = new();
+
+        Task<StatusJson> watching = client.WatchAsync<StatusJson>("/v1/status", live, stop.Token);
+        await TestTime.UntilAsync(() => Task.FromResult(console.Error), static e => e.Length > 0, static e => e);
+        await stop.CancelAsync();
+
+        Assert.Contains("The service at http://127.0.0.1:1/ does not answer: ", console.Error, StringComparison.Ordinal);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Variable_names_the_service_unless_the_command_is_for_this_machine()
+    {
+        string[] service = ["env", "OPSYNC_GATEWAY=http://127.0.0.1:1"];
+        string[] sync = ["sync", "--network", "op-mainnet", "--first", "109279674"];
+
+        Opsync.Result there = await Opsync.RunBehindAsync(service, sync);
+        Assert.Contains("No gateway answers", there.ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "Give --peer", (await Opsync.RunBehindAsync(service, [.. sync, "--data-dir", _temp["data"]])).ExpectExit(2).Error,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task What_is_no_gateway_is_said_to_be_none()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Task<string> asked = AnswerAsync(listener, "<html>");
+
+        Opsync.Result result = (await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}")).ExpectExit(1);
+
+        Assert.Contains("is no OpSync gateway", result.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("   at ", result.Error, StringComparison.Ordinal);
+        await asked;
+    }
+
+    [Fact]
+    public async Task Token_is_sent_however_its_file_was_saved()
+    {
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Task<string> asked = AnswerAsync(listener, Status);
+        await File.WriteAllTextAsync(_temp["token"], "abc-DEF\r\n", Encoding.Unicode, Token);
+
+        (await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}", "--token-file", _temp["token"])).ExpectExit(0);
+
+        Assert.Contains("Authorization: Bearer abc-DEF\n", (await asked).ReplaceLineEndings("\n"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("No gateway answers at http://127.0.0.1:1/", 1, "status", "--gateway", "http://127.0.0.1:1")]
+    [InlineData("--timeout -5", 2, "ranges", "watch", "x", "--timeout", "-5")]
+    public async Task A_mistake_is_told_at_once(string expected, int exitCode, params string[] arguments) =>
+        Assert.Contains(expected, (await Opsync.RunAsync(arguments)).ExpectExit(exitCode).Error, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("two\nlines", "characters that no token has")]
+    [InlineData(" \n", "is empty")]
+    public async Task A_token_that_cannot_be_one_is_told_so(string token, string expected)
+    {
+        await File.WriteAllTextAsync(_temp["token"], token, Token);
+        Opsync.Result result = await Opsync.RunAsync("status", "--gateway", "http://127.0.0.1:1", "--token-file", _temp["token"]);
+        Assert.Contains(expected, result.ExpectExit(2).Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>Answers one request with status 200; gives its first line and its headers.</summary>
+    private static async Task<string> AnswerAsync(TcpListener listener, string body)
+    {
+        using TcpClient client = await listener.AcceptTcpClientAsync(Token);
+        using StreamReader reader = new(client.GetStream(), Encoding.ASCII, leaveOpen: true);
+        StringBuilder head = new();
+        while (await reader.ReadLineAsync(Token) is { Length: > 0 } line) head.AppendLine(line);
+
+        await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n{body}"), Token);
+        return head.ToString();
+    }
+}

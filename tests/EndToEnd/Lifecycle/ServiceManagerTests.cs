@@ -1,0 +1,109 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Lifecycle;
+
+/// <summary>What systemd and the health check of a container rely on.</summary>
+public sealed class ServiceManagerTests(SharedChains chains)
+{
+    [Long]
+    [Fact]
+    public async Task A_service_says_when_it_is_ready_and_whoever_asks_hears_it()
+    {
+        Skip.UnlessLinux();
+        using TempDirectory temp = new();
+        ServedChain chain = await chains.SmallAsync();
+        string config = temp["opsync.json"];
+        await File.WriteAllTextAsync(config, $$"""
+            {
+              "dataDir": "data", "chains": [{ "rollup": "{{chain.Names[1]}}" }], "p2p": { "listen": ["none"] },
+              "http": { "listen": ["127.0.0.1:{{FreePort.Find()}}"] }, "health": { "listen": "127.0.0.1:{{FreePort.Find()}}" }
+            }
+            """, TestContext.Current.CancellationToken);
+        using Socket manager = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        manager.Bind(new UnixDomainSocketEndPoint(temp["notify"]));
+        string[] systemd = ["sh", "-c", $"NOTIFY_SOCKET={temp["notify"]} SYSTEMD_EXEC_PID=$$ exec \"$@\"", "sh"];
+        using Process up = Opsync.StartBehind(systemd, ["up", "--config", config]);
+        try
+        {
+            byte[] said = new byte[64];
+            int length = await manager.ReceiveAsync(said).WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
+            Assert.Equal("READY=1", Encoding.ASCII.GetString(said, 0, length));
+            Assert.Matches("^<[46]>", await up.StandardError.ReadLineAsync(TestContext.Current.CancellationToken));
+            Assert.True((bool)(await Opsync.RunAsync("health", "--config", config)).ExpectExit(0).Json["ok"]!);
+        }
+        finally
+        {
+            up.Kill();
+            await up.WaitForExitAsync(CancellationToken.None);
+        }
+
+        Opsync.Result gone = (await Opsync.RunAsync("health", "--config", config)).ExpectExit(1);
+        Assert.Contains("No service listens on ", gone.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_silo_that_is_well_does_not_answer_for_a_gateway_that_is_gone()
+    {
+        using TempDirectory temp = new();
+        int silo = FreePort.Find(), gateway = FreePort.Find();
+        using HttpListener door = new() { Prefixes = { $"http://127.0.0.1:{silo}/" } };
+        door.Start();
+        _ = AnswerAsync(door, HttpStatusCode.OK, times: 4);
+        string config = temp["opsync.json"];
+        await File.WriteAllTextAsync(config, $$"""
+            { "http": { "listen": ["127.0.0.1:{{gateway}}"] }, "health": { "listen": "127.0.0.1:{{silo}}" } }
+            """, TestContext.Current.CancellationToken);
+
+        Opsync.Result gone = (await Opsync.RunAsync("health", "--config", config, "--role", "gateway")).ExpectExit(1);
+        Assert.Contains($"No service listens on 127.0.0.1:{gateway}.", gone.Error, StringComparison.Ordinal);
+        (await Opsync.RunAsync("health", "--config", config, "--role", "silo")).ExpectExit(0);
+
+        // Without a role, it cannot know whether there should be one.
+        Opsync.Result alone = (await Opsync.RunAsync("health", "--config", config)).ExpectExit(0);
+        Assert.Contains($"No gateway listens on 127.0.0.1:{gateway}", alone.Error, StringComparison.Ordinal);
+
+        using HttpListener unwell = new() { Prefixes = { $"http://127.0.0.1:{gateway}/" } };
+        unwell.Start();
+        _ = AnswerAsync(unwell, HttpStatusCode.ServiceUnavailable, times: 1);
+        (await Opsync.RunAsync("health", "--config", config)).ExpectExit(1);
+        _ = AnswerAsync(unwell, HttpStatusCode.NotFound, times: 1);   // another program
+        (await Opsync.RunAsync("health", "--config", config)).ExpectExit(0);
+
+        static async Task AnswerAsync(HttpListener listener, HttpStatusCode status, int times)
+        {
+            for (int i = 0; i < times; i++)
+            {
+                using HttpListenerResponse response = (await listener.GetContextAsync()).Response;
+                response.StatusCode = (int)status;
+            }
+        }
+    }
+
+    /// <summary>Long before there is a command that could stop.</summary>
+    [Long]
+    [Fact]
+    public async Task A_service_that_is_told_to_stop_as_it_starts_ends_well()
+    {
+        Skip.UnlessLinux();
+        using TempDirectory temp = new();
+        ServedChain chain = await chains.SmallAsync();
+        using Process up = Opsync.StartBuilt(
+            "up", "--rollup", chain.Names[1], "--data-dir", temp["data"], "--p2p-listen", "none", "--http-listen",
+            $"127.0.0.1:{FreePort.Find()}");
+        await TestTime.UntilAsync(
+            () => File.ReadAllTextAsync($"/proc/{up.Id}/maps"),
+            static files => files.Contains("System.CommandLine.dll", StringComparison.Ordinal));   // it reads its arguments
+        await Opsync.SignalAsync(up, "-TERM");
+        string said = await up.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
+        CancellationToken stop = TestContext.Current.CancellationToken;
+        await up.WaitForExitAsync(stop).WaitAsync(TestTime.Max, stop);
+        Assert.Equal((0, ""), (up.ExitCode, said));
+    }
+}

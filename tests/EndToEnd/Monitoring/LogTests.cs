@@ -1,0 +1,65 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Monitoring;
+
+/// <summary>The log speaks of blocks, peers and ranges, and not of the libraries that it all runs on.</summary>
+public sealed partial class LogTests(SharedChains chains)
+{
+    private const string Libraries = "(?i)polly|orleans|watchdog|participant check";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Long]
+    [Fact]
+    public async Task A_healthy_start_and_stop_of_up_names_no_library()
+    {
+        using TempDirectory temp = new();
+        using Process up = Opsync.Start(
+            "up", "--network", "op-mainnet", "--data-dir", temp["data"], "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0");
+        Task<string> log = up.StandardError.ReadToEndAsync(Token);
+        string? address = await up.StandardOutput.ReadLineAsync(Token);
+        Assert.True(address is not null, address is null ? await log : "");
+
+        await Opsync.SignalAsync(up, "-TERM");
+        await up.WaitForExitAsync(Token);
+
+        Assert.Equal(0, up.ExitCode);
+        Assert.Contains("Listening on /ip4/127.0.0.1/tcp/", await log, StringComparison.Ordinal);
+        Assert.DoesNotMatch(Libraries, await log);
+    }
+
+    [Fact]
+    public async Task All_that_a_service_with_a_log_in_JSON_says_is_JSON()
+    {
+        using TempDirectory temp = new();
+        Opsync.Result result = await Opsync.RunAsync(   // a warning for the old name of a fork, and an end
+            "up", "--rollup", DevnetBlocks.Rollup, "--data-dir", temp["data"], "--log-json", "--http-listen", "203.0.113.1:1");
+        string[] lines = [.. result.Error.Split('\n').Where(static l => l.Length > 0)];
+        Assert.Equal(2, result.ExitCode);
+        Assert.Equal(["Warning", "Critical"], lines.Select(static l => (string?)JsonNode.Parse(l)!["LogLevel"]));
+        Assert.Contains("interop_time", (string?)JsonNode.Parse(lines[0])!["Message"], StringComparison.Ordinal);
+    }
+
+    [Long]
+    [Fact]
+    public async Task A_sync_that_tells_everything_names_no_library()
+    {
+        ServedChain chain = await chains.MainnetAsync();
+        using TempDirectory temp = new();
+
+        string log = (await Opsync.RunApartAsync([.. chain.Sync(temp["target"]), "--verbose"])).ExpectExit(0).Error;
+
+        Assert.Contains(" starts: ", log, StringComparison.Ordinal);
+        Assert.DoesNotMatch(Libraries, Frame().Replace(log, ""));
+    }
+
+    /// <summary>Where an exception came from: a busy machine may time a call out.</summary>
+    [GeneratedRegex("^ +at .*$", RegexOptions.Multiline)]
+    private static partial Regex Frame();
+}

@@ -1,0 +1,54 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using OpSync.EndToEnd.Kit;
+using OpSync.EndToEnd.Released;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Monitoring;
+
+/// <summary>Metrics keep the names, labels and bounds with which people made their dashboards.</summary>
+public sealed class ScrapeTests(SharedChains chains)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Period = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>There are no exceptions before the first; and nothing is dropped any more, so nothing counts it.</summary>
+    private static readonly string[] Left = ["dotnet_exceptions_total", "opsync_metrics_dropped_total"];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Long]
+    [Fact]
+    public async Task A_service_that_filled_a_range_has_every_name_label_and_bound_of_the_recorded_scrape()
+    {
+        string text = string.Join('\n', ReleasedFiles.SurfaceFiles("metrics.txt").Select(File.ReadAllText));
+        string[] recorded = [.. Scrape.Shape(text).Where(s => !Left.Any(l => s.StartsWith(l, StringComparison.Ordinal)))];
+        ServedChain chain = await chains.MainnetAsync();
+        using TempDirectory temp = new();
+        await using Service service = await Service.StartAsync(
+            [.. chain.Names, "--data-dir", temp["data"], "--peer", chain.Server.Address, "--set", "p2p.listen=/ip4/127.0.0.1/tcp/0"]);
+        string range = await service.PostRangeAsync(chain.First, chain.Last, chain.LastHash);
+        await service.UntilAsync(range, static r => (string?)r["state"] == "complete");
+        foreach (HttpRequestMessage request in new[]
+        {
+            new HttpRequestMessage(HttpMethod.Patch, "/v1/status"),   // refused before it has a route
+            new HttpRequestMessage(HttpMethod.Post, "/rpc/10") { Content = JsonContent.Create(new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["method"] = "eth_chainId" }) },
+        })
+        {
+            using HttpResponseMessage answer = await service.Http.SendAsync(request, Token);
+        }
+
+        // Some things are counted a moment after they were done.
+        long started = TimeProvider.System.GetTimestamp();
+        using PeriodicTimer timer = new(Period);
+        HashSet<string> shape;
+        do shape = Scrape.Shape(await service.Http.GetStringAsync("/metrics", Token));
+        while (Scrape.Missing(recorded, shape).Length > 0 && TimeProvider.System.GetElapsedTime(started) < Patience && await timer.WaitForNextTickAsync(Token));
+
+        if (Surface.IsRecording) await Surface.RecordAsync("metrics.txt", await service.Http.GetStringAsync("/metrics", Token));
+        Assert.True(recorded.Length > 100);
+        Assert.Empty(Scrape.Missing(recorded, shape));
+        Assert.Contains("orleans_catalog_activations{grain_type}", shape);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using OpSync.Codec.OpStack;
+using OpSync.ProcessKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Nodes;
+
+/// <summary>Two services for one fleet that name each other: what is said to one of them holds at both.</summary>
+public sealed class PairTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+    private readonly string[] _listen = [$"127.0.0.1:{FreePort.Find()}", $"127.0.0.1:{FreePort.Find()}"];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Long]
+    [Fact]
+    public async Task What_one_service_is_told_holds_at_both_whoever_is_away()
+    {
+        await using Sequencer sequencer = await Sequencer.StartAsync(_temp.Path, "--blocks", "30", "--block-ms", "1000");
+        Assert.True(RollupConfig.TryRead(await File.ReadAllBytesAsync(sequencer.Rollup, Token), out ChainSpec? chain, out _));
+        await using ScriptedEngine a = new(chain), b = new(chain), c = new(chain);
+        await using RpcEndpoint alarms = new(chain.ChainId, static _ => null) { Refusal = static _ => (200, "ok", null) };
+        await File.WriteAllTextAsync(_temp["jwt.hex"], Convert.ToHexStringLower(a.JwtSecret), Token);
+        await File.WriteAllTextAsync(_temp["token"], "good", Token);
+        Connect(true);
+        Service[] services = [await StartAsync(0), await StartAsync(1)];
+        try
+        {
+            await UntilAsync(services, "a", IsFed);
+            await UntilAsync(services, "b", IsFed);
+            await UntilStatusAsync(services, static s => s["verdict"]!["pair"] is { } pair && pair["problem"] is null);
+
+            // A node that a command adds, and a pause.
+            await RunAsync(services[0], "add", "c", "--engine", $"{c.Url}", "--jwt-secret", _temp["jwt.hex"]);
+            await UntilAsync(services, "c", IsFed);
+            await RunAsync(services[0], "pause", "a", "--for", "1h", "--why", "Its disk is changed.");
+            await UntilAsync(services, "a", static n => Says(n, "Its disk is changed."));
+            ulong stands = a.Head;
+            await UntilAsync(b, b.Head + 5);
+            Assert.Equal(stands, a.Head);
+            await RunAsync(services[1], "resume", "a");
+            await UntilAsync(services, "a", IsFed);
+            await UntilAsync(a, b.Head);
+
+            // Both are told to restart a client: they do so one after the other, or the second one says why not.
+            string script = $"mkdir {_temp["away"]} && echo $OPSYNC_NODE >> {_temp["done"]} && rmdir {_temp["away"]}";
+            Opsync.Result[] turns = await Task.WhenAll(services.Select((s, i) => Opsync.RunApartAsync(
+                ["nodes", "turn", i == 0 ? "a" : "b", "--settle", "1s", .. Remote(s), "--", "sh", "-c", script])));
+            Assert.Contains(turns, static t => t.ExitCode == 0);
+            Assert.All(
+                turns.Where(static t => t.ExitCode != 0),
+                static t => Assert.Contains("second service", t.Error, StringComparison.Ordinal));
+            Assert.Equal(turns.Count(static t => t.ExitCode == 0), File.ReadLines(_temp["done"]).Count());
+
+            // One is killed. The other one goes on alone, and tells it afterwards what was decided.
+            await services[0].KillAsync();
+            await UntilAsync(a, a.Head + 5);
+            await RunAsync(services[1], "pause", "b");
+            await services[0].DisposeAsync();
+            services[0] = await StartAsync(0);
+            await UntilAsync(services, "b", static n => (string?)n["state"] == "paused");
+
+            // Both run, and neither lets the other one in.
+            Connect(false);
+            await UntilStatusAsync(services, static s => HasTrouble(s, "pairSilent"));
+            await RunAsync(services[0], "resume", "b");
+            await UntilAsync(services[..1], "b", IsFed);
+            await UntilAsync(services[1..], "b", static n => (string?)n["state"] == "paused");
+            Connect(true);
+            await UntilAsync(services, "b", IsFed);
+            await UntilStatusAsync(services, static s => !HasTrouble(s, "pairSilent"));
+
+            // Both see a client that is down, and one of them tells of it.
+            int before = alarms.Requests;
+            c.IsUp = false;
+            await UntilStatusAsync(services, static s => HasTrouble(s, "nodeUnreachable"));
+            await TestTime.UntilAsync(() => Task.FromResult(alarms.Requests), n => n > before);
+            c.IsUp = true;
+            await UntilStatusAsync(services, static s => !HasTrouble(s, "nodeUnreachable"));
+            await TestTime.UntilAsync(() => Task.FromResult(alarms.Requests), n => n > before + 1);
+            Assert.Equal(before + 2, alarms.Requests);
+        }
+        finally
+        {
+            foreach (Service service in services) await service.DisposeAsync();
+        }
+
+        Assert.All((ScriptedEngine[])[a, b, c], static e => Assert.Empty(e.Model.Mistakes));
+
+        Task<Service> StartAsync(int number) => sequencer.FollowAsync(
+            _temp[$"data-{number}"], "--set", "chains[0].follow.depth=all", "--http-listen", _listen[number],
+            "--set", "nodes[0].name=a", "--set", $"nodes[0].engine={a.Url}", "--set", $"nodes[0].jwtSecret={_temp["jwt.hex"]}",
+            "--set", "nodes[1].name=b", "--set", $"nodes[1].engine={b.Url}", "--set", $"nodes[1].jwtSecret={_temp["jwt.hex"]}",
+            "--set", $"pair.url=http://{_listen[1 - number]}", "--set", $"pair.token={_temp["pair-token"]}",
+            "--set", "http.tokens[0].name=t", "--set", "http.tokens[0].scopes=read,admin",
+            "--set", $"http.tokens[0].hash={Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes("good")))}",
+            "--set", $"alerts.webhook={alarms.Url}");
+    }
+
+    private void Connect(bool isOn) => File.WriteAllText(_temp["pair-token"], isOn ? "good" : "bad");
+
+    private string[] Remote(Service service) => ["--gateway", service.Address, "--token-file", _temp["token"]];
+
+    private async Task RunAsync(Service service, params string[] arguments) =>
+        (await Opsync.RunAsync(["nodes", .. arguments, .. Remote(service)])).ExpectExit(0);
+
+    private static bool IsFed(JsonNode node) => (string?)node["state"] is "atTip" or "standby";
+
+    private static bool Says(JsonNode node, string words) => $"{node["note"]}".Contains(words, StringComparison.Ordinal);
+
+    private static bool HasTrouble(JsonNode status, string code) =>
+        status["verdict"]!["troubles"]!.AsArray().Any(t => (string?)t!["code"] == code);
+
+    private static Task UntilAsync(ScriptedEngine engine, ulong head) => TestTime.UntilAsync(
+        () => Task.FromResult(engine.Head), h => h >= head, static h => $"The client stands at {h}.");
+
+    private static Task UntilAsync(Service[] services, string node, Func<JsonNode, bool> holds) =>
+        UntilAnswerAsync(services, $"/v1/nodes/{node}", n => n["state"] is not null && holds(n));
+
+    private static Task UntilStatusAsync(Service[] services, Func<JsonNode, bool> holds) =>
+        UntilAnswerAsync(services, "/v1/status", holds);
+
+    private static async Task UntilAnswerAsync(Service[] services, string path, Func<JsonNode, bool> holds)
+    {
+        foreach (Service service in services)
+        {
+            await TestTime.UntilAsync(
+                async () =>
+                {
+                    using HttpRequestMessage request = new(HttpMethod.Get, path);
+                    request.Headers.Authorization = new("Bearer", "good");
+                    using HttpResponseMessage response = await service.Http.SendAsync(request, Token);
+                    return JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!;
+                },
+                holds, static n => n.ToJsonString());
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using System.Reflection;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Serving;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
+
+namespace OpSync.Gateway.Tests.Kit;
+
+/// <summary>The sample chain at its tip: it grows and reorganises as a test says, and both grains that tell of it
+/// agree.</summary>
+internal sealed class FakeChainTip
+{
+    private readonly Lock _lock = new();
+    private readonly SortedDictionary<ulong, TestChain> _stored = [];
+    private readonly IBlockReaderGrain _reader;
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public FakeChainTip() => _reader = StubProxy.Of<IBlockReaderGrain>(Answer);
+
+    public FakeHeads Heads { get; } = new(TestChain.Id);
+
+    /// <summary>The same grains, but for those of this chain's blocks and heads.</summary>
+    public IGrainFactory Over(IGrainFactory inner) =>
+        StubProxy.Over(Heads.Over(inner), (method, _) => method.ReturnType == typeof(IBlockReaderGrain) ? _reader : null);
+
+    /// <summary>Stores blocks of the right chain.</summary>
+    public void Grow(ulong first, ulong last)
+    {
+        Store(TestChain.Right, first, last);
+        Heads.Say(r => r with
+        {
+            State = FollowState.Live,
+            From = r.From ?? first,
+            Stored = TestChain.Right.IdAt(last),
+            Unsafe = HeadAt(TestChain.Right, last),
+        });
+    }
+
+    /// <summary>Leaves the blocks from a height on for those of the fork.</summary>
+    public void Reorganise(ulong first, ulong last)
+    {
+        ulong left;
+        lock (_lock)
+        {
+            left = _stored.Keys.Last();
+            for (ulong number = first; number <= left; number++) _stored.Remove(number);
+        }
+
+        Store(TestChain.Fork, first, last);
+        Heads.Say(r => r with
+        {
+            Stored = TestChain.Fork.IdAt(last),
+            Unsafe = HeadAt(TestChain.Fork, last),
+            Reorganisations =
+            [
+                .. r.Reorganisations,
+                new Reorg(
+                    r.Reorganisations.Length + 1, first, TestChain.Right.IdAt(left), TestChain.Fork.IdAt(last),
+                    DateTimeOffset.UnixEpoch),
+            ],
+        });
+    }
+
+    public static Head HeadAt(TestChain chain, ulong number) => new(
+        new L2BlockRef(chain.IdAt(number), chain[number].ParentHash, chain[number].Timestamp, null, 0),
+        HeadSource.Signature,
+        DateTimeOffset.UnixEpoch);
+
+    private void Store(TestChain chain, ulong first, ulong last)
+    {
+        TaskCompletionSource changed;
+        lock (_lock)
+        {
+            for (ulong number = first; number <= last; number++) _stored[number] = chain;
+            (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        }
+
+        changed.SetResult();
+    }
+
+    private object? Answer(MethodInfo method, object?[] arguments)
+    {
+        lock (_lock)
+        {
+            return method.Name switch
+            {
+                nameof(IBlockReaderGrain.Read) => ReadAsync((BlockPageQuery)arguments[0]!),
+                nameof(IBlockReaderGrain.GetHead) =>
+                    Task.FromResult<BlockId?>(_stored.Count == 0 ? null : _stored.Last().Value.IdAt(_stored.Last().Key)),
+                nameof(IBlockReaderGrain.GetRank) =>
+                    Task.FromResult<byte?>(IsStored((BlockId)arguments[0]!) ? (byte)TrustRank.Signed : null),
+                nameof(IBlockReaderGrain.GetByHash) => Task.FromResult(Find((Hash32)arguments[0]!)),
+                nameof(IBlockReaderGrain.GetRuns) => Task.FromResult(new BlockRunList([])),
+                _ => throw new NotSupportedException(method.Name),
+            };
+        }
+    }
+
+    private bool IsStored(BlockId block) =>
+        _stored.TryGetValue(block.Number, out TestChain? chain) && chain.IdAt(block.Number) == block;
+
+    /// <summary>A block of either chain: those that were left stay stored.</summary>
+    private static StoredPayload? Find(Hash32 hash)
+    {
+        foreach (TestChain chain in (TestChain[])[TestChain.Right, TestChain.Fork])
+        {
+            for (ulong number = 1; number <= TestChain.Last; number++)
+            {
+                if (chain.HashAt(number) == hash)
+                    return new StoredPayload(
+                        chain[number].Id, chain[number].ParentHash, chain[number].Timestamp, chain.WireAt(number), null);
+            }
+        }
+        return null;
+    }
+
+    private async Task<BlockPage> ReadAsync(BlockPageQuery query)
+    {
+        Task changed;
+        lock (_lock)
+        {
+            List<StoredPayload> found = [];
+            ulong last = Math.Min(query.Last, query.First + (ulong)query.CountMax - 1);
+            for (ulong number = query.First; number <= last && _stored.TryGetValue(number, out TestChain? chain); number++)
+            {
+                BlockInfo block = chain[number];
+                found.Add(new StoredPayload(block.Id, block.ParentHash, block.Timestamp, chain.WireAt(number), null));
+            }
+
+            if (found.Count > 0 || query.Wait == TimeSpan.Zero) return new BlockPage([.. found]);
+            changed = _changed.Task;
+        }
+
+        await Task.WhenAny(changed, Task.Delay(query.Wait));
+        return await ReadAsync(query with { Wait = TimeSpan.Zero });
+    }
+}

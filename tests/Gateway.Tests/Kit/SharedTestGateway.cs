@@ -1,0 +1,34 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using OpSync.Gateway.Tests.Kit;
+using Xunit;
+
+[assembly: AssemblyFixture(typeof(SharedTestGateway))]
+
+namespace OpSync.Gateway.Tests.Kit;
+
+/// <summary>Gateways for tests that change nothing: to start one costs more than to ask it.</summary>
+public sealed class SharedTestGateway : IAsyncDisposable
+{
+    private static readonly ConcurrentDictionary<string, Lazy<Task<TestGateway>>> s_doors = new();
+
+    /// <summary>The one with the usual settings.</summary>
+    internal static Task<TestGateway> GetAsync() => GetAsync(static () => TestGateway.OpenAsync(), "");
+
+    /// <summary>One for all cases of a test.</summary>
+    internal static Task<TestGateway> GetAsync(Func<Task<TestGateway>> open, [CallerMemberName] string test = "") =>
+        s_doors.GetOrAdd(test, _ => new Lazy<Task<TestGateway>>(() => ShareAsync(open))).Value;
+
+    private static async Task<TestGateway> ShareAsync(Func<Task<TestGateway>> open)
+    {
+        TestGateway door = await open();
+        door.IsShared = true;
+        return door;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        foreach (Lazy<Task<TestGateway>> door in s_doors.Values) await (await door.Value).DisposeAsync();
+    }
+}

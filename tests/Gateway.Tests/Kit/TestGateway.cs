@@ -1,0 +1,173 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using OpSync.Codec.Json;
+using OpSync.Gateway.Hosting;
+using OpSync.Gateway.Rpc;
+using OpSync.Gateway.Security;
+using OpSync.SiloKit;
+using Xunit;
+
+namespace OpSync.Gateway.Tests.Kit;
+
+/// <summary>A gateway on a port of its own, over a silo with a scripted crowd.</summary>
+internal sealed class TestGateway : IAsyncDisposable
+{
+    public const string ChainName = "samples";
+
+    /// <summary>Labels of the chain's metrics.</summary>
+    public static readonly string ChainLabels = $"{{chain=\"{ChainName}\",chain_id=\"{TestChain.Id}\"}}";
+
+    private readonly WebApplication _app;
+    private readonly UnexpectedErrorLog _mistakes;
+
+    private TestGateway(World world, WebApplication app, UnexpectedErrorLog mistakes)
+    {
+        World = world;
+        _app = app;
+        _mistakes = mistakes;
+        Address = new Uri(app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First());
+        Client = NewClient(Admin);
+    }
+
+    public World World { get; }
+
+    public Uri Address { get; }
+
+    /// <summary>With every scope.</summary>
+    public HttpClient Client { get; }
+
+    /// <summary>Tokens with every scope, without the admin's, and to read only.</summary>
+    public static (string Token, byte[] Hash) Admin { get; } = TokenRegistry.Create();
+
+    public static (string Token, byte[] Hash) Syncer { get; } = TokenRegistry.Create();
+
+    public static (string Token, byte[] Hash) Reader { get; } = TokenRegistry.Create();
+
+    public static JwtSecret JwtSecret { get; } = new([.. Enumerable.Range(1, 32).Select(n => (byte)n)]);
+
+    public IServiceProvider Services => _app.Services;
+
+    /// <summary>Whether other tests use it at the same time: then nobody may change anything.</summary>
+    public bool IsShared { get; set; }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>Opens with tokens of every kind; or, with <paramref name="tokens"/> false, without any. The gateway sees the grains through
+    /// <paramref name="grains"/>, and <paramref name="others"/> besides the chain of the silo.</summary>
+    public static async Task<TestGateway> OpenAsync(GatewayLimits? limits = null, bool tokens = true, bool openRead = false, WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null, Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null)
+    {
+        World silo = await World.StartAsync(world);
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        UnexpectedErrorLog mistakes = new();
+        builder.Logging.AddProvider(mistakes);
+        IGrainFactory lasting = silo.Silos.LastingGrains;
+        builder.Services.AddSingleton(grains?.Invoke(lasting) ?? lasting);
+        builder.AddOpSyncGateway(new GatewaySettings
+        {
+            Chains = [new GatewayChain(ChainName, TestChain.Right.Spec), .. others ?? []],
+            Listen = [new IPEndPoint(IPAddress.Loopback, 0)],
+            Tokens = tokens
+                ?
+                [
+                    new GatewayToken("admin", Admin.Hash, GatewayScopes.All),
+                    new GatewayToken("syncer", Syncer.Hash, GatewayScopes.Read | GatewayScopes.Sync),
+                    new GatewayToken("reader", Reader.Hash, GatewayScopes.Read),
+                ]
+                : [],
+            JwtSecret = tokens ? JwtSecret : null,
+            OpenRead = openRead,
+            Hosts = hosts ?? [],
+            CorsOrigins = cors ?? [],
+            Limits = limits ?? new GatewayLimits(),
+            RpcLimits = rpc ?? new RpcLimits(),
+        });
+        WebApplication app = builder.Build().UseOpSyncGateway();
+        await app.StartAsync(Token);
+        return new TestGateway(silo, app, mistakes);
+    }
+
+    public HttpClient NewClient((string Token, byte[] Hash)? token = null)
+    {
+        SharedRule rule = new(this) { InnerHandler = new SocketsHttpHandler { MaxConnectionsPerServer = 4_096 } };
+        HttpClient client = new(rule) { BaseAddress = Address, Timeout = TimeSpan.FromSeconds(60) };
+        if (token is { } given) client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", given.Token);
+        return client;
+    }
+
+    public async Task<JsonNode> GetAsync(string path, HttpStatusCode expected = HttpStatusCode.OK) =>
+        await ReadAsync(await Client.GetAsync(path, Token), expected);
+
+    public Task<JsonNode> PostAsync(string path, string json, HttpStatusCode expected, params (string Name, string Value)[] headers) =>
+        SendAsync(HttpMethod.Post, path, json, expected, headers);
+
+    public async Task<JsonNode> SendAsync(HttpMethod method, string path, string? json, HttpStatusCode expected, params (string Name, string Value)[] headers)
+    {
+        using HttpRequestMessage request = new(method, path);
+        if (json is not null) request.Content = new StringContent(json, Encoding.UTF8, "application/json");
+        foreach ((string name, string value) in headers) request.Headers.Add(name, value);
+        return await ReadAsync(await Client.SendAsync(request, Token), expected);
+    }
+
+    /// <summary>Posts a range that must be taken, anchored at its last block, and gives its id.</summary>
+    public async Task<string> PostRangeAsync(ulong first, ulong last) =>
+        (string)(await PostAsync("/v1/ranges", RangeBody(first, last), HttpStatusCode.Accepted))["id"]!;
+
+    public static string RangeBody(ulong first, ulong last) =>
+        $$$"""{"chain":"{{{ChainName}}}","first":{{{first}}},"last":{{{last}}},"anchor":{"number":{{{last}}},"hash":"{{{TestChain.Right.HashAt(last)}}}"}}""";
+
+    /// <summary>Waits until a range is complete.</summary>
+    public async Task<JsonNode> CompleteAsync(string id)
+    {
+        JsonNode range = await GetAsync($"/v1/ranges/{id}");
+        await World.UntilAsync(async () => (string)(range = await GetAsync($"/v1/ranges/{id}"))["state"]! == "complete", () => range.ToJsonString());
+        return range;
+    }
+
+    /// <summary>Fills a range with an honest peer.</summary>
+    public async Task FillAsync(ulong first, ulong last)
+    {
+        await World.AddAsync(ScriptedPeer.Honest("honest"));
+        await CompleteAsync(await PostRangeAsync(first, last));
+    }
+
+    public static async Task<JsonNode> ReadAsync(HttpResponseMessage response, HttpStatusCode expected)
+    {
+        using (response)
+        {
+            string text = await response.Content.ReadAsStringAsync(Token);
+            Assert.True(response.StatusCode == expected, $"{(int)response.StatusCode}, not {(int)expected}: {text}");
+            return text.Length == 0 ? new JsonObject() : JsonNode.Parse(text)!;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Client.Dispose();
+        await _app.StopAsync(CancellationToken.None);
+        await _app.DisposeAsync();
+        await World.DisposeAsync();
+        Assert.True(_mistakes.All is [], string.Join('\n', _mistakes.All));
+    }
+
+    private sealed class SharedRule(TestGateway door) : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
+            bool isChange = response.IsSuccessStatusCode
+                && request.Method.Method is not ("GET" or "HEAD")
+                && request.RequestUri!.AbsolutePath.StartsWith("/v1/", StringComparison.Ordinal);
+            Assert.False(
+                door.IsShared && isChange,
+                $"{request.Method} {request.RequestUri} changes a gateway that other tests use: open one of your own.");
+            return response;
+        }
+    }
+}

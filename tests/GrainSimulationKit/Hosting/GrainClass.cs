@@ -1,0 +1,35 @@
+using System.Reflection;
+using OpSync.Grains;
+using Orleans.Concurrency;
+
+namespace OpSync.GrainSimulationKit.Hosting;
+
+/// <summary>A grain class of the product, with what its attributes tell Orleans.</summary>
+internal sealed class GrainClass(Type type)
+{
+    /// <summary>Orleans ends an activation that was idle for so long, unless its class names another time.</summary>
+    private static readonly TimeSpan s_idleMax = TimeSpan.FromMinutes(15);
+
+    private static readonly GrainClass[] s_all =
+    [
+        .. typeof(GrainStorageNames).Assembly.GetTypes().Where(static t => t.IsDefined(typeof(GrainTypeAttribute)))
+            .Select(static t => new GrainClass(t)),
+    ];
+
+    private readonly ConstructorInfo _constructor = type.GetConstructors().Single();
+
+    public GrainType Name { get; } = type.GetCustomAttribute<GrainTypeAttribute>()!.GetGrainType(null!, type);
+
+    public bool IsReentrant { get; } = type.IsDefined(typeof(ReentrantAttribute));
+
+    public TimeSpan IdleMax { get; } = type.GetCustomAttribute<CollectionAgeLimitAttribute>()?.AgeLimit ?? s_idleMax;
+
+    public static GrainClass Of(Type contract) => Array.Find(s_all, c => c.Implements(contract))!;
+
+    public static GrainClass Of(GrainType name) => Array.Find(s_all, c => c.Name == name)!;
+
+    public Grain Create(Func<Type, object> find) =>
+        (Grain)_constructor.Invoke(Array.ConvertAll(_constructor.GetParameters(), p => find(p.ParameterType)));
+
+    private bool Implements(Type contract) => contract.IsAssignableFrom(type);
+}

@@ -1,0 +1,214 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace OpSync.GrainSimulationKit.Hosting;
+
+/// <summary>One life of a silo that runs the product's own grains, on one thread and in virtual time. It takes the place of
+/// Orleans: calls take a moment, overtake each other, and some go wrong.</summary>
+/// <remarks>A grain that uses the thread pool cannot run here: those that feed nodes and fetch states.</remarks>
+public sealed class SimSilo
+{
+    private const string RuntimeContext = "Orleans.Runtime.RuntimeContext, Orleans.Core.Abstractions";
+
+    /// <summary>After this time Orleans gives up waiting for an answer.</summary>
+    private static readonly TimeSpan s_answerMax = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan s_reminderPeriod = TimeSpan.FromMinutes(1);
+    private static readonly MethodInfo s_remind = typeof(IRemindable).GetMethod(
+        nameof(IRemindable.ReceiveReminder), [typeof(string), typeof(TickStatus)])!;
+
+    private static readonly ConcurrentDictionary<Type, object> s_loggers = new();
+
+    [ThreadStatic]
+    private static SimSilo? s_running;
+
+    private readonly Dictionary<Type, object> _services = [];
+    private readonly Dictionary<GrainId, Activation> _active = [];
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly FaultInjector _chance;
+    private Activation? _current;
+    private volatile Exception? _fault;
+
+    // Grains catch much, and nobody awaits their background work. So an exception counts where it is thrown.
+    static SimSilo() => AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) =>
+    {
+        bool isOutage = thrown.Exception is TimeoutException or OrleansException or IOException or OperationCanceledException
+            or ActivationEndedException;
+        if (!isOutage) s_running?.Fail(thrown.Exception);
+    };
+
+    public SimSilo(EventScheduler agenda, StateDisk disk, FaultInjector chance)
+    {
+        (Agenda, Disk, _chance) = (agenda, disk, chance);
+        Grains = MakeFactory(Send);
+        SureGrains = MakeFactory(SendSurely);
+        agenda.After(s_reminderPeriod, Remind);
+    }
+
+    public EventScheduler Agenda { get; }
+
+    public StateDisk Disk { get; }
+
+    /// <summary>Calls grains as parts of the process do.</summary>
+    public IGrainFactory Grains { get; }
+
+    /// <summary>Calls grains for a test: at once, and nothing goes wrong on the way.</summary>
+    public IGrainFactory SureGrains { get; }
+
+    /// <summary>Sees each call of a grain to another one, as it is made.</summary>
+    public Action<SimCall> Sent { get; init; } = static _ => { };
+
+    /// <summary>Sees a grain whenever some of its code has run.</summary>
+    public Action<Grain> Ran { get; init; } = static _ => { };
+
+    internal bool IsOnItsThread => Environment.CurrentManagedThreadId == _thread;
+
+    /// <summary>Adds what grains may ask for in their constructors.</summary>
+    public void Add<TService>(TService service)
+        where TService : notnull => _services[typeof(TService)] = service;
+
+    /// <summary>The name of a grain.</summary>
+    public static GrainId IdOf(IAddressable grain) => ((Reference)grain).Id;
+
+    /// <summary>A grain itself, for a look that changes nothing; null unless it is active.</summary>
+    public Grain? Peek(GrainId grain) => _active.GetValueOrDefault(grain)?.Grain;
+
+    /// <summary>Ends activations once their turns are over, as Orleans may at any time.</summary>
+    public void Deactivate(Func<GrainId, bool> which)
+    {
+        foreach (Activation activation in _active.Values.Where(a => which(a.Id)))
+            activation.End(DeactivationReasonCode.RuntimeRequested);
+    }
+
+    /// <summary>Throws what a grain has thrown and no outage explains.</summary>
+    public void ThrowIfFailed()
+    {
+        if (_fault is { } fault) ExceptionDispatchInfo.Throw(fault);
+    }
+
+    internal void Fail(Exception fault) => _fault ??= fault;
+
+    internal object Find(Type service) => service.IsAssignableTo(typeof(ILogger))
+        ? s_loggers.GetOrAdd(
+            service, static t => Activator.CreateInstance(typeof(NullLogger<>).MakeGenericType(t.GenericTypeArguments))!)
+        : _services.GetValueOrDefault(service) ?? throw new NotSupportedException($"This silo has no {service.Name}.");
+
+    /// <summary>Runs code of an activation. What it awaits comes back to it.</summary>
+    internal void Enter(Activation activation, IGrainContext context, Action act)
+    {
+        SynchronizationContext? outer = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(activation);
+        SetContext(null, context, out IGrainContext? former);
+        (s_running, _current) = (this, activation);
+        try
+        {
+            act();
+        }
+        finally
+        {
+            (s_running, _current) = (null, null);
+            ResetContext(null, former);
+            SynchronizationContext.SetSynchronizationContext(outer);
+        }
+
+        if (activation.Grain is { } grain) Ran(grain);
+    }
+
+    /// <summary>An activation has ended.</summary>
+    /// <param name="left">Calls that it has not begun.</param>
+    internal void Forget(Activation activation, SimCall[] left)
+    {
+        _active.Remove(activation.Id);
+        foreach (SimCall call in left) Agenda.After(TimeSpan.Zero, () => Deliver(call));
+    }
+
+    // Grains learn who they are from this thread's context, which Orleans does not let others set.
+    [UnsafeAccessor(UnsafeAccessorKind.StaticMethod, Name = "SetExecutionContext")]
+    private static extern void SetContext(
+        [UnsafeAccessorType(RuntimeContext)] object? type, IGrainContext context, out IGrainContext? former);
+
+    [UnsafeAccessor(UnsafeAccessorKind.StaticMethod, Name = "ResetExecutionContext")]
+    private static extern void ResetContext([UnsafeAccessorType(RuntimeContext)] object? type, IGrainContext? former);
+
+    private IGrainFactory MakeFactory(Action<SimCall> send) => StubProxy.Of<IGrainFactory>((get, key) =>
+    {
+        Type contract = get.ReturnType;
+        IdSpan name = key[0] is long number
+            ? GrainIdKeyExtensions.CreateIntegerKey(number, key.Length > 2 ? (string?)key[1] : null)
+            : IdSpan.Create((string)key[0]!);
+        Reference reference = (Reference)DispatchProxy.Create(contract, typeof(Reference));
+        reference.Id = GrainId.Create(GrainClass.Of(contract).Name, name);
+        reference.Call = (method, arguments) =>
+        {
+            SimCall call = SimCall.Of(_current?.Id, reference.Id, method, arguments);
+            if (call.From is not null) Sent(call);
+            send(call);
+            return call.IsOneWay ? Task.CompletedTask : call.Answer;
+        };
+        return reference;
+    });
+
+    private void SendSurely(SimCall call)
+    {
+        call.Ended = ended => Agenda.After(TimeSpan.Zero, () => call.Complete(ended));
+        Agenda.After(TimeSpan.Zero, () => Deliver(call));
+    }
+
+    private void Send(SimCall call)
+    {
+        Fate fate = _chance.OfCall();
+        if (fate is Fate.Usual or Fate.Late) call.Ended = ended => Answer(Way(), ended);
+        else if (fate == Fate.Refused) Answer(Way(), Task.FromException(new SiloUnavailableException()));
+        if (fate is not (Fate.Refused or Fate.Lost)) Agenda.After(Way(), () => Deliver(call));
+
+        // The caller gives up, though a call that has begun goes on.
+        if (!call.IsOneWay)
+        {
+            Agenda.After(s_answerMax, () =>
+            {
+                if (!call.Answer.IsCompleted) call.Complete(Task.FromException(new TimeoutException()));
+            });
+        }
+
+        TimeSpan Way() => fate == Fate.Late ? _chance.LateTime() : _chance.CallTime();
+
+        void Answer(TimeSpan time, Task ended)
+        {
+            if (!call.IsOneWay) Agenda.After(time, () => call.Complete(ended));
+        }
+    }
+
+    private void Deliver(SimCall call)
+    {
+        if (_active.TryGetValue(call.Target, out Activation? activation))
+        {
+            activation.Take(call);
+            return;
+        }
+
+        _active.Add(call.Target, activation = new Activation(this, call.Target));
+        activation.Take(call);
+        activation.Start();
+    }
+
+    private void Remind()
+    {
+        foreach ((GrainId grain, string name) in Disk.Reminders)
+            Send(SimCall.Of(null, grain, s_remind, [name, default(TickStatus)]));
+        Agenda.After(s_reminderPeriod, Remind);
+    }
+
+    /// <summary>A reference to a grain, of whichever interface.</summary>
+    private class Reference : DispatchProxy
+    {
+        public GrainId Id { get; set; }
+
+        public Func<MethodInfo, object?[], Task> Call { get; set; } = null!;
+
+        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) => Call(targetMethod!, args ?? []);
+    }
+}

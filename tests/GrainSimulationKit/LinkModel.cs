@@ -1,0 +1,367 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Peers;
+using OpSync.Sync.Storing;
+
+namespace OpSync.GrainSimulationKit;
+
+/// <summary>Stands for the silo's connection to one peer, its requests, and the verifier behind them.</summary>
+public sealed class LinkModel(World world, PeerRecord record)
+{
+    /// <summary>Limits as in the silo.</summary>
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RoomWaitMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GrowWaitMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan VerifyTime = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>Answers read on after their deadline.</summary>
+    private const int LateMax = 4;
+
+    /// <summary>Forks from here on are of the later layout: a hash covers the layout, so that no block of another fork has the same.</summary>
+    private const ulong NewerForks = 10_000_000;
+
+    private readonly List<Request> _requests = [];
+    private int _late;
+    private readonly Queue<(Request Request, Answer Answer)> _line = new();
+    private readonly PeerKey _peer = new(record.Plan.Name);
+    private bool _lineBusy;
+    private long _epoch;
+    private bool _isDialled, _isTelling, _isStale;
+
+    /// <summary>True while it may not connect.</summary>
+    public bool IsKeptOut { get; set; }
+
+    public bool IsUp => _isDialled && !IsKeptOut && record.IsReachable;
+
+    /// <summary>Requests without an outcome.</summary>
+    public int Open { get; private set; }
+
+    /// <summary>An activation of the peer's grain wants the connection.</summary>
+    public void Dial(long epoch)
+    {
+        if (epoch < _epoch) return;
+        (_epoch, _isDialled) = (epoch, true);
+        Change();
+    }
+
+    /// <summary>The activation has left.</summary>
+    public void Release(long epoch)
+    {
+        if (epoch < _epoch) return;
+        _isDialled = false;
+        EndAll(FetchOutcome.OurFault);
+    }
+
+    public void KeepOut()
+    {
+        (IsKeptOut, _isDialled) = (true, false);
+        EndAll(FetchOutcome.Failed);
+    }
+
+    /// <summary>Tells the peer's grain how the connection stands, until it has heard.</summary>
+    public void Change()
+    {
+        if (!IsUp) EndAll(FetchOutcome.Failed);
+        _isStale = _isDialled;
+        if (_isTelling) return;
+        _isTelling = true;
+        world.Agenda.After(TimeSpan.Zero, () => _ = TellStateAsync());
+    }
+
+    /// <summary>Starts requests.</summary>
+    public void Fetch(RangeKey range, IReadOnlyList<BlockRequest> items, ReplyTimeout timeout)
+    {
+        record.Granted += items.Count;
+        foreach (Request old in _requests.Where(r => r.Range.ChainId == range.ChainId && r.Range.RangeId == range.RangeId && r.Range.Generation < range.Generation).ToArray())
+            End(old, FetchOutcome.OurFault);
+
+        foreach (BlockRequest item in items)
+        {
+            Request request = new(range, item, timeout.For(item.SizeExpected));
+            _requests.Add(request);
+            Open++;
+            request.StopWaiting = world.Budget.Take(item.SizeExpected, item.Urgent, item.Priority, RoomWaitMax, taken =>
+            {
+                if (taken) request.Reserved += item.SizeExpected;
+                if (request.IsEnded) GiveBack(request);
+                else if (!taken) End(request, FetchOutcome.OurFault);
+                else Send(request);
+            });
+        }
+
+        Checks.Require(Open <= world.Plan.PeerOptions.InFlightMax, $"{_peer} has {Open} requests open");
+    }
+
+    /// <summary>Ends the requests of a range.</summary>
+    public void Cancel(RangeKey range)
+    {
+        foreach (Request request in _requests.Where(r => r.Range.ChainId == range.ChainId && r.Range.RangeId == range.RangeId && r.Range.Generation <= range.Generation).ToArray())
+            End(request, FetchOutcome.OurFault);
+    }
+
+    /// <summary>Ends single requests.</summary>
+    public void Cancel(RangeKey range, IReadOnlyList<ulong> requestIds)
+    {
+        foreach (Request request in _requests.Where(r => r.Range == range && requestIds.Contains(r.Item.RequestId)).ToArray()) End(request, FetchOutcome.OurFault);
+    }
+
+    private void EndAll(FetchOutcome outcome)
+    {
+        foreach (Request request in _requests.ToArray()) End(request, outcome);
+    }
+
+    private async Task TellStateAsync()
+    {
+        while (_isStale) await world.TryAsync(TellOnceAsync, TimeSpan.FromSeconds(1));
+        _isTelling = false;
+
+        Task TellOnceAsync()
+        {
+            _isStale = false;
+            PeerPlan plan = record.Plan;
+            ulong[] chains = [.. world.Plan.Chains.Select(static c => c.Id).Where(plan.Serves)];
+            return world.Silo.Grains.GetPeer(plan.Name).LinkChanged(
+                new LinkState(
+                    IsUp, IsUp ? "" : "cannot be reached", Identified: true, chains, "", plan.IsOpSync,
+                    plan.HeadersMax > 0 ? chains : null, plan.Site),
+                _epoch);
+        }
+    }
+
+    private void Send(Request request)
+    {
+        if (!IsUp)
+        {
+            End(request, FetchOutcome.NotAsked);
+            return;
+        }
+
+        record.BadUntilAside = record.Bad + 1;
+        record.Requests++;
+        (ulong, ulong) height = (request.Range.ChainId, request.Item.Number);
+        record.Asked[height] = record.Asked.GetValueOrDefault(height) + 1;
+        request.SentAt = world.Agenda.Now;
+        world.Trace.Add(world.Agenda.Now, "ask", _peer.Value, request.Item.Number, request.Item.RequestId);
+        if (request.Timeout < ReadTimeout) world.Agenda.After(request.Timeout, () => BecomeLate(request));
+        world.Agenda.After(ReadTimeout, () => End(request, FetchOutcome.Timeout));
+        if (world.Chance.Roll(world.Plan.Resets))
+        {
+            world.Agenda.After(Way() * 2, () => End(request, FetchOutcome.Failed));
+            return;
+        }
+
+        if (record.Plan.Manner is PeerBehavior.Silent or PeerBehavior.Trickling) return;
+        world.Agenda.After(Way(), () => Arrive(request));
+    }
+
+    /// <summary>The request is at the peer, which works out its answer and when it begins to arrive here.</summary>
+    private void Arrive(Request request)
+    {
+        if (request.IsEnded) return;
+        TimeSpan now = world.Agenda.Now;
+        (TimeSpan servedAt, bool isServed) = record.Server.Admit("us", now);
+        Answer answer = isServed ? Decide(request) : new Answer(FetchOutcome.Failed, null);
+        bool slow = record.Random.NextDouble() < record.Plan.SlowShare;
+        TimeSpan way = slow ? Way() + (2 * record.Plan.Latency * (record.Plan.SlowFactor - 1)) : Way();
+        world.Agenda.After(servedAt + way - now, () => Transmit(request, answer));
+    }
+
+    /// <summary>The requests of a peer share its line: one answer after the other, what nobody waits for any more is skipped.</summary>
+    private void Transmit(Request request, Answer answer)
+    {
+        request.FirstByte = world.Agenda.Now - request.SentAt;
+        _line.Enqueue((request, answer));
+        if (!_lineBusy) TransmitNext();
+    }
+
+    private void TransmitNext()
+    {
+        while (_line.TryDequeue(out (Request Request, Answer Answer) next))
+        {
+            if (next.Request.IsEnded) continue;
+            _lineBusy = true;
+            world.Agenda.After(TimeSpan.FromSeconds((next.Answer.Block?.Size ?? 16) / record.Plan.BytesPerSecond), () =>
+            {
+                _lineBusy = false;
+                Complete(next.Request, next.Answer);
+                if (!_lineBusy) TransmitNext();
+            });
+            return;
+        }
+    }
+
+    private Answer Decide(Request request)
+    {
+        SimChain chain = world.Plan.Chain(request.Range.ChainId);
+        ulong number = request.Item.Number;
+        PeerPlan plan = record.Plan;
+        bool holds = plan.Holds(number) && plan.Serves(chain.Id);
+        return plan.Manner switch
+        {
+            PeerBehavior.Truncating => new Answer(FetchOutcome.Failed, null),
+            PeerBehavior.Absent => new Answer(FetchOutcome.NotFound, null),
+            PeerBehavior.Failing when number % 2 == 1 => new Answer(FetchOutcome.Failed, null),
+            PeerBehavior.WrongNumber => new Answer(FetchOutcome.Malformed, null),
+            PeerBehavior.Junk when number % 2 == 1 => new Answer(FetchOutcome.Malformed, null),
+            _ when !holds => new Answer(FetchOutcome.NotFound, null),
+            PeerBehavior.Garbage => new Answer(FetchOutcome.Good, chain.Block(number, (ulong)record.Random.Next(1_000, 1_000_000))),
+            PeerBehavior.NewerFork => new Answer(FetchOutcome.Malformed, null, Gap(chain, number, NewerForks + plan.Fork)),
+            _ when number >= world.ForkMissingFrom => new Answer(FetchOutcome.Malformed, null, Gap(chain, number, fork: 0)),
+            PeerBehavior.Fork => new Answer(FetchOutcome.Good, chain.Block(number, plan.Fork)),
+            PeerBehavior.HalfFork when number % 2 == 1 => new Answer(FetchOutcome.Good, chain.Block(number, plan.Fork)),
+            _ => new Answer(FetchOutcome.Good, chain.Block(number, world.Branch)),
+        };
+    }
+
+    /// <summary>What the verifier finds where the layout of a block is that of a fork which our rules lack.</summary>
+    private static ChainRulesMismatch Gap(SimChain chain, ulong number, ulong fork)
+    {
+        ulong time = chain.Block(number).Timestamp;
+        return new ChainRulesMismatch(ChainRulesMismatchKind.NewerFork, number, chain.Hash(number, fork), Fork.Isthmus, IsForkSet: false, time, time, BlockTime: 0);
+    }
+
+    /// <summary>The deadline of the peer's policy has passed: told as a timeout, but what comes after all is used.</summary>
+    private void BecomeLate(Request request)
+    {
+        if (request.IsEnded) return;
+        if (_late == LateMax)
+        {
+            End(request, FetchOutcome.Timeout);
+            return;
+        }
+
+        _late++;
+        Open--;
+        request.IsLate = true;
+        Tell(request, FetchOutcome.Timeout, null, 0, request.Timeout, late: false);
+    }
+
+    private void Complete(Request request, Answer answer)
+    {
+        if (request.IsEnded) return;
+        int more = (answer.Block?.Size ?? 0) - (int)request.Reserved;
+        if (more <= 0)
+        {
+            Verify(request, answer);
+            return;
+        }
+
+        request.StopWaiting = world.Budget.Take(more, request.Item.Urgent, request.Item.Priority, GrowWaitMax, taken =>
+        {
+            if (taken) request.Reserved += more;
+            if (request.IsEnded) GiveBack(request);
+            else if (taken) Verify(request, answer);
+            else End(request, FetchOutcome.OurFault);
+        });
+    }
+
+    /// <summary>The answer is complete: the connection is done with it, the verifier looks at it.</summary>
+    private void Verify(Request request, Answer answer)
+    {
+        if (answer.Block is not { } block)
+        {
+            End(request, answer.Outcome, answer.Gap);
+            return;
+        }
+
+        Finish(request);
+        TimeSpan elapsed = world.Agenda.Now - request.SentAt;
+        world.Agenda.After(VerifyTime, () => _ = HandOverAsync(request, block, elapsed));
+    }
+
+    /// <summary>A block with the hash that its range knew goes to the store, any other into quarantine.</summary>
+    private async Task HandOverAsync(Request request, BlockRecord block, TimeSpan elapsed)
+    {
+        (RangeKey range, BlockRequest item) = (request.Range, request.Item);
+        SimChain chain = world.Plan.Chain(range.ChainId);
+        bool isOfChain = block.Hash == chain.Hash(block.Number) || block.Hash == chain.Hash(block.Number, SimChain.Next);
+        if (isOfChain) record.Blocks++;
+        else record.Lies.Add(block.Id);
+        world.BytesFetched += block.Size;
+        BudgetLease paid = new(world.Budget, item.Urgent);
+        paid.Add(request.Reserved);
+        paid.TrySet(block.Size);
+        bool isQueued = block.Hash == item.Trusted && world.Writer.TryEnqueue(
+            new StoreJob(range.ChainId, new AppendItem(SimChain.ToStored(block), item.Rank), range, paid));
+        if (!isQueued && !await HoldAsync(range.ChainId, block, paid))
+        {
+            Tell(request, FetchOutcome.OurFault, null, block.Size, elapsed, request.IsLate);
+            return;
+        }
+
+        Tell(request, FetchOutcome.Good, block, block.Size, elapsed, request.IsLate, isQueued: isQueued);
+    }
+
+    /// <summary>Who has the bytes has the block: the call may have succeeded although it was not answered.</summary>
+    private async Task<bool> HoldAsync(ulong chain, BlockRecord block, BudgetLease paid)
+    {
+        HoldVerdict verdict = HoldVerdict.Refused;
+        HeldPayload payload = new(block.Hash, block.ParentHash, block.Timestamp, []) { Lease = paid };
+        await world.TryAsync(
+            async () => verdict = await world.Silo.Grains.GetBlock(chain, block.Number).Hold(payload), default, triesMax: 1);
+        return !paid.TryReturn() || verdict != HoldVerdict.Refused;
+    }
+
+    private void End(Request request, FetchOutcome outcome, ChainRulesMismatch? gap = null)
+    {
+        if (request.IsEnded) return;
+        Finish(request);
+        request.StopWaiting?.Invoke();
+        GiveBack(request);
+        if (request.IsLate && outcome != FetchOutcome.Malformed) return;
+        Tell(request, outcome, null, 0, request.SentAt > TimeSpan.Zero ? world.Agenda.Now - request.SentAt : TimeSpan.Zero, request.IsLate, gap);
+    }
+
+    private void Finish(Request request)
+    {
+        request.IsEnded = true;
+        _requests.Remove(request);
+        if (request.IsLate) _late--;
+        else Open--;
+    }
+
+    private void Tell(Request request, FetchOutcome outcome, BlockRecord? block, int bytes, TimeSpan elapsed, bool late, ChainRulesMismatch? gap = null, bool isQueued = false)
+    {
+        record.Ended[outcome] = record.Ended.GetValueOrDefault(outcome) + 1;
+        world.Trace.Add(world.Agenda.Now, outcome.ToString(), _peer.Value, request.Item.Number, request.Item.RequestId);
+        world.Reports.Post(request.Range, new FetchReply(request.Item.RequestId, _peer, request.Item.Number, outcome, block, gap, isQueued));
+        world.Reports.Post(_peer, new CompletedRequest(
+            outcome, bytes, elapsed, request.FirstByte, late, request.Range.ChainId, request.Item.Number, gap,
+            AwaitsVerification: outcome == FetchOutcome.Good));
+    }
+
+    private void GiveBack(Request request)
+    {
+        long bytes = request.Reserved;
+        if (bytes == 0) return;
+        request.Reserved = 0;
+        world.Budget.Return(bytes, request.Item.Urgent);
+    }
+
+    private TimeSpan Way() => record.Plan.Latency * (1 + (record.Plan.Jitter * record.Random.NextDouble()));
+
+    private readonly record struct Answer(FetchOutcome Outcome, BlockRecord? Block, ChainRulesMismatch? Gap = null);
+
+    private sealed class Request(RangeKey range, BlockRequest item, TimeSpan timeout)
+    {
+        public RangeKey Range => range;
+
+        public BlockRequest Item => item;
+
+        public long Reserved { get; set; }
+
+        public TimeSpan SentAt { get; set; }
+
+        public bool IsEnded { get; set; }
+
+        public TimeSpan Timeout => timeout;
+
+        public bool IsLate { get; set; }
+
+        public TimeSpan FirstByte { get; set; }
+
+        public Action? StopWaiting { get; set; }
+    }
+}

@@ -1,0 +1,108 @@
+using OpSync.Contracts.Ranges;
+
+namespace OpSync.GrainSimulationKit;
+
+/// <summary>Posts the ranges of a plan, pauses them, and waits for their ends. It repeats what gets no answer, as a program that
+/// calls the service does.</summary>
+public sealed class RangeSubmitter(World world)
+{
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<string, (RangeState State, TimeSpan At)> _ends = [];
+    private int _open = world.Plan.Ranges.Count;
+
+    public IReadOnlyList<RangeRecord> Ranges { get; } = [.. world.Plan.Ranges.Select(static r => new RangeRecord(r))];
+
+    /// <summary>True once every range was posted and has ended.</summary>
+    public bool IsDone => _open == 0;
+
+    public RangeRecord this[string name] => Ranges.Single(r => r.Plan.Id == name);
+
+    /// <summary>How a range has ended, and how long after the start; null while it has not.</summary>
+    public (RangeState State, TimeSpan At)? EndOf(RangeRecord range) =>
+        range.Id is { } id && _ends.TryGetValue(id, out (RangeState, TimeSpan) end) ? end : null;
+
+    /// <summary>True if it was posted with an anchor that somebody named, and the chain has left that.</summary>
+    public bool NamesDeadAnchor(RangeRecord range) => range.Plan.Rank is TrustRank.Caller or TrustRank.Configured
+        && world.Branch != 0 && range.Post?.Anchor != world.Plan.Chain(range.Plan.Chain).IdAt(range.Plan.Top, world.Branch);
+
+    /// <summary>Asks how a range of the plan stands.</summary>
+    public RangeReport Ask(string name) =>
+        world.Wait(world.Silo.SureGrains.GetRange(this[name].Plan.Chain, this[name].Id ?? "none").GetReport());
+
+    public void Post(RangeRecord range)
+    {
+        RangePlan plan = range.Plan;
+        range.Post ??= new RangePost(
+            plan.First, plan.Last, world.Plan.Chain(plan.Chain).IdAt(plan.Top, plan.Fork == 0 ? world.Branch : plan.Fork),
+            plan.Rank, null, plan.Priority);
+        _ = world.TryAsync(PostAsync, s_period);
+
+        async Task PostAsync()
+        {
+            RangePostResult posted = await world.Silo.Grains.GetChain(plan.Chain).PostRange(range.Post);
+            if (posted.Refusal is { } refusal) world.Trace.Add(world.Agenda.Now, "refused", plan.Id, detail: refusal);
+            range.Id = posted.RangeId;
+            Count();
+            GoOn(range);
+        }
+    }
+
+    /// <summary>Pauses, resumes or cancels a range, after all that was ordered for it before.</summary>
+    public void Order(RangeRecord range, DisturbanceKind order)
+    {
+        range.Orders.Enqueue(order);
+        if (range.Orders.Count == 1) _ = OrderAsync(range);
+    }
+
+    /// <summary>The process has started: what the former one left unanswered is said again.</summary>
+    public void Resume()
+    {
+        foreach (RangeRecord range in Ranges.Where(r => r.Post is not null && EndOf(r) is null))
+        {
+            if (range.Id is null) Post(range);
+            else GoOn(range);
+        }
+    }
+
+    /// <summary>A range has written its end.</summary>
+    public void OnEnded(string rangeId, RangeState state)
+    {
+        if (!_ends.TryAdd(rangeId, (state, world.Elapsed))) return;
+        world.Trace.Add(world.Agenda.Now, "range ends", rangeId, 0, state);
+        Count();
+    }
+
+    private void Count() => _open = Ranges.Count(r => EndOf(r) is null);
+
+    private void GoOn(RangeRecord range)
+    {
+        if (range.Id is null) return;
+        _ = OrderAsync(range);
+        _ = WatchAsync(range);
+    }
+
+    /// <summary>Not every end is told: the process may die in between. And a range below a dead anchor waits for peers that have
+    /// that branch, unless the chain has seen the anchor on itself. Who reads why it stalls gives it up.</summary>
+    private async Task WatchAsync(RangeRecord range)
+    {
+        while (EndOf(range) is null)
+        {
+            await Task.Delay(5 * s_period, world.Time);
+            RangeReport report = await world.Silo.SureGrains.GetRange(range.Plan.Chain, range.Id!).GetReport();
+            if (report.State >= RangeState.Complete) OnEnded(range.Id!, report.State);
+            else if (report.IsStalled && NamesDeadAnchor(range)) Order(range, DisturbanceKind.Cancel);
+        }
+    }
+
+    private async Task OrderAsync(RangeRecord range)
+    {
+        IChainGrain chain = world.Silo.Grains.GetChain(range.Plan.Chain);
+        for (; range.Id is { } id && range.Orders.TryPeek(out DisturbanceKind order); range.Orders.Dequeue())
+        {
+            bool isPause = order == DisturbanceKind.Pause;
+            await world.TryAsync(
+                () => order == DisturbanceKind.Cancel ? chain.CancelRange(id) : chain.PauseRange(id, isPause), s_period);
+        }
+    }
+}

@@ -1,0 +1,33 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Storing;
+
+namespace OpSync.GrainSimulationKit;
+
+/// <summary>What the configuration of a simulated silo says of its chains. No source is asked here: a test tells the grain what
+/// one says.</summary>
+internal sealed class SimChains(World world) : IBlockStores, IHeadSourcePoller
+{
+    public IReadOnlyCollection<ulong> ChainIds { get; } = [.. world.Plan.Chains.Select(static c => c.Id)];
+
+    public IBlockStore? Find(ulong chainId) => ChainIds.Contains(chainId) ? world.StoreOf(chainId) : null;
+
+    public string? RulesOf(ulong chainId) => ChainIds.Contains(chainId) ? $"fork missing from {world.ForkMissingFrom}" : null;
+
+    public RetentionPolicy? RetentionOf(ulong chainId) => null;
+
+    public RetentionPolicy? ReceiptRetentionOf(ulong chainId) => null;
+
+    public ChainSpec? SpecOf(ulong chainId) => ChainIds.Contains(chainId) ? world.Plan.Chain(chainId).Spec : null;
+
+    (ChainSpec Spec, FollowOptions Following)? IHeadSourcePoller.Find(ulong chainId) =>
+        SpecOf(chainId) is { } spec && world.Plan.Following is { } following ? (spec, following) : null;
+
+    public void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)
+    {
+    }
+
+    public Task<BlockId?> FindSignedAsync(ulong chainId, ulong number, CancellationToken cancellationToken) =>
+        Task.FromResult<BlockId?>(null);
+}

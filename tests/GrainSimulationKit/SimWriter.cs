@@ -1,0 +1,86 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Ranges;
+using OpSync.Sync.Storing;
+
+namespace OpSync.GrainSimulationKit;
+
+/// <summary>Stands for the silo's one store writer: commits in groups, and acknowledges what is durable.</summary>
+public sealed class SimWriter(World world) : IStoreQueue
+{
+    private const int GroupMax = 256;
+
+    /// <summary>A group waits this long for company.</summary>
+    private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(20);
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+
+    private readonly Queue<StoreJob> _queue = new();
+    private readonly Dictionary<(ulong Chain, Hash32 Hash), TrustRank> _queued = [];   // with the highest rank that was claimed
+    private readonly List<RangeKey> _stalled = [];
+
+    public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
+
+    public bool TryEnqueue(StoreJob job)
+    {
+        (ulong, Hash32) key = (job.ChainId, job.Item.Block.Hash);
+        if (job.Done is not null && !world.IsDiskFull)
+        {
+            // At once: whoever has to wait for this goes on in the thread pool.
+            job.Done(Store(job, job.Item.Rank));
+            return true;
+        }
+
+        if (_queued.TryGetValue(key, out TrustRank known))
+        {
+            if (job.Item.Rank > known) _queued[key] = job.Item.Rank;
+            job.Lease.Dispose();
+            return true;
+        }
+
+        if (_queue.Count >= world.Plan.WriterQueueMax) return false;
+        if (_queue.Count == 0) world.Agenda.After(Linger + world.Plan.CommitTime, Commit);
+        _queued.Add(key, job.Item.Rank);
+        _queue.Enqueue(job);
+        return true;
+    }
+
+    private void Commit()
+    {
+        IGrainFactory grains = world.Silo.Grains;
+        if (world.IsDiskFull)
+        {
+            _stalled.AddRange([.. _queue.Select(static j => j.Range).OfType<RangeKey>().Except(_stalled)]);
+            foreach (RangeKey range in _stalled) _ = grains.GetRange(range).StoreChanged("the disk is full");
+            world.Agenda.After(RetryAfter, Commit);
+            return;
+        }
+
+        List<(RangeKey Range, StoreAck Ack)> acks = [];
+        for (int i = 0; i < GroupMax && _queue.TryDequeue(out StoreJob? job); i++)
+        {
+            _queued.Remove((job.ChainId, job.Item.Block.Hash), out TrustRank rank);
+            AppendResult result = Store(job, rank);
+            if (job.Range is { } range) acks.Add((range, new StoreAck(result.Block, result.Conflict)));
+        }
+
+        foreach (IGrouping<RangeKey, StoreAck> some in acks.GroupBy(static a => a.Range, static a => a.Ack))
+            _ = grains.GetRange(some.Key).Acknowledge(new AckBatch([.. some]));
+        foreach (RangeKey range in _stalled) _ = TellGoingOnAsync(range);
+        if (_queue.Count > 0) world.Agenda.After(world.Plan.CommitTime, Commit);
+    }
+
+    /// <summary>If the call fails, the next commit tells it again.</summary>
+    private async Task TellGoingOnAsync(RangeKey range)
+    {
+        await world.Silo.Grains.GetRange(range).StoreChanged(null);
+        _stalled.Remove(range);
+    }
+
+    private AppendResult Store(StoreJob job, TrustRank rank)
+    {
+        AppendResult result = world.StoreOf(job.ChainId).Append(job.Item with { Rank = rank });
+        if (result.Inserted) world.BytesStored += job.Lease.Count;
+        job.Lease.Dispose();
+        return result;
+    }
+}

@@ -1,0 +1,274 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Grains.Documents;
+using OpSync.Grains.Fetching;
+using OpSync.Grains.Nodes;
+using OpSync.Grains.Peers;
+using OpSync.Grains.Ranges;
+using OpSync.GrainSimulationKit.Hosting;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Nodes;
+using OpSync.Sync.Peers;
+using OpSync.Sync.Storing;
+
+namespace OpSync.GrainSimulationKit;
+
+/// <summary>The product's grains among simulated peers, network, clock and disk. One seed decides the whole run.</summary>
+public sealed class World
+{
+    /// <summary>The times of a plan count from here. The silo has started a second before.</summary>
+    public static readonly TimeSpan Start = TimeSpan.FromSeconds(1);
+
+    private readonly List<PeerRecord> _records = [];
+    private readonly Dictionary<ulong, SimStore> _stores;
+    private int _rangesNamed;
+    private long _peakBefore;
+
+    /// <param name="beside">A world whose time this one shares: the second service of a pair. Neither may restart.</param>
+    public World(WorldPlan plan, bool keepsCursorWaits = false, int eventsKept = Trace.Usual, World? beside = null)
+    {
+        (Plan, ForkMissingFrom) = (plan, plan.ForkMissingFrom);
+        Agenda = beside?.Agenda ?? new EventScheduler(TimeSpan.Zero);
+        Trace = new Trace(eventsKept);
+        Chance = new FaultInjector(plan.Seed, plan.Loss);
+        Time = new SimTime(Agenda);
+        Disk = new StateDisk(Agenda, Chance);
+        Checks = new Checks(this) { KeepsCursorWaits = keepsCursorWaits };
+        Poster = new RangeSubmitter(this);
+        _stores = plan.Chains.ToDictionary(static c => c.Id, static c => new SimStore(c));
+        Boot();
+        foreach (PeerPlan peer in plan.Peers) Add(peer);
+        foreach (RangeRecord range in Poster.Ranges) Agenda.AfterAnyway(Start + range.Plan.PostAt, () => Poster.Post(range));
+        foreach (InjectedFault disturbance in plan.Disturbances)
+            Agenda.AfterAnyway(Start + disturbance.At, () => Disturb(disturbance.Kind, disturbance.Target));
+        RunOn(Start - TimeSpan.FromTicks(1));
+    }
+
+    public WorldPlan Plan { get; }
+
+    public EventScheduler Agenda { get; }
+
+    public Trace Trace { get; }
+
+    public FaultInjector Chance { get; }
+
+    public SimTime Time { get; }
+
+    public StateDisk Disk { get; }
+
+    public Checks Checks { get; }
+
+    /// <summary>Posts the ranges of the plan.</summary>
+    public RangeSubmitter Poster { get; }
+
+    /// <summary>This and the next four are those of the present life of the process.</summary>
+    public SimSilo Silo { get; private set; } = null!;
+
+    public SimBudget Budget { get; private set; } = null!;
+
+    public SimLinks Links { get; private set; } = null!;
+
+    public SimWriter Writer { get; private set; } = null!;
+
+    public Reports Reports { get; private set; } = null!;
+
+    public IReadOnlyList<PeerRecord> Records => _records;
+
+    /// <summary>The fork that is the chain now.</summary>
+    public ulong Branch { get; private set; }
+
+    /// <summary>The height from which on our rules lack a fork of the chain now; null if they are right.</summary>
+    public ulong? ForkMissingFrom { get; private set; }
+
+    public bool IsDiskFull { get; set; }
+
+    /// <summary>Payload bytes received.</summary>
+    public long BytesFetched { get; set; }
+
+    /// <summary>Payload bytes made durable.</summary>
+    public long BytesStored { get; set; }
+
+    /// <summary>The most bytes accounted at once, over all lives.</summary>
+    public long BytesPeak => Math.Max(_peakBefore, Budget.Peak);
+
+    /// <summary>Time since the start.</summary>
+    public TimeSpan Elapsed => Agenda.Now - Start;
+
+    public SimStore StoreOf(ulong chain) => _stores[chain];
+
+    public PeerRecord Record(string peer) => _records.Find(r => r.Plan.Name == peer)
+        ?? throw new SimulationException($"There is no peer {peer}.");
+
+    /// <summary>Runs until all ranges of the plan have ended, or until a time.</summary>
+    /// <param name="until">Since the start; null for the limit of the plan.</param>
+    /// <exception cref="SimulationException">A rule was broken.</exception>
+    public void Run(TimeSpan? until = null) => RunWhile(() => !Poster.IsDone, Start + (until ?? Plan.Limit));
+
+    /// <summary>Runs on for a while, whatever has ended.</summary>
+    public void RunOn(TimeSpan time)
+    {
+        Agenda.AfterAnyway(time, static () => { });
+        RunWhile(static () => true, Agenda.Now + time);
+    }
+
+    /// <summary>Runs until a call is answered.</summary>
+    public void Wait(Task call)
+    {
+        RunWhile(() => !call.IsCompleted, Agenda.Now + Plan.Limit);
+        if (!call.IsCompleted) throw new SimulationException("A call is not answered.");
+        call.GetAwaiter().GetResult();
+    }
+
+    public T Wait<T>(Task<T> call)
+    {
+        Wait((Task)call);
+        return call.GetAwaiter().GetResult();
+    }
+
+    /// <summary>Calls a grain again and again, until it answers.</summary>
+    public async Task TryAsync(Func<Task> call, TimeSpan pause, int triesMax = int.MaxValue)
+    {
+        for (int tries = 1; ; tries++)
+        {
+            Task answer = call();
+            await answer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (answer.IsCompletedSuccessfully || tries == triesMax) return;
+            await Task.Delay(pause, Time);
+        }
+    }
+
+    /// <summary>A peer comes into the world, and the silo hears of it.</summary>
+    public PeerRecord Add(PeerPlan peer)
+    {
+        PeerRecord record = new(peer, new Random(Chance.Next()));
+        _records.Add(record);
+        Introduce(record);
+        if (peer.Up > TimeSpan.Zero) Flap(record, Start);
+        return record;
+    }
+
+    /// <param name="target">A range of the plan or a peer, where one is meant.</param>
+    public void Disturb(DisturbanceKind kind, string target = "")
+    {
+        Trace.Add(Agenda.Now, kind.ToString(), target);
+        switch (kind)
+        {
+            case DisturbanceKind.Restart or DisturbanceKind.CorrectRules:
+                if (kind == DisturbanceKind.CorrectRules) ForkMissingFrom = null;
+                _peakBefore = BytesPeak;
+                Agenda.EndLife();
+                Boot();
+                break;
+            case DisturbanceKind.LoseRange or DisturbanceKind.LoseChain or DisturbanceKind.LosePeers
+                or DisturbanceKind.LoseQuarantine:
+                GrainType type = GrainType.Create(kind switch
+                {
+                    DisturbanceKind.LoseRange => "syncrange",
+                    DisturbanceKind.LoseChain => "chain",
+                    DisturbanceKind.LosePeers => "peer",
+                    _ => "block",
+                });
+                Silo.Deactivate(grain => grain.Type == type);
+                break;
+            case DisturbanceKind.StoreFails or DisturbanceKind.StoreWorks:
+                IsDiskFull = kind == DisturbanceKind.StoreFails;
+                break;
+            case DisturbanceKind.Pause or DisturbanceKind.Resume or DisturbanceKind.Cancel:
+                Poster.Order(Poster[target], kind);
+                break;
+            case DisturbanceKind.Disconnect or DisturbanceKind.Reconnect:
+                SetReachable(Record(target), kind == DisturbanceKind.Reconnect);
+                break;
+            case DisturbanceKind.Replace:
+                Replace([.. Plan.Ranges.Select(static r => r.Top)]);
+                break;
+            default:
+                throw new SimulationException($"There is no disturbance {kind}.");
+        }
+    }
+
+    /// <summary>The sequencer leaves its newest blocks, and goes on with others.</summary>
+    /// <param name="tops">The new blocks of these heights are stored, as gossip and the head's own ranges would bring
+    /// them.</param>
+    public void Replace(params ulong[] tops)
+    {
+        Branch = SimChain.Next;
+        foreach (SimStore store in _stores.Values) store.Replace(tops);
+    }
+
+    private void RunWhile(Func<bool> goesOn, TimeSpan limit)
+    {
+        while (goesOn() && Agenda.TryStep(limit)) Silo.ThrowIfFailed();
+    }
+
+    /// <summary>Starts the process. It has what was written down, and nothing else.</summary>
+    private void Boot()
+    {
+        Silo = new SimSilo(Agenda, Disk, Chance) { Sent = Checks.OnSent, Ran = Checks.OnRan };
+        (Budget, Links) = (new SimBudget(Plan.Budget, Agenda), new SimLinks(this));
+        (Writer, Reports) = (new SimWriter(this), new Reports(this));
+        AddServices(Silo);
+        foreach (PeerRecord record in _records.Where(static r => r.Plan.Configured || !r.IsKnown)) Introduce(record);
+        foreach (SimChain chain in Plan.Chains) _ = TryAsync(() => JoinAsync(Silo.Grains.GetChain(chain.Id)), Start);
+        Poster.Resume();
+
+        // The grains of banned peers keep them out, so they are woken.
+        async Task JoinAsync(IChainGrain chain)
+        {
+            foreach (string peer in (await chain.GetReport()).BannedPeerIds) await Silo.Grains.GetPeer(peer).GetReport();
+            await chain.Poke();
+        }
+    }
+
+    private void AddServices(SimSilo silo)
+    {
+        SimChains chains = new(this);
+        INodeLinks nodes = StubProxy.Of<INodeLinks>(static (_, _) => false);   // no node is fed here
+        silo.Add<TimeProvider>(Time);
+        silo.Add<IBlockStores>(chains);
+        silo.Add<IHeadSourcePoller>(chains);
+        silo.Add<IPeerLinks>(Links);
+        silo.Add<IPeerRequestSender>(Links);
+        silo.Add<IStoreQueue>(Writer);
+        silo.Add<IByteBudget>(Budget);
+        silo.Add<NextRangeId>(() => $"range-{++_rangesNamed}");
+        silo.Add(new WindowShares(Plan.Budget - ByteBudget.Reserve, WindowShares.BlocksDefault));
+        silo.Add(new SourceFailoverClient(silo.Grains, Time, NullLogger<SourceFailoverClient>.Instance));
+        silo.Add(Options.Create(Plan.RangeOptions));
+        silo.Add(Options.Create(Plan.PeerOptions));
+        silo.Add(Options.Create(new RpcEndpointLimits()));
+        silo.Add(Options.Create(Plan.Access));
+        silo.Add(StubProxy.Of<IHostApplicationLifetime>(static (_, _) => CancellationToken.None));
+        silo.Add(new SecretBox([]));
+        silo.Add(nodes);
+        silo.Add(new SyncTargetWatcher(silo.Grains, nodes, Time));
+        silo.Add(StubProxy.Of<INodePlacement>(static (_, _) => null));
+        silo.Add(Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null));
+    }
+
+    private void Introduce(PeerRecord record) => _ = TryAsync(
+        async () =>
+        {
+            foreach (SimChain chain in Plan.Chains)
+                await Silo.Grains.GetChain(chain.Id).AddPeer(record.Plan.Name, ["somewhere"], record.Plan.Configured);
+            record.IsKnown = true;
+        },
+        Start);
+
+    private void Flap(PeerRecord record, TimeSpan after = default) =>
+        Agenda.AfterAnyway(after + (record.IsReachable ? record.Plan.Up : record.Plan.Down), () =>
+        {
+            SetReachable(record, !record.IsReachable);
+            Flap(record);
+        });
+
+    private void SetReachable(PeerRecord record, bool isReachable)
+    {
+        record.IsReachable = isReachable;
+        Links[new PeerKey(record.Plan.Name)].Change();
+    }
+}

@@ -1,0 +1,213 @@
+using System.Runtime.CompilerServices;
+using OpSync.Codec.Bulk;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
+using OpSync.Contracts.Ranges;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Fetching;
+using OpSync.SiloKit;
+using OpSync.Sync.Peers;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Fetching;
+
+/// <summary>Consecutive heights in one request: each keeps an outcome, a time and a cancellation of its own.</summary>
+public sealed class SpanFetchTests
+{
+    private const ulong First = 1, Last = 120;
+
+    [Fact]
+    public async Task Consecutive_heights_travel_together_and_are_counted_one_by_one()
+    {
+        await using World world = await World.StartAsync();
+        await world.AddAsync(Giving("peer", _ => null));
+
+        RangeReport ended = await world.EndAsync(await world.PostAsync(First, Last));
+
+        Assert.Equal((RangeState.Complete, Last), (ended.State, ended.Stored));
+        await world.AssertHoldsAsync(First, Last);
+        Assert.NotEmpty(world.Crowd.Spans);
+        Assert.Empty(world.Crowd.AskedTwice());
+        Assert.Equal((long)Last, await UntilToldAsync(world, "peer", r => r.Ok, (long)Last));
+        await AssertNothingOpenAsync(world, "peer");
+    }
+
+    [Fact]
+    public async Task Missing_block_is_not_found_for_it_alone()
+    {
+        await using World world = await World.StartAsync();
+        ScriptedPeer lacking = ScriptedPeer.Lacking("lacking", static n => n == 60);
+        lacking.Spans = static n => n == 60 ? SpanPart.Of(BulkCode.Success, BulkEnd.NotFound) : null;
+        await world.AddAsync(lacking);
+        string range = await world.PostAsync(First, Last);
+        await world.UntilAsync(range, static r => r.Quarantined == 59);
+        await world.AddAsync(ScriptedPeer.Honest("honest"));
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
+
+        await UntilToldAsync(world, "lacking", r => r.NotFound, 1);
+        await UntilToldAsync(world, "lacking", r => r.Ok, (long)Last - 1);
+        PeerReport told = await world.Peer("lacking").GetReport();
+        Assert.Equal((0, 0, 0, (long)Last - 1), (told.Failed, told.Malformed, told.Timeouts, told.Ok));
+        Assert.Equal([60UL], world.Crowd.AskedOf("honest").Select(a => a.Number));
+        await AssertNothingOpenAsync(world, "lacking");
+    }
+
+    [Fact]
+    public async Task Torn_stream_fails_what_had_not_come_and_costs_its_peer_one_failure()
+    {
+        await using World world = await World.StartAsync();
+        int left = 1;
+        await world.AddAsync(Giving("torn", _ => Interlocked.Decrement(ref left) == -1 ? SpanPart.EndAll(FetchOutcome.Failed) : null), ScriptedPeer.Honest("honest"));
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(First, Last))).State);
+
+        await UntilToldAsync(world, "torn", r => r.Failed, 1);
+        PeerReport told = await world.Peer("torn").GetReport();
+        Assert.Equal(1, told.Failed);
+        Assert.Equal((0, 0, 0), (told.Malformed, told.Timeouts, told.Rejected));
+        await AssertNothingOpenAsync(world, "torn");
+    }
+
+    [Fact]
+    public async Task Malformed_bytes_convict_once_however_many_blocks_they_were_for()
+    {
+        await using World world = await World.StartAsync();
+        await world.AddAsync(Giving("liar", static _ => SpanPart.Malformed));
+        string range = await world.PostAsync(First, Last);
+        await UntilToldAsync(world, "liar", r => r.Malformed, 1);
+        await world.AddAsync(ScriptedPeer.Honest("honest"));
+
+        Assert.Equal(RangeState.Complete, (await world.EndAsync(range)).State);
+
+        // Of the requests that were out before the first was known each convicts by itself.
+        int spans = world.Crowd.Spans.Length;
+        Assert.Equal(spans, await UntilToldAsync(world, "liar", r => r.Malformed, spans));
+        await AssertNothingOpenAsync(world, "liar");
+    }
+
+    [Fact]
+    public async Task Cancelled_block_of_a_span_ends_alone_and_the_last_one_ends_the_stream()
+    {
+        await using World world = await World.StartAsync();
+        HeldSource source = new();
+        PeerRequestSender asker = world.Service<PeerRequestSender>();
+        RangeKey range = new(TestChain.Id, "some", 1);
+        asker.Start(source, range, Items(10, 3), ReplyTimeout.Longest, CancellationToken.None);
+        await World.UntilAsync(() => Task.FromResult(source.IsAsked), "Nobody is asked.");
+
+        asker.Cancel(source.Key, range, [11]);
+        Assert.Equal((2, false), (source.Open, source.IsEnded));
+        asker.Cancel(source.Key, range, [11, 12]);
+        Assert.Equal((1, false), (source.Open, source.IsEnded));
+        asker.Cancel(source.Key, range, [10]);
+
+        await World.UntilAsync(() => Task.FromResult(source.IsEnded), "The stream goes on.");
+        Assert.Equal(0, source.Open);
+        await world.BudgetReturnsAsync();
+    }
+
+    [Fact]
+    public async Task Blocks_whose_time_is_up_are_told_and_their_stream_goes_on_where_a_place_is_left()
+    {
+        await using World world = await World.StartAsync(new WorldOptions { RepliesTimeOut = true });
+        HeldSource patient = new() { LatePlaces = 1 }, strict = new();
+        PeerRequestSender asker = world.Service<PeerRequestSender>();
+        ReplyTimeout soon = new(TimeSpan.FromMilliseconds(1), 1e9);
+        RangeKey range = new(TestChain.Id, "some", 1);
+        asker.Start(patient, range, Items(10, 3), soon, CancellationToken.None);
+        asker.Start(strict, range, Items(20, 3), soon, CancellationToken.None);
+
+        await World.UntilAsync(() => Task.FromResult(patient.Open + strict.Open == 0 && strict.IsEnded), "Nothing timed out.");
+        Assert.Equal((false, 0), (patient.IsEnded, patient.LatePlaces));
+
+        patient.Answer();
+        await World.UntilAsync(() => Task.FromResult(patient is { IsEnded: true, LatePlaces: 1 }), "The late stream does not end.");
+        Assert.Equal(0, patient.Open);
+    }
+
+    private static ScriptedPeer Giving(string id, Func<ulong, SpanPart?> spans)
+    {
+        ScriptedPeer peer = ScriptedPeer.Honest(id);
+        peer.Spans = spans;
+        return peer;
+    }
+
+    private static BlockRequest[] Items(ulong first, int count) =>
+        [.. Enumerable.Range(0, count).Select(i => new BlockRequest(first + (ulong)i, first + (ulong)i, Urgent: false, SizeExpected: 1_000))];
+
+    private static async Task<long> UntilToldAsync(World world, string peer, Func<PeerReport, long> value, long expected)
+    {
+        long told = 0;
+        await World.UntilAsync(async () => (told = value(await world.Peer(peer).GetReport())) >= expected, () => $"{peer} is told {told}, not {expected}.");
+        return told;
+    }
+
+    private static async Task AssertNothingOpenAsync(World world, string peer)
+    {
+        await World.UntilAsync(() => Task.FromResult(world.Crowd.Find(new PeerKey(peer))!.Open == 0), "Requests stay open.");
+        await world.BudgetReturnsAsync();
+    }
+
+    /// <summary>Keeps its one answer back until it is told to give it.</summary>
+    private sealed class HeldSource : IFetchSource
+    {
+        private readonly TaskCompletionSource _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _open = 3;
+        private int _places;
+        private int _ended;
+        private int _asked;
+
+        public bool IsAsked => Volatile.Read(ref _asked) > 0;
+
+        public PeerKey Key { get; } = new(Guid.NewGuid().ToString());
+
+        public int Open => Volatile.Read(ref _open);
+
+        public bool IsEnded => Volatile.Read(ref _ended) > 0;
+
+        public int LatePlaces { get => Volatile.Read(ref _places); init => _places = value; }
+
+        public void Answer() => _answer.TrySetResult();
+
+        public Task<PeerResponse> QueryAsync(
+            ChainSpec chain, PeerRequest question, ReadReservation room, CancellationToken cancellationToken) =>
+            Task.FromResult(new PeerResponse(FetchOutcome.Unsupported));
+
+        public CancellationToken TokenOf(RangeKey range) => CancellationToken.None;
+
+        public async IAsyncEnumerable<SpanPart> Request(
+            RangeKey range, ulong first, int count, int bytesMax, ReadReservation reservation,
+            [EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            Volatile.Write(ref _asked, 1);
+            try
+            {
+                await Task.WhenAny(_answer.Task, Task.Delay(Timeout.Infinite, cancellationToken));
+                for (ulong number = first; _answer.Task.IsCompleted && number < first + (ulong)count; number++)
+                {
+                    byte[] wire = [.. TestChain.Right.WireAt(number)];
+                    yield return new SpanPart(new PooledResponse(wire, wire.Length, isPooled: false), default, default);
+                }
+
+                yield return SpanPart.EndAll(FetchOutcome.OurFault);
+            }
+            finally
+            {
+                Interlocked.Increment(ref _ended);
+            }
+        }
+
+        public void Count(int change) => Interlocked.Add(ref _open, change);
+
+        public bool TryBeginLate()
+        {
+            if (Interlocked.Decrement(ref _places) >= 0) return true;
+            Interlocked.Increment(ref _places);
+            return false;
+        }
+
+        public void EndLate() => Interlocked.Increment(ref _places);
+    }
+}

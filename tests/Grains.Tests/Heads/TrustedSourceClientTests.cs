@@ -1,0 +1,354 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Heads;
+using OpSync.Silo.Http;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
+using OpSync.Sync.Heads;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Heads;
+
+/// <summary>What endpoints that the configuration names may answer, and what is made of it.</summary>
+public sealed class TrustedSourceClientTests : IDisposable
+{
+    private readonly Endpoint _endpoint = new();
+    private readonly JsonRpcClient _client;
+    private readonly FakeTime _time = new();
+
+    public TrustedSourceClientTests() => _client = new JsonRpcClient(TimeProvider.System, handler: _endpoint);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _endpoint.Dispose();
+    }
+
+    [Theory]
+    [InlineData("""{"jsonrpc":"2.0","id":1,"error":{"code":-39001,"message":"Unknown block"}}""")]
+    [InlineData("""{"jsonrpc":"2.0","id":1,"error":{"code":-32000,"message":"safe block not found"}}""")]
+    [InlineData("block not found")]
+    [InlineData("404")]
+    [InlineData("""{"jsonrpc":"2.0","id":1,"result":{}}""")]
+    [InlineData("""{"jsonrpc":"2.0","id":1,"result":{"current_l1":{}}}""")]
+    [InlineData("""{"jsonrpc":"2.0","id":1,"result":[1]}""")]
+    public async Task Answer_without_heads_is_a_problem_in_our_own_words(string answer)
+    {
+        _endpoint.Answer = answer;
+        foreach (SourceKind kind in Enum.GetValues<SourceKind>())
+        {
+            (SourceUpdate news, CallProblem? problem) = await Poll(kind).PollAsync(null, Token);
+            Assert.Null(news.Safe);
+            Assert.Equal(problem!.Text, news.Problem);
+            foreach (string phrase in (string[])["not found", "unknown block"])
+                Assert.DoesNotContain(phrase, news.Problem, StringComparison.OrdinalIgnoreCase);   // an op-node would believe it
+        }
+    }
+
+    [Theory]
+    [InlineData(SourceKind.OpNode, "set sourceKind to execution")]
+    [InlineData(SourceKind.Execution, "set sourceKind to opNode")]
+    public async Task Source_of_the_other_kind_is_told_as_that(SourceKind kind, string advice)
+    {
+        _endpoint.Answer = """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""";
+        Assert.Contains(advice, (await Poll(kind).PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Heads_of_a_node_that_just_started_replace_nothing_that_it_said_before()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        _endpoint.Result = Status(0, 0, 0, isKnown: false);
+        Assert.Contains("does not know its heads yet", (await poll.PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
+
+        _endpoint.Result = Status(5, 4, 2);
+        SourceUpdate known = (await poll.PollAsync(null, Token)).News;
+        Assert.Equal(
+            (5UL, 4UL, 2UL), (known.Unsafe!.Value.Id.Number, known.Safe!.Value.Id.Number, known.Finalized!.Value.Id.Number));
+        Assert.True(JsonNode.DeepEquals(_endpoint.Result, JsonNode.Parse(known.StatusJson)));
+
+        JsonObject partly = Status(7, 6, 2);
+        partly["finalized_l2"] = Status(0, 0, 0, isKnown: false)["finalized_l2"]!.DeepClone();
+        _endpoint.Result = partly;
+        SourceUpdate later = (await poll.PollAsync(null, Token)).News;
+        Assert.Equal((6UL, null), (later.Safe!.Value.Id.Number, later.Finalized));   // it may be on another branch now
+        Assert.Equal(2UL, (ulong)JsonNode.Parse(later.StatusJson)!["finalized_l2"]!["number"]!);
+    }
+
+    /// <summary>Each program has its own methods, and an op-supernode has its chains below paths.</summary>
+    [Theory]
+    [InlineData("/ optimism_syncStatus", SourceKind.OpNode, "/")]
+    [InlineData("/ eth_getBlockByNumber", SourceKind.Execution, "/")]
+    [InlineData("/ supernode_syncStatus,/10 optimism_syncStatus", SourceKind.Supernode, "/10")]
+    public async Task What_a_source_is_is_found_out(string known, SourceKind kind, string path)
+    {
+        _endpoint.Known = known.Split(',');
+        _endpoint.Result = Status(5, 4, 2);
+        foreach ((string key, JsonNode? value) in new JsonObject
+        {
+            ["number"] = "0x3",
+            ["hash"] = Hash(3).ToString(),
+            ["parentHash"] = Hash(2).ToString(),
+            ["timestamp"] = "0x64",
+        })
+            _endpoint.Result![key] = value!.DeepClone();
+        SourceUpdate news = (await Poll(null).PollAsync(null, Token)).News;
+        Assert.Equal((null, kind, path), (news.Problem, news.Kind, _endpoint.Path));
+    }
+
+    [Theory]
+    [InlineData("/ optimism_syncStatus", "/")]
+    [InlineData("/ eth_getBlockByNumber", "/")]
+    [InlineData("/ supernode_syncStatus,/10 optimism_syncStatus", "/10")]
+    public async Task What_follows_a_supernode_may_be_of_any_kind(string known, string path)
+    {
+        _endpoint.Known = known.Split(',');
+        _endpoint.Result = Status(5, 4, 2);
+        foreach (string key in (string[])["number", "timestamp"]) _endpoint.Result[key] = "0x3";
+        foreach (string key in (string[])["hash", "parentHash"]) _endpoint.Result[key] = Hash(3).ToString();
+        SourceUpdate news = (await Poll(SourceKind.Supernode).PollAsync(null, Token)).News;
+        Assert.Equal((null, SourceKind.Supernode, path), (news.Problem, news.Kind, _endpoint.Path));
+    }
+
+    [Theory]
+    [InlineData(10, -1, false)]
+    [InlineData(10, 0, true)]
+    [InlineData(130, 0, true)]
+    [InlineData(57_073, 0, false)]
+    public void Other_chains_can_make_blocks_invalid_from_Lagoon_on(ulong chain, int seconds, bool expected) => Assert.Equal(
+        expected, Networks.HasInterop(
+            chain, DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value + seconds)));
+
+    /// <summary>Other chains can make blocks invalid that an op-node by itself calls safe.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Source_that_is_no_supernode_is_named_once_though_it_was_late(bool isBeforeLagoon)
+    {
+        _endpoint.Known = ["/ optimism_syncStatus"];
+        _endpoint.Result = Status(0, 0, 0, isKnown: false);
+        IHeadGrain heads = StubProxy.Of<IHeadGrain>(static (_, _) => Task.CompletedTask);
+        LogLines<HeadSourcePoller> log = new();
+        ShiftedTime time = new();
+        DateTimeOffset lagoon = DateTimeOffset.FromUnixTimeSeconds((long)Networks.OpMainnet.Forks[Fork.Lagoon]!.Value);
+        time.SkipWall(lagoon.AddDays(isBeforeLagoon ? -1 : 1) - time.GetUtcNow());
+        using HeadSourcePoller watch = new(
+            _client, new ChainRegistry([new ServedChain(Networks.OpMainnet, null!)]), null!,
+            StubProxy.Of<IGrainFactory>((_, _) => heads),
+            new HeadSourcePollerOptions { SourcePeriod = TimeSpan.FromMilliseconds(1) }, time, log);
+
+        await SaysAsync("does not know its heads yet");
+        _endpoint.Result = Status(5, 4, 2);
+        await SaysAsync("answers: safe 4");
+        time.SkipWall(TimeSpan.FromDays(2));
+        await SaysAsync("is no op-supernode");
+        _endpoint.Result = Status(0, 0, 0, isKnown: false);
+        await SaysAsync("does not know its heads yet", times: 2);
+        _endpoint.Result = Status(6, 5, 2);
+        await SaysAsync("answers: safe 5");
+        await watch.StopAsync(Token);
+        Assert.Equal(1, CountOf("is no op-supernode"));
+
+        int CountOf(string words) => log.All.Count(l => l.Contains(words, StringComparison.Ordinal));
+
+        Task SaysAsync(string words, int times = 1) => World.UntilAsync(
+            () =>
+            {
+                watch.KeepPolling(10, [new SourceEndpoint(new Uri("http://source.example"), null, [])]);
+                return Task.FromResult(CountOf(words) >= times);
+            },
+            () => string.Join('\n', log.All));
+    }
+
+    /// <summary>So speaks an op-node whose client has just fetched the chain by itself.</summary>
+    [Fact]
+    public async Task Block_that_L1_has_not_finalized_is_neither_final_nor_safe()
+    {
+        TrustedSourceClient poll = Poll(SourceKind.OpNode);
+        async Task<(ulong?, ulong?, ulong?)> AskAsync(ulong safe, ulong finalized, ulong l1, bool isKnown = true)
+        {
+            JsonObject status = Status(safe, safe, finalized);
+            foreach (string key in (string[])["safe_l2", "finalized_l2"]) status[key]!["l1origin"]!["number"] = 12;
+            status["finalized_l1"]!["number"] = l1;
+            if (!isKnown) status["finalized_l1"] = Status(0, 0, 0, isKnown: false)["finalized_l1"]!.DeepClone();
+            _endpoint.Result = status;
+            SourceUpdate news = (await poll.PollAsync(null, Token)).News;
+            return (news.Safe?.Id.Number, news.LocalSafe?.Id.Number, news.Finalized?.Id.Number);
+        }
+
+        Assert.Equal((null, null, null), await AskAsync(safe: 90, finalized: 90, l1: 11));
+        Assert.Equal((null, null, null), await AskAsync(safe: 90, finalized: 90, l1: 0, isKnown: false));
+        Assert.Equal((91UL, 91UL, null), await AskAsync(safe: 91, finalized: 90, l1: 11));   // L1 names the blocks above it
+        Assert.Equal((91UL, 91UL, 90UL), await AskAsync(safe: 91, finalized: 90, l1: 12));
+
+        // L1 may have finalized the origin of a block, and never get the block.
+        Assert.Equal((95UL, 95UL, 90UL), await AskAsync(safe: 95, finalized: 95, l1: 12));
+        Assert.Equal((95UL, 95UL, null), await AskAsync(safe: 95, finalized: 95, l1: 12));
+        Assert.Equal((96UL, 96UL, 95UL), await AskAsync(safe: 96, finalized: 96, l1: 12));
+    }
+
+    [Fact]
+    public async Task Final_block_of_an_execution_client_is_as_old_as_L1s_or_ten_minutes()
+    {
+        Uri l1 = new("http://l1.example");
+        _endpoint.Result = Block(_time.GetUtcNow(), 4);
+        _endpoint.Finalized = Block(_time.GetUtcNow(), 3);
+        _time.Advance(TimeSpan.FromMinutes(9));
+        Assert.Equal((4, null), await AskAsync(Poll(SourceKind.Execution)));
+
+        TrustedSourceClient beside = Poll(SourceKind.Execution, l1);
+        _endpoint.OfL1 = Block(_time.GetUtcNow() - TimeSpan.FromMinutes(10));
+        Assert.Equal((4, null), await AskAsync(beside));
+        _time.Advance(TimeSpan.FromMinutes(2));
+        Assert.Equal((4, 3), await AskAsync(Poll(SourceKind.Execution)));
+        Assert.Equal((4, null), await AskAsync(beside));   // L1 may finalize nothing for long
+        _endpoint.OfL1 = Block(_time.GetUtcNow() - TimeSpan.FromMinutes(11));
+        Assert.Equal((4, 3), await AskAsync(beside));
+
+        static JsonObject Block(DateTimeOffset at, ulong number = 9) => new()
+        {
+            ["number"] = $"0x{number:x}",
+            ["hash"] = Hash(number).ToString(),
+            ["parentHash"] = Hash(number - 1).ToString(),
+            ["timestamp"] = $"0x{at.ToUnixTimeSeconds():x}",
+        };
+
+        static async Task<(int?, int?)> AskAsync(TrustedSourceClient poll)
+        {
+            SourceUpdate news = (await poll.PollAsync(null, Token)).News;
+            return ((int?)news.Safe?.Id.Number, (int?)news.Finalized?.Id.Number);
+        }
+    }
+
+    [Fact]
+    public async Task Execution_client_tells_its_tags()
+    {
+        _endpoint.Result = new JsonObject
+        {
+            ["number"] = "0x3",
+            ["hash"] = Hash(3).ToString(),
+            ["parentHash"] = Hash(2).ToString(),
+            ["timestamp"] = "0x64",
+        };
+        SourceUpdate news = (await Poll(SourceKind.Execution).PollAsync(null, Token)).News;
+        Assert.Equal(
+            (new BlockId(3, Hash(3)), Hash(2), 100UL), (
+                news.Unsafe!.Value.Id, news.Safe!.Value.ParentHash, news.Safe.Value.Timestamp));
+        Assert.Null(news.StatusJson);
+    }
+
+    [Fact]
+    public async Task Password_and_headers_are_sent_and_a_header_goes_before_the_user_of_the_url()
+    {
+        Uri url = new("http://ops:p%40ss:w@source.example/key");
+        _endpoint.Result = Status(5, 4, 2);
+        await PollOf(new SourceEndpoint(url, SourceKind.OpNode, [("X-Api-Key", "k1"), ("User-Agent", "mine (1)")]))
+            .PollAsync(null, Token);
+        Assert.Equal("Basic " + Convert.ToBase64String("ops:p@ss:w"u8), _endpoint.Headers["Authorization"]);
+        Assert.Equal(("k1", "mine (1)"), (_endpoint.Headers["X-Api-Key"], _endpoint.Headers["User-Agent"]));
+        await PollOf(new SourceEndpoint(url, SourceKind.OpNode, [("authorization", "Bearer t")])).PollAsync(null, Token);
+        Assert.Equal("Bearer t", _endpoint.Headers["Authorization"]);
+    }
+
+    [Theory]
+    [InlineData(
+        "0x000000000000000000000000eb4665750b1382df4aebf49e04b429aaac4d9929", "0xeb4665750b1382df4aebf49e04b429aaac4d9929")]
+    [InlineData("0xeb4665750b1382df4aebf49e04b429aaac4d9929", "0xeb4665750b1382df4aebf49e04b429aaac4d9929")]
+    [InlineData("0x0000000000000000000000000000000000000000000000000000000000000000", null)]
+    [InlineData("0x010000000000000000000000eb4665750b1382df4aebf49e04b429aaac4d9929", null)]
+    [InlineData("0x", null)]
+    [InlineData("no", null)]
+    public async Task Signer_is_read_from_the_contracts_slot(string slot, string? signer)
+    {
+        _endpoint.Result = slot;
+        Assert.True(Address.TryParse("0x000000000000000000000000000000000000005c", out Address contract));
+        (SignerUpdate news, CallProblem? problem) = await L1SignerReader.ReadAsync(
+            _client, new Uri("http://l1.example"), contract, Token);
+        Assert.Equal(signer, news.Signer);
+        Assert.Equal(signer is null, problem is not null);
+        Assert.Contains("eth_getStorageAt", _endpoint.Asked, StringComparison.Ordinal);
+    }
+
+    private TrustedSourceClient Poll(SourceKind? kind, Uri? l1 = null) =>
+        PollOf(new SourceEndpoint(new Uri("http://source.example"), kind, []), l1);
+
+    private TrustedSourceClient PollOf(SourceEndpoint endpoint, Uri? l1 = null) => new(_client, endpoint, Networks.OpMainnet, _time, l1);
+
+    private static Hash32 Hash(ulong number) => new([.. Enumerable.Repeat((byte)number, Hash32.Size)]);
+
+    private static JsonObject Status(ulong tip, ulong safe, ulong finalized, bool isKnown = true)
+    {
+        JsonObject L1(ulong number) => new()
+        {
+            ["hash"] = Hash(number).ToString(),
+            ["number"] = number,
+            ["parentHash"] = Hash(number).ToString(),
+            ["timestamp"] = number,
+        };
+        JsonObject L2(ulong number)
+        {
+            JsonObject block = L1(number);
+            block["l1origin"] = new JsonObject { ["hash"] = Hash(isKnown ? 9UL : 0).ToString(), ["number"] = 0 };
+            block["sequenceNumber"] = 0;
+            return block;
+        }
+
+        JsonObject status = [];
+        foreach (string key in (string[])["current_l1", "current_l1_finalized", "head_l1", "safe_l1", "finalized_l1"])
+            status[key] = L1(isKnown ? 9UL : 0);
+        foreach ((string key, ulong number) in ((string, ulong)[])
+            [("unsafe_l2", tip), ("safe_l2", safe), ("finalized_l2", finalized), ("pending_safe_l2", safe), (
+                "cross_unsafe_l2", tip), ("local_safe_l2", safe)])
+            status[key] = L2(number);
+        return status;
+    }
+
+    /// <summary>Gives every request one answer.</summary>
+    private sealed class Endpoint : HttpMessageHandler
+    {
+        public JsonNode? Result { get; set; }
+
+        /// <summary>The finalized block; null if that is the same.</summary>
+        public JsonNode? Finalized { get; set; }
+
+        /// <summary>What L1 answers; null if that is the same.</summary>
+        public JsonNode? OfL1 { get; set; }
+
+        /// <summary>The whole answer, or "404" for that status.</summary>
+        public string? Answer { get; set; }
+
+        public Dictionary<string, string> Headers { get; private set; } = [];
+
+        public string Asked { get; private set; } = "";
+
+        /// <summary>Paths and methods that it knows; null for all.</summary>
+        public string[]? Known { get; set; }
+
+        /// <summary>Where it was asked last.</summary>
+        public string Path { get; private set; } = "";
+
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Headers = request.Headers.ToDictionary(
+                static h => h.Key, static h => string.Join(' ', h.Value), StringComparer.OrdinalIgnoreCase);
+            Asked = await request.Content!.ReadAsStringAsync(cancellationToken);
+            if (Answer == "404") return new HttpResponseMessage(HttpStatusCode.NotFound);
+            Path = request.RequestUri!.AbsolutePath;
+            string method = (string)JsonNode.Parse(Asked)!["method"]!;
+            JsonNode? result = OfL1 is not null && request.RequestUri.Host == "l1.example" ? OfL1
+                : Finalized is not null && Asked.Contains("finalized", StringComparison.Ordinal) ? Finalized : Result;
+            string text = Known?.Contains($"{Path} {method}") == false
+                ? """{"jsonrpc":"2.0","id":1,"error":{"code":-32601,"message":"the method does not exist"}}""" : Answer
+                ?? new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["result"] = result?.DeepClone() }.ToJsonString();
+            return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(text) };
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Npgsql;
+using OpSync.Silo.Monitoring;
+using OpSync.SiloKit;
+using OpSync.Storage.Postgres;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>The silos of a cluster have one clock in common, that of the database.</summary>
+public sealed class DatabaseClockPollerTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Silo_that_is_ahead_of_the_database_knows_it()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer server = await PostgresServer.StartAsync();
+        PostgresOptions options = new() { ConnectionString = await server.CreateDatabaseAsync() };
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(options, cancellationToken: Token);
+        ShiftedTime time = new();
+        time.SkipWall(TimeSpan.FromMinutes(1));
+        ClockSkewMonitor clock = new(time);
+        using DatabaseClockPoller comparison = new(database, clock, time, NullLogger<DatabaseClockPoller>.Instance);
+
+        await comparison.StartAsync(Token);
+        await World.UntilAsync(() => Task.FromResult(clock.Ahead is not null), "Nobody compares the clocks.");
+        await comparison.StopAsync(Token);
+
+        Assert.True(clock.Ahead <= -60, $"{clock.Ahead}");
+    }
+
+    /// <summary>A password is changed, or a pooler refuses while the database restarts.</summary>
+    [Fact]
+    public async Task Comparison_goes_on_after_the_database_has_refused_it_once()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer server = await PostgresServer.StartAsync();
+        PostgresOptions options = new() { ConnectionString = await server.CreateDatabaseAsync() };
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(options, cancellationToken: Token);
+        await using NpgsqlConnection admin = new(server.ConnectionString);
+        await admin.OpenAsync(Token);
+        await AllowAsync(false);
+        FakeTime time = new();
+        ClockSkewMonitor clock = new(time);
+        LogLines<DatabaseClockPoller> log = new();
+        using DatabaseClockPoller comparison = new(database, clock, time, log);
+
+        await comparison.StartAsync(Token);
+        await World.UntilAsync(() => Task.FromResult(log.All.Length > 0), "Nobody says that it was refused.");
+        await AllowAsync(true);
+        await World.UntilAsync(
+            () =>
+            {
+                time.AdvanceToNext();
+                return Task.FromResult(clock.Ahead is not null);
+            },
+            "Nobody compares the clocks any more.");
+        await comparison.StopAsync(Token);
+
+        async Task AllowAsync(bool on)
+        {
+            await using NpgsqlCommand command = new($"""
+                ALTER ROLE CURRENT_USER {(on ? "LOGIN" : "NOLOGIN")};
+                SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = CURRENT_USER AND pid <> pg_backend_pid()
+                """, admin);
+            await command.ExecuteNonQueryAsync(Token);
+        }
+    }
+}

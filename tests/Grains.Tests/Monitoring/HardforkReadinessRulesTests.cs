@@ -1,0 +1,72 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>Who has to be upgraded before the chain's next fork.</summary>
+public sealed class HardforkReadinessRulesTests
+{
+    private static readonly ulong s_lagoon = Networks.OpMainnet.Forks[Fork.Lagoon]!.Value;
+
+    [Fact]
+    public void Nodes_that_do_not_know_the_next_fork_are_named_in_one_trouble()
+    {
+        NodeReport[] fleet = [.. Enumerable.Range(1, 40).Select(
+            static n => Node($"replica-{n}", n is 7 or 9 or 12 ? [1] : [1, s_lagoon]))];
+        HealthFinding found = Judge(fleet, daysBefore: 14)!;
+        Assert.Equal((Severity.Warning, "forkUnknown"), (found.Level, found.Code));
+        Assert.Equal(
+            "Lagoon begins in 14 days. 37 of 40 nodes know it; replica-7, replica-9 and replica-12 do not: upgrade them.",
+            found.Text);
+        Assert.Equal(Severity.Critical, Judge(fleet, daysBefore: 1)!.Level);
+        Assert.Null(Judge(fleet, daysBefore: 60));
+        Assert.Null(Judge(fleet, daysBefore: -1));
+        Assert.Null(Judge([Node("replica-1", [s_lagoon])], daysBefore: 1));
+    }
+
+    [Fact]
+    public void Nodes_that_do_not_tell_are_a_notice()
+    {
+        HealthFinding found = Judge([Node("replica-1", [s_lagoon]), Node("replica-2", null)], daysBefore: 14)!;
+        Assert.Equal((Severity.Notice, "forkUnasked"), (found.Level, found.Code));
+        Assert.Contains("Whether replica-2 knows it", found.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("reth 2.10.0", null, true, "forkUntold")]        // its RPC knows no eth_config
+    [InlineData("reth 2.10.0", 1ul, true, "forkUnknown")]
+    [InlineData("Geth v1.101702.2", 1ul, false, "forkUntold")]   // which lists the upgrades of L1 only
+    [InlineData("Geth v1.101702.2", null, false, "forkUnasked")]
+    public void What_a_client_does_not_list_proves_something_only_if_it_lists_such_upgrades(
+        string version, ulong? known, bool hasRpc, string expected)
+    {
+        NodeReport node = Node("replica-1", known is { } one ? [one] : null) with { Version = version, HasRpc = hasRpc };
+        Assert.Equal(expected, Judge([node], daysBefore: 14)!.Code);
+    }
+
+    [Fact]
+    public void Upgrade_that_only_L1_announces_is_told_of_too()
+    {
+        ulong time = s_lagoon - 86_400;
+        NodeReport node = Node("replica-1", [1, s_lagoon, time]) with { Announced = [new AnnouncedUpgrade("Everest", time)] };
+        Assert.Null(Judge([node], daysBefore: 14));
+        Assert.Equal(
+            "Everest begins in 13 days. 1 of 2 nodes know it; replica-2 does not: upgrade it.",
+            Judge([node, Node("replica-2", [1, s_lagoon])], daysBefore: 14)!.Text);
+    }
+
+    private static HealthFinding? Judge(NodeReport[] nodes, int daysBefore) => HardforkReadinessRules.Evaluate(
+        Networks.OpMainnet, nodes, DateTimeOffset.FromUnixTimeSeconds((long)s_lagoon).AddDays(-daysBefore)).SingleOrDefault();
+
+    private static NodeReport Node(string name, ulong[]? forks) => new()
+    {
+        Name = name,
+        ChainId = 10,
+        Address = "http://n:8551",
+        State = NodeState.AtTip,
+        Head = Networks.OpMainnet.Genesis,
+        ForkTimes = forks,
+    };
+}

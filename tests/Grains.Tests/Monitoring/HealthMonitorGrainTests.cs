@@ -1,0 +1,135 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
+using OpSync.TestKit;
+using Orleans.Storage;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>The service looks at itself, tells what is wrong, and remembers it.</summary>
+public sealed class HealthMonitorGrainTests
+{
+    [Fact]
+    public async Task Trouble_is_told_everywhere_and_outlives_the_silo()
+    {
+        ConcurrentQueue<Incident> told = [];
+        Outlet outlet = new(told);
+        await using World world = await World.StartAsync(new WorldOptions
+        {
+            Services = s => s.AddSingleton<IIncidentNotifier>(outlet),
+        });
+        Assert.Equal("All is well.", (await world.Grains.GetHealthMonitor().Evaluate()).Text);
+
+        world.Store.Full = "The disk is full.";
+        await World.UntilAsync(async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "Nobody sees that the disk is full.");
+        Incident full = Assert.Single((await world.Grains.GetHealthMonitor().Evaluate()).Troubles);
+        Assert.Equal(("storeFull", "The disk is full.", TestChain.Id), (full.Code, full.Text, full.ChainId));
+        Assert.Equal(full, Assert.Single(told));
+        Assert.Equal(1, outlet.Beats);
+
+        await world.KillAsync();
+        await world.StartSiloAsync();
+        Assert.Equal(full.Id, Assert.Single(await world.Grains.GetHealthMonitor().GetIncidents()).Id);
+    }
+
+    [Fact]
+    public async Task Certificate_that_runs_out_is_named_until_nobody_sees_it_any_more()
+    {
+        FakeTime time = new(new DateTimeOffset(2026, 12, 1, 0, 0, 0, TimeSpan.Zero));
+        CertificateExpiryRules judge = new();
+        Assert.Empty(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
+        judge.Record(
+            [new("rpc.example", time.GetUtcNow().AddDays(20)), new("node.example", time.GetUtcNow().AddDays(-1))], time.Elapsed);
+        HealthFinding found = Assert.Single(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
+        Assert.Equal(
+            (Severity.Critical, "2 certificates run out: node.example, which ended on 2026-11-30; "
+                + "rpc.example, which ends on 2026-12-21."), (found.Level, found.Text));
+        time.Advance(TimeSpan.FromMinutes(5));
+        Assert.Empty(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
+
+        await using World world = await World.StartAsync();
+        await world.Grains.GetHealthMonitor().ReportCertificates(
+            [new ExpiringCertificate("rpc.example", TimeProvider.System.GetUtcNow().AddDays(20))]);
+        await World.UntilAsync(
+            async () => (await world.Grains.GetHealthMonitor().Evaluate()).Troubles is [{ Code: "certificateEnds", ChainId: null }],
+            "Nobody hears of the certificate.");
+    }
+
+    /// <summary>They get no blocks, and belong to no chain that is looked at.</summary>
+    [Fact]
+    public async Task Node_without_a_chain_or_without_a_word_is_told_of()
+    {
+        ShiftedTime time = new();
+        await using World world = await World.StartAsync(new WorldOptions { Time = time });
+        foreach (string name in (string[])["left", "lost"]) await world.Grains.GetNodeRegistry().Add(name);
+        await world.Grains.GetNode("left").Configure(
+            new NodeSetup { ChainId = 999, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9" });
+        string told = "";
+        await World.UntilAsync(
+            async () =>
+            {
+                time.Skip(TimeSpan.FromSeconds(31));
+                HealthSummary verdict = await world.Grains.GetHealthMonitor().Evaluate();
+                told = string.Join(", ", verdict.Troubles.Select(static t => $"{t.Node} {t.Code} {t.ChainId}").Order());
+                return !verdict.Ok && told == "left nodeStopped , lost nodeUnknown ";
+            },
+            () => told);
+    }
+
+    [Fact]
+    public async Task Nothing_is_called_well_while_the_names_of_the_nodes_cannot_be_read()
+    {
+        ShiftedTime time = new();
+        await using World world = await World.StartAsync(new WorldOptions
+        {
+            Time = time,
+            Services = static services =>
+            {
+                ServiceDescriptor known = services.Last(
+                    static d => d.ServiceType == typeof(IGrainStorage) && GrainStorageNames.OpSync.Equals(d.ServiceKey));
+                services.AddKeyedSingleton(GrainStorageNames.OpSync, StubProxy.Over(
+                    (IGrainStorage)known.KeyedImplementationInstance!,
+                    static (method, args) => method.Name == nameof(IGrainStorage.ReadStateAsync) && args[0] is "nodebook"
+                        ? Task.FromException(new IOException("The disk fails.")) : null));
+            },
+        });
+        world.ExpectFaults();
+        Assert.NotEqual(HealthState.Well, (await world.Grains.GetHealthMonitor().Evaluate()).State);
+        await World.UntilAsync(
+            async () =>
+            {
+                time.Skip(TimeSpan.FromSeconds(31));
+                return (await world.Grains.GetHealthMonitor().Evaluate()).Troubles.Any(static t => t is { Code: "nodeUnknown", Node: null });
+            },
+            "Nobody is told.");
+    }
+
+    [Fact]
+    public async Task Nodes_and_speed_are_remembered()
+    {
+        await using World world = await World.StartAsync();
+        await world.Grains.GetNodeRegistry().Add("away");
+        await world.Grains.GetNode("away").Configure(
+            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.Engine, Url = "http://127.0.0.1:9" });
+        await World.UntilAsync(
+            async () => (await world.Grains.GetHistory(TestChain.Id).Get(1)).Nodes is [{ Name: "away" }], "Nobody looks.");
+        Assert.Equal(0, (await world.Grains.GetHistory(TestChain.Id).Get(1)).BlocksPerSecond[^1]);
+    }
+
+    private sealed class Outlet(ConcurrentQueue<Incident> told) : IIncidentNotifier
+    {
+        public int Beats { get; private set; }
+
+        public void SendHeartbeat() => Beats++;
+
+        public void Notify(IReadOnlyList<Incident> incidents, HealthSummary verdict)
+        {
+            foreach (Incident incident in incidents) told.Enqueue(incident);
+        }
+    }
+}

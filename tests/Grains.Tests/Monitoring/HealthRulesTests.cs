@@ -1,0 +1,209 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Monitoring;
+using OpSync.SiloKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>What is said of a chain and of a node. One cause is told once.</summary>
+public sealed class HealthRulesTests
+{
+    private static readonly DateTimeOffset s_now = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
+
+    private static readonly ChainReport s_chain = new(TestChain.Id, [], [], ["a"], ["a"], [], []);
+
+    private static readonly ChainSnapshot s_well = new(TestChain.Right.Spec) { Chain = s_chain, Heads = s_live };
+
+    private static readonly ChainReport s_alone =
+        s_chain with { UsablePeerIds = [], PeerProblems = [new PeerProblem("a", "is away", true)] };
+
+    private static readonly RangeReport s_stalled = new()
+    {
+        ChainId = TestChain.Id,
+        RangeId = "r",
+        First = 1,
+        Last = 2_000,
+        State = RangeState.Running,
+        Stall = StallReason.NoPeers,
+        StallText = "Nobody is there.",
+    };
+
+    private static readonly NodeReport s_node =
+        new() { Name = "n", ChainId = TestChain.Id, Address = "http://n:8551", State = NodeState.AtTip };
+
+    [Fact]
+    public void Chain_that_is_well_has_no_trouble() => Assert.Empty(ChainHealthRules.Evaluate(s_well, s_now));
+
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(9, "New blocks come 9 s late. The sequencer or the way from it is slow, not the nodes.")]
+    public void Blocks_that_come_late_are_no_fault_of_the_nodes(int seconds, string? text)
+    {
+        L2BlockRef block = new(TestChain.Right.IdAt(9), TestChain.Right[9].ParentHash, TestChain.Right[9].Timestamp, null, 0);
+        Head newest = new(block, HeadSource.Signature, TestChain.Right.Spec.TimeOf(9).AddSeconds(seconds));
+        ChainSnapshot look = s_well with { Heads = s_live with { Unsafe = newest } };
+        Assert.Equal(text, ChainHealthRules.Evaluate(look, s_now).SingleOrDefault()?.Text);
+    }
+
+    [Fact]
+    public void Chain_that_does_not_answer_is_told_of() =>
+        Assert.Equal("unreadable", Assert.Single(ChainHealthRules.Evaluate(s_well with { Heads = null }, s_now)).Code);
+
+    [Theory]
+    [InlineData(FollowState.Behind, 0, "chainSilent")]
+    [InlineData(FollowState.Behind, 9, "chainBehind")]
+    [InlineData(FollowState.CaughtUp, 0, "chainSilent")]   // it stands still, and so do all nodes
+    [InlineData(FollowState.Waiting, 0, "tipUnknown")]
+    public void Chain_that_is_late_is_told_of(FollowState state, int missing, string code)
+    {
+        ChainSnapshot look = s_well with { Heads = s_live with { State = state, Missing = (ulong)missing, Text = "Why." } };
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
+        Assert.Equal((code, "Why."), (found.Code, found.Text));
+    }
+
+    [Fact]
+    public void Chain_that_gets_its_blocks_is_not_in_trouble()
+    {
+        ChainSnapshot look = s_well with
+        {
+            Heads = s_live with { State = FollowState.Behind, Missing = 12_000 },
+            Ranges = [s_stalled with { StallText = "", BlocksPerSecond = 500 }],
+        };
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
+        Assert.Equal((Severity.Notice, "It catches up: 12,000 blocks to go, 500 a second."), (found.Level, found.Text));
+    }
+
+    /// <summary>The cause stands where the trouble is told.</summary>
+    [Fact]
+    public void Only_peer_that_is_away_is_named_once()
+    {
+        HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
+            s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
+        Assert.Equal("It is old. The only peer cannot be asked: a is away.", silent.Text);
+        HealthFinding wanted = Assert.Single(ChainHealthRules.Evaluate(s_well with { Chain = s_alone, Ranges = [s_stalled] }, s_now));
+        Assert.Equal(("noPeers", Severity.Critical), (wanted.Code, wanted.Level));
+        Assert.EndsWith("a is away.", wanted.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Without a signer, no new block comes because the source is silent.</summary>
+    [Theory]
+    [InlineData(null, "chainSilent")]
+    [InlineData("0x1", "sourceSilent,chainSilent")]
+    public void Silent_source_from_which_alone_blocks_come_is_told_once(string? signer, string codes)
+    {
+        SourceReport silent = new(SourceKind.OpNode, "http://n:9545", "It is away.", null, null, "sourceSilent");
+        HeadsReport heads = s_live with
+        {
+            State = FollowState.Behind,
+            Signer = signer,
+            Text = "Why.",
+            Source = silent,
+            Sources = [silent],
+        };
+        HealthFinding[] found = [.. ChainHealthRules.Evaluate(s_well with { Heads = heads }, s_now)];
+        Assert.Equal(codes, string.Join(",", found.Select(static f => f.Code)));
+        if (signer is not null) Assert.StartsWith("New blocks go on, but", found[0].Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Range_that_stalls_is_told_of_and_one_that_waits_for_another_is_not()
+    {
+        RangeReport lacking = s_stalled with { Stall = StallReason.NobodyHasHeight, StallText = "Nobody has it." };
+        RangeReport waiting = s_stalled with { Stall = StallReason.WaitingForOtherRange, StallText = "Another one does." };
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = [lacking, waiting] }, s_now));
+        Assert.Equal("The range of blocks 1 to 2,000 gets none. Nobody has it.", found.Text);
+        Assert.Equal(lacking.Id, found.Range);
+    }
+
+    [Fact]
+    public void Ranges_that_stall_for_one_reason_are_one_trouble()
+    {
+        RangeReport[] many =
+        [
+            .. Enumerable.Range(0, 16).Select(static i => s_stalled with
+            {
+                RangeId = $"r{i}", Stall = StallReason.NobodyHasHeight, StallText = $"Nobody has block {i}.",
+            }),
+            s_stalled with { Stall = StallReason.StoreSlow, StallText = "The store is slow." },
+        ];
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = many }, s_now));
+        Assert.Equal("17 ranges get no blocks. Nobody has block 0.", found.Text);
+    }
+
+    [Theory]
+    [InlineData(0.5, Severity.Critical, "less than a day")]
+    [InlineData(1.5, Severity.Warning, "in a day")]
+    [InlineData(6.9, Severity.Warning, "6 days")]
+    public void Disk_that_fills_is_told_of(double days, Severity level, string words)
+    {
+        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = days } }, s_now));
+        Assert.Equal(level, found.Level);
+        Assert.Contains(words, found.Text, StringComparison.Ordinal);
+        Assert.Empty(ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = 8 } }, s_now));
+    }
+
+    /// <summary>A wrong clock makes every new block look late.</summary>
+    [Fact]
+    public void Clock_that_is_off_is_the_cause()
+    {
+        HeadsReport heads = s_live with { State = FollowState.Behind, ClockProblem = "It is off.", Text = "Late." };
+        ChainSnapshot look = s_well with { Heads = heads };
+        Assert.Equal("clockOff", Assert.Single(ChainHealthRules.Evaluate(look, s_now)).Code);
+    }
+
+    [Theory]
+    [InlineData(NodeState.AtTip, 1, false, null)]
+    [InlineData(NodeState.Unreachable, 1, false, "nodeUnreachable")]
+    [InlineData(NodeState.Refusing, 1, true, "nodeRefusing")]
+    [InlineData(NodeState.Stopped, 1, false, "nodeStopped")]
+    [InlineData(NodeState.Paused, 1, false, "nodePaused")]
+    [InlineData(NodeState.Syncing, 5, false, null)]
+    [InlineData(NodeState.Syncing, 90, false, "nodeBehind")]
+    [InlineData(NodeState.Waiting, 90, false, "nodeBehind")]
+    [InlineData(NodeState.Waiting, 90, true, null)]   // the chain is what is wrong
+    public void Node_in_trouble_is_told_of(NodeState state, double lag, bool isChainLate, string? code)
+    {
+        HealthFinding? found = NodeHealthRules.Evaluate(s_node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
+        Assert.Equal(code, found?.Code);
+        if (found is not null) Assert.Equal("n", found.Node);
+    }
+
+    [Fact]
+    public void Node_that_is_where_it_is_kept_is_well_however_old_its_newest_block_is() => Assert.Null(NodeHealthRules.Evaluate(
+        s_node with { State = NodeState.Waiting, Head = new(1, default), KeptAt = "1h", LagSeconds = 3_600, LateSeconds = 1 },
+        isChainLate: false));
+
+    [Fact]
+    public void Node_that_never_said_where_it_stands_is_told_of()
+    {
+        NodeReport node = s_node with { State = NodeState.Waiting, Head = null, Text = "Why." };
+        Assert.Equal("It gets no blocks. Why.", NodeHealthRules.Evaluate(node, isChainLate: false)?.Text);
+    }
+
+    /// <summary>A copied entry: the second one stands by for the first.</summary>
+    [Theory]
+    [InlineData("10.0.0.7:8551", NodeState.Standby, 1)]
+    [InlineData("10.0.0.7:8551", NodeState.AtTip, 0)]   // two clients behind one proxy
+    [InlineData("10.0.0.8:8551", NodeState.Standby, 0)]   // it has an op-node of its own
+    public void Two_nodes_with_one_client_are_told_of(string server, NodeState state, int expected)
+    {
+        NodeReport first = s_node with { Name = "a", State = NodeState.AtTip, Server = "10.0.0.7:8551" };
+        HealthFinding[] found = [.. NodeHealthRules.FindDuplicates([first, s_node with { Name = "b", State = state, Server = server }])];
+        Assert.Equal(expected, found.Length);
+        Assert.All(found, static f => Assert.Equal(("b", true), (f.Node, f.Text.Contains("'a'", StringComparison.Ordinal))));
+    }
+
+    [Fact]
+    public void Node_that_catches_up_is_a_notice()
+    {
+        HealthFinding? found = NodeHealthRules.Evaluate(
+            s_node with { State = NodeState.Syncing, LagSeconds = 90, BlocksPerSecond = 3 }, isChainLate: false);
+        Assert.Equal(Severity.Notice, found?.Level);
+    }
+}

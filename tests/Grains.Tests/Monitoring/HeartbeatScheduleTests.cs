@@ -1,0 +1,78 @@
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
+using OpSync.Contracts.Storing;
+using OpSync.Grains.Monitoring;
+using OpSync.SiloKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>Signs of life come each minute, and only while the service does its work.</summary>
+public sealed class HeartbeatScheduleTests
+{
+    private static readonly HeadsReport s_live = HeadsReport.Of(TestChain.Id, 1, FollowState.Live);
+
+    private static readonly ChainSnapshot s_works = new(TestChain.Right.Spec)
+    {
+        Chain = new ChainReport(TestChain.Id, [], [], [], [], [], []),
+        Heads = s_live,
+        Store = new StoreReport(),
+    };
+
+    /// <summary>Chains of which none is served, each in another way.</summary>
+    public static TheoryData<string> Failures => ["chain", "heads", "store", "disk", "silence", "nodes"];
+
+    [Fact]
+    public void Sixty_come_in_an_hour_whenever_somebody_looks()
+    {
+        HeartbeatSchedule pulse = new();
+        TimeSpan hour = TimeSpan.FromHours(1);
+        int beats = 0;
+        for (TimeSpan at = TimeSpan.FromSeconds(7); at < hour; at += TimeSpan.FromSeconds(7))
+            beats += pulse.IsDue([s_works], at) ? 1 : 0;
+        Assert.Equal(60, beats);
+    }
+
+    [Theory, MemberData(nameof(Failures))]
+    public void None_comes_while_nothing_works_and_one_as_soon_as_something_does(string failure)
+    {
+        HeartbeatSchedule pulse = new();
+        ChainSnapshot fails = failure switch
+        {
+            "chain" => s_works with { Chain = null },
+            "heads" => s_works with { Heads = null },
+            "store" => s_works with { Store = null },
+            "disk" => s_works with { Store = new StoreReport { Problem = "The disk is full." } },
+            "silence" => s_works with { Heads = s_live with { State = FollowState.Behind } },
+            _ => s_works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.Refusing)] },
+        };
+        Assert.False(pulse.IsDue([fails], TimeSpan.Zero));
+        Assert.True(pulse.IsDue([fails, s_works], TimeSpan.FromSeconds(5)));
+        Assert.False(pulse.IsDue([fails], TimeSpan.FromHours(1)));
+        Assert.True(pulse.IsDue([s_works], TimeSpan.FromHours(2)));
+        Assert.False(pulse.IsDue([s_works], TimeSpan.FromHours(2) + TimeSpan.FromSeconds(59)));
+    }
+
+    [Fact]
+    public void Some_trouble_is_no_end()
+    {
+        Assert.True(new HeartbeatSchedule().IsDue(
+            [s_works with { Nodes = [NodeOf("a", NodeState.Unreachable), NodeOf("b", NodeState.AtTip)] }], TimeSpan.Zero));
+        Assert.True(new HeartbeatSchedule().IsDue(
+            [
+                s_works with
+                {
+                    Heads = s_live with { State = FollowState.Behind, Missing = 9 },
+                    Ranges =
+                    [
+                        new() { ChainId = TestChain.Id, First = 1, Last = 9, State = RangeState.Running, BlocksPerSecond = 2 },
+                    ],
+                },
+            ],
+            TimeSpan.Zero));
+    }
+
+    private static NodeReport NodeOf(string name, NodeState state) =>
+        new() { Name = name, ChainId = TestChain.Id, Address = "http://a", State = state };
+}

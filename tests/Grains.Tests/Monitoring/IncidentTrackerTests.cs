@@ -1,0 +1,189 @@
+using OpSync.Contracts.Monitoring;
+using OpSync.Grains.Monitoring;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>When a finding becomes an incident, and when that is over.</summary>
+public sealed class IncidentTrackerTests
+{
+    private static readonly DateTimeOffset s_start = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+    private readonly HealthMonitorDocument _document = new();
+
+    [Fact]
+    public void What_comes_and_goes_is_no_trouble()
+    {
+        IncidentTracker book = new(_document);
+        for (int second = 0; second < 300; second += 5)
+            Assert.Empty(Take(book, second, second / 20 % 2 == 0 ? [Symptom("late")] : []));
+        Assert.True(book.Summary.Ok);
+        Assert.Equal("All is well.", book.Summary.Text);
+        Assert.Empty(_document.Incidents);
+    }
+
+    [Fact]
+    public void What_lasts_is_told_once_and_once_when_it_is_over()
+    {
+        IncidentTracker book = new(_document);
+        List<Incident> news = [];
+        for (int second = 0; second <= 600; second += 5)
+        {
+            // It is away for half a minute in between.
+            news.AddRange(Take(book, second, second is < 200 or > 230 and <= 400 ? [Symptom("late")] : []));
+            if (second == 215) Assert.True(book.Summary.Ok);
+            if (second == 300) Assert.Equal("One thing is not well.", book.Summary.Text);
+        }
+
+        Assert.Equal([null, s_start.AddSeconds(400)], news.Select(static i => i.Ended));
+        Assert.All(news, static i => Assert.Equal((1, s_start), (i.Id, i.Began)));
+        Assert.Equal(news[1], Assert.Single(_document.Incidents));
+    }
+
+    [Fact]
+    public void Worst_comes_first_and_notices_do_not_count()
+    {
+        IncidentTracker book = new(_document);
+        HealthFinding[] all =
+        [
+            Symptom("a", Severity.Notice), Symptom("b"), Symptom("c", Severity.Critical),
+            Symptom("c", Severity.Critical),
+        ];
+        Take(book, 0, all);
+        Take(book, 60, all);
+        Assert.Equal(["c", "b", "a"], book.Summary.Troubles.Select(static t => t.Code));
+        Assert.Equal("2 things are not well.", book.Summary.Text);
+    }
+
+    [Fact]
+    public void Nodes_that_lose_the_same_are_one_thing_and_begin_together()
+    {
+        IncidentTracker book = new(_document);
+        HealthFinding[] all =
+        [
+            .. Enumerable.Range(1, 41).Select(static i => Symptom("down") with { Node = $"n{i}", Text = $"n{i} has {i} peers." }),
+        ];
+        Assert.Empty(Take(book, 0, all[..1]));
+        Assert.Equal(41, Take(book, 30, all).Count);   // 40 of them were seen just now
+        Assert.Equal(("One thing is not well.", HealthState.NotWell), (book.Summary.Text, book.Summary.State));
+        Assert.Single(Incidents.GroupByCause(book.Summary.Troubles));
+
+        Take(book, 900, [.. all, Symptom("down") with { Node = "late", Text = "late has 0 peers." }]);
+        Take(book, 930, [.. all, Symptom("down") with { Node = "late", Text = "late has 0 peers." }]);
+        Assert.Equal("2 things are not well.", book.Summary.Text);   // what begins so much later has a cause of its own
+    }
+
+    [Fact]
+    public void Outages_that_do_not_overlap_have_causes_of_their_own()
+    {
+        IncidentTracker book = new(_document);
+        HealthFinding down = Symptom("down") with { Node = "a", Text = "It does not answer." };
+        for (int second = 0; second <= 300; second += 5)
+        {
+            // The other one was removed after 20 s, and this one fails a minute later.
+            Take(book, second, second <= 40 ? [down with { Node = "gone" }] : second >= 100 ? [down] : []);
+        }
+
+        Assert.Equal(2, Incidents.GroupByCause(_document.Incidents).Count());
+    }
+
+    [Fact]
+    public void What_is_gone_has_ended_for_a_reader_at_once()
+    {
+        IncidentTracker book = new(_document);
+        Take(book, 0, [Symptom("late")]);
+        Take(book, 40, [Symptom("late")]);
+        Assert.Null(Assert.Single(book.List(s_start.AddMinutes(2))).Ended);
+        Assert.Empty(Take(book, 45, []));
+        Assert.Equal(s_start.AddSeconds(40), Assert.Single(book.List(s_start.AddMinutes(2))).Ended);
+        Take(book, 50, [Symptom("late")]);
+        Assert.Null(Assert.Single(book.List(s_start.AddMinutes(2))).Ended);
+    }
+
+    [Fact]
+    public void Ranges_of_a_chain_that_an_older_version_told_one_by_one_become_one()
+    {
+        _document.Incidents.AddRange(Enumerable.Range(1, 3).Select(static i => new Incident
+        {
+            Id = i,
+            Code = "rangeStalled",
+            ChainId = 10,
+            Range = $"10-{i}",
+            Text = "It gets none.",
+            Began = s_start,
+        }));
+        IncidentTracker book = new(_document);
+        Take(book, 60, [Symptom("rangeStalled") with { ChainId = 10, Range = "10-7" }]);
+        Assert.Equal((1, "10-7"), (Assert.Single(_document.Incidents).Id, _document.Incidents[0].Range));
+    }
+
+    [Fact]
+    public void Restart_ends_nothing_and_begins_nothing_anew()
+    {
+        IncidentTracker book = new(_document);
+        Take(book, 0, [Symptom("stays"), Symptom("goes")]);
+        Assert.Equal(2, Take(book, 60, [Symptom("stays"), Symptom("goes")]).Count);
+
+        book = new IncidentTracker(_document);
+        Assert.Empty(Take(book, 1_000, [Symptom("stays")]));
+        Assert.Equal("stays", Assert.Single(book.Summary.Troubles).Code);
+        Incident over = Assert.Single(Take(book, 1_070, [Symptom("stays")]));
+        Assert.Equal(("goes", s_start.AddSeconds(1_000)), (over.Code, over.Ended));
+    }
+
+    [Fact]
+    public void Week_and_number_bound_what_is_kept()
+    {
+        IncidentTracker book = new(_document);
+        HealthFinding[] many =
+        [
+            .. Enumerable.Range(0, IncidentTracker.IncidentsMax + 10).Select(static i => Symptom("late") with { Node = $"n{i}" }),
+        ];
+        Take(book, 0, many);
+        Take(book, 60, many);
+        Assert.Equal(IncidentTracker.IncidentsMax, _document.Incidents.Count);
+        Assert.Equal(HealthSummary.ProblemsMax, book.Summary.Troubles.Length);
+        Take(book, 120, [Symptom("other")]);
+        Take(book, 180, [Symptom("other")]);   // the many are over, and the oldest of them makes room
+        Assert.Equal(IncidentTracker.IncidentsMax, _document.Incidents.Count);
+        Assert.Contains(_document.Incidents, static i => i.Code == "other");
+        Take(book, 300, []);
+        Take(book, 6 * 86_400, []);
+        Assert.Equal(IncidentTracker.IncidentsMax, _document.Incidents.Count);
+        Assert.Empty(book.List(s_start.AddDays(8)));
+        Take(book, 8 * 86_400, [Symptom("new")]);
+        Take(book, (8 * 86_400) + 60, [Symptom("new")]);
+        Assert.Equal("new", Assert.Single(_document.Incidents).Code);
+    }
+
+    [Theory]
+    [InlineData(-7_200)]
+    [InlineData(5_000_000)]
+    public void What_lasts_is_told_and_ends_whatever_is_done_to_the_time_of_day(int jump)
+    {
+        IncidentTracker book = new(_document);
+        List<Incident> news = [];
+        for (int second = 0; second <= 300; second += 5)
+        {
+            DateTimeOffset now = s_start.AddSeconds(second >= 20 ? second + jump : second);
+            news.AddRange(book.Update(second < 120 ? [Symptom("late")] : [], now, TimeSpan.FromSeconds(second)));
+            Assert.Equal(second is < 30 or >= 120, book.Summary.Ok);
+        }
+
+        Assert.Equal(2, news.Count);
+        Assert.True(news[1].Ended >= news[1].Began);
+    }
+
+    [Fact]
+    public void Seconds_of_a_clock_that_is_months_ahead_delete_no_incident()
+    {
+        IncidentTracker book = new(_document);
+        for (int second = 0; second <= 180; second += 5) Take(book, second, second < 60 ? [Symptom("late")] : []);
+        book.Update([Symptom("clockOff")], s_start.AddDays(60), TimeSpan.FromSeconds(185));
+        Assert.Equal("late", Assert.Single(book.List(s_start.AddSeconds(190))).Code);
+    }
+
+    private static HealthFinding Symptom(string code, Severity level = Severity.Warning) => new(code, level, "It is late.");
+
+    private static List<Incident> Take(IncidentTracker book, int second, HealthFinding[] findings) =>
+        book.Update(findings, s_start.AddSeconds(second), TimeSpan.FromSeconds(second));
+}

@@ -1,0 +1,66 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
+using OpSync.Sync.Nodes;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>Who is slow, and why.</summary>
+public sealed class SlowNodeRulesTests
+{
+    [Fact]
+    public void One_that_takes_longer_than_the_others_is_named()
+    {
+        NodeReport[] fleet = [Node("replica-1", 0.06), Node("replica-2", 0.05), Node("replica-9", 0.41), Node("replica-3", 0.07)];
+        HealthFinding found = Assert.Single(Judge(fleet));
+        Assert.Equal(("nodeSlow", "replica-9"), (found.Code, found.Node));
+        Assert.Equal("It takes 410 ms a block, the others 60 ms: look at its disk and its processor.", found.Text);
+        Assert.Empty(Judge([Node("replica-1", 0.41)]));
+        Assert.Empty(Judge([Node("replica-1", 0.06), Node("replica-2", 0.15), Node("replica-3", null)]));
+    }
+
+    [Fact]
+    public void Version_is_named_if_all_nodes_with_it_are_slow()
+    {
+        NodeReport[] fleet =
+            [Node("a", 0.06, "Geth 1"), Node("b", 0.07, "Geth 1"), Node("c", 0.41, "Geth 2"), Node("d", 0.5, "Geth 2")];
+        HealthFinding[] found = Judge(fleet);
+        Assert.Equal(["c", "d"], found.Select(static f => f.Node));
+        Assert.All(found, static f => Assert.Contains("as all nodes with Geth 2", f.Text, StringComparison.Ordinal));
+        Assert.Single(Judge([.. fleet[..3], Node("d", 0.06, "Geth 2")]));
+    }
+
+    [Fact]
+    public void Client_that_cannot_keep_pace_is_a_warning()
+    {
+        HealthFinding found = Assert.Single(Judge([Node("a", 2.4)]));
+        Assert.Equal((Severity.Warning, "nodeTooSlow"), (found.Level, found.Code));
+        Assert.Equal("It takes 2.4 s a block, and one comes every 2 s: it cannot keep pace with its chain.", found.Text);
+    }
+
+    [Fact]
+    public void Pace_is_that_of_the_latest_blocks()
+    {
+        ExecutionTimeAverage pace = default;
+        pace.Add(1, TimeSpan.FromSeconds(9));
+        Assert.Null(pace.Seconds);
+        pace.Add(32, TimeSpan.FromSeconds(3.2));
+        Assert.InRange(pace.Seconds!.Value, 0.1, 0.3);
+        for (int i = 0; i < 200; i++) pace.Add(1, TimeSpan.FromMilliseconds(50));
+        Assert.Equal(0.05, pace.Seconds!.Value, 3);
+    }
+
+    private static HealthFinding[] Judge(NodeReport[] nodes) => [.. SlowNodeRules.Evaluate(Networks.OpMainnet, nodes)];
+
+    private static NodeReport Node(string name, double? seconds, string? version = null) => new()
+    {
+        Name = name,
+        ChainId = 10,
+        Address = "http://n:8551",
+        State = NodeState.AtTip,
+        Head = Networks.OpMainnet.Genesis,
+        BlockSeconds = seconds,
+        Version = version,
+    };
+}

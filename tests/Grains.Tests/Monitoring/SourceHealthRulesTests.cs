@@ -1,0 +1,105 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Ranges;
+using OpSync.Grains.Heads;
+using OpSync.Grains.Monitoring;
+using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>The only trusted source fails, while the sequencer's signatures keep the tip going.</summary>
+public sealed class SourceHealthRulesTests
+{
+    private readonly FakeTime _time = new();
+    private readonly HeadSourceState _sources;
+    private readonly IncidentTracker _book = new(new HealthMonitorDocument());
+    private ulong _block = 100, _safe = 50, _l1 = 1_000;
+
+    public SourceHealthRulesTests()
+    {
+        SourceEndpoint endpoint = new(new Uri("http://10.0.0.7:9545"), SourceKind.OpNode, []);
+        _sources = new HeadSourceState(new FollowOptions { Sources = [endpoint] }, _time);
+    }
+
+    private enum Manner
+    {
+        Good,
+        Silent,
+        Stopped,
+
+        /// <summary>It hears new blocks from its peers, and derives none.</summary>
+        WithoutL1,
+    }
+
+    [Theory]
+    [InlineData(nameof(Manner.Silent), "sourceSilent")]
+    [InlineData(nameof(Manner.Stopped), "sourceStopped")]
+    [InlineData(nameof(Manner.WithoutL1), "sourceStopped")]
+    public void Source_that_has_stopped_is_a_trouble_after_a_minute(string manner, string code)
+    {
+        for (int second = 0; second < 300; second++) Assert.Empty(LookAfterASecond(Manner.Good));
+
+        int patience = 0;
+        Incident[] troubles = [];
+        while (troubles.Length == 0 && patience++ < 600) troubles = LookAfterASecond(Enum.Parse<Manner>(manner));
+
+        Incident trouble = Assert.Single(troubles);
+        Assert.Equal((code, Severity.Warning), (trouble.Code, trouble.Level));
+        Assert.Contains("10.0.0.7:9545", trouble.Text, StringComparison.Ordinal);
+        Assert.InRange(patience, 55, 75);
+
+        for (int second = 0; second < 12; second++) troubles = LookAfterASecond(Manner.Good);
+        Assert.Empty(troubles);
+    }
+
+    [Fact]
+    public void Silence_has_one_length_in_the_text_and_in_the_history()
+    {
+        for (int second = 0; second < 300; second++) LookAfterASecond(Manner.Good);
+        DateTimeOffset last = _time.GetUtcNow();
+        for (int second = 0; second < 108; second++) LookAfterASecond(Manner.Silent);
+        Assert.Contains(
+            FormattableString.Invariant($"has not answered since {last:yyyy-MM-dd HH:mm:ss} UTC"),
+            Assert.Single(_book.Summary.Troubles).Text, StringComparison.Ordinal);
+
+        for (int second = 0; second < 90; second++) LookAfterASecond(Manner.Good);
+        Incident outage = Assert.Single(_book.List(_time.GetUtcNow()));
+        Assert.Equal((last, last.AddSeconds(111)), (outage.Began, outage.Ended));   // it is asked again 112 s after that answer
+    }
+
+    /// <summary>The chain makes a block every second, L1 one every twelve, and the source is asked every four.</summary>
+    private Incident[] LookAfterASecond(Manner manner)
+    {
+        _time.Advance(TimeSpan.FromSeconds(1));
+        _sources.OnChainAdvanced();
+        bool hasL1 = manner is Manner.Good or Manner.Silent;
+        if (manner != Manner.Stopped) _block++;
+        if (hasL1 && _time.Elapsed.TotalSeconds % 12 == 0) (_safe, _l1) = (_block - 20, _l1 + 1);
+        if (_time.Elapsed.TotalSeconds % 4 == 0)
+        {
+            _sources.Apply(manner == Manner.Silent
+                ? new SourceUpdate(null, null, null, null, "connection refused")
+                : new SourceUpdate(RefOf(_block), RefOf(_safe), RefOf(_safe - 20), null, L1: _l1));
+        }
+
+        HeadsReport heads = HeadsReport.Of(TestChain.Id, 1, FollowState.Live) with
+        {
+            Sources = _sources.ReportEach(),
+        };
+        ChainSnapshot look = new(TestChain.Right.Spec)
+        {
+            Chain = new ChainReport(TestChain.Id, [], [], ["a"], ["a"], [], []),
+            Heads = heads,
+        };
+        _book.Update(ChainHealthRules.Evaluate(look, _time.GetUtcNow()), _time.GetUtcNow(), _time.Elapsed);
+        return _book.Summary.Troubles;
+    }
+
+    private static L2BlockRef RefOf(ulong number) =>
+        new(new BlockId(number, TestChain.Right.IdAt(1).Hash), default, number, null, 0);
+}

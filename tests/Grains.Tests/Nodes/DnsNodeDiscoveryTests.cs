@@ -1,0 +1,179 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using System.Threading.Channels;
+using OpSync.Contracts.Nodes;
+using OpSync.Silo.Http;
+using OpSync.Silo.Nodes;
+using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Nodes;
+
+/// <summary>Nodes that are found by a name with many addresses.</summary>
+public sealed class DnsNodeDiscoveryTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Clients_of_a_name_are_fed_as_they_come_and_forgotten_when_they_have_gone()
+    {
+        await using World world = await World.StartAsync(new WorldOptions
+        {
+            Following = new FollowOptions { Depth = FollowOptions.All },
+        });
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, 60, TrustRank.Signed), Token);
+        int port = FreePort.Find();
+        await using ScriptedEngine first = EngineAt("127.0.0.1"), second = EngineAt("127.0.0.2");
+        NodeGroup group = new("replicas", new NodeSetup
+        {
+            ChainId = TestChain.Id,
+            Kind = NodeKind.Engine,
+            Url = $"http://replicas.example:{port}/",
+            JwtSecret = first.JwtSecret,
+            IsConfigured = true,
+        });
+
+        // Two silos do the same at the same time.
+        await using Name name = new(group, world.Grains), other = new(group, world.Grains);
+        await TellAsync(null);
+        Assert.Equal(["replicas"], await world.Grains.GetNodeRegistry().List());   // all see that nobody is fed
+
+        await TellAsync("127.0.0.1");
+        await UntilAtTipAsync(first);
+        await TellAsync("127.0.0.1", "127.0.0.2");
+        await UntilAtTipAsync(second);
+        for (int i = 0; i < 5; i++) await TellAsync(null);
+        Assert.Equal(["replicas-127.0.0.1", "replicas-127.0.0.2"], await world.Grains.GetNodeRegistry().List());
+
+        second.IsUp = false;
+        INodeGrain gone = world.Grains.GetNode("replicas-127.0.0.2");
+        await World.UntilAsync(
+            async () => (await gone.GetReport())!.State == NodeState.Unreachable, "Nobody notices that it is away.");
+        for (int i = 0; i < 3; i++) await TellAsync("127.0.0.1");
+        Assert.Equal(["replicas-127.0.0.1"], await world.Grains.GetNodeRegistry().List());
+        Assert.Null(await gone.GetReport());
+        Assert.Empty(first.Model.Mistakes);
+
+        ScriptedEngine EngineAt(string address) =>
+            new(TestChain.Right.Spec, endPoint: new IPEndPoint(IPAddress.Parse(address), port));
+
+        Task TellAsync(params string[]? addresses) => Task.WhenAll(name.TellAsync(addresses), other.TellAsync(addresses));
+
+        Task UntilAtTipAsync(ScriptedEngine engine) => World.UntilAsync(
+            () => Task.FromResult(engine.Head == 60), () => $"{engine.Url} stays at {engine.Head}.");
+    }
+
+    [Theory]
+    [InlineData("10.0.0.21", "replicas-10.0.0.21", "https://key@10.0.0.21:8551/path#name=replicas.example")]
+    [InlineData("fd00::21", "replicas-fd00--21", "https://key@[fd00::21]:8551/path#name=replicas.example")]
+    public void Node_has_the_address_in_its_name(string address, string name, string url)
+    {
+        NodeGroup group = new("replicas", new NodeSetup
+        {
+            ChainId = 10,
+            Kind = NodeKind.Engine,
+            Url = "https://key@replicas.example:8551/path",
+        });
+        Assert.Equal(name, group.NameOf(IPAddress.Parse(address)));
+        Assert.True(NodeGrainKey.IsValidName(name));
+        Assert.Equal(IPAddress.Parse(address), group.AddressOf(name));
+        Assert.Equal(url, group.SetupOf(name).Url);
+        Assert.All(["replicas-1", "replicas", "replicas-x", $"other-{address}"], n => Assert.Null(group.AddressOf(n)));
+    }
+
+    /// <summary>Certificates and keys are for names.</summary>
+    [Theory]
+    [InlineData("https")]
+    [InlineData("wss")]
+    public async Task Server_behind_tls_is_called_by_its_name_at_its_address(string scheme)
+    {
+        using RSA key = RSA.Create(2_048);
+        using X509Certificate2 certificate = new CertificateRequest(
+            "CN=replicas.example", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(
+            DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(100));
+        using TcpListener listener = new(IPAddress.Loopback, 0);
+        listener.Start();
+        Uri name = new($"{scheme}://replicas.example:{((IPEndPoint)listener.LocalEndpoint).Port}/"), url = PinnedUrl.Pin(
+            name, IPAddress.Loopback);
+        using JsonRpcClient rpc = new(
+            TimeProvider.System, new ServerHeaders([(name, "X-Api-Key", "k1")]), new SocketsHttpHandler
+            {
+                SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, _) => true },
+            });
+        Task call = rpc.CallAsync(
+            new SourceEndpoint(url, SourceKind.Execution, []), "eth_chainId", "[]", JsonValueKind.String, Token);
+
+        string? asked = null;
+        using (TcpClient client = await listener.AcceptTcpClientAsync(Token))
+        await using (SslStream tls = new(client.GetStream()))
+        {
+            try
+            {
+                await tls.AuthenticateAsServerAsync(
+                    (_, hello, _, _) =>
+                    {
+                        asked = hello.ServerName;
+                        return ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificate = certificate });
+                    },
+                    null, Token);
+                using StreamReader reader = new(tls);
+                List<string> lines = [];
+                while (await reader.ReadLineAsync(Token) is { Length: > 0 } line) lines.Add(line);
+                if (scheme == "https") Assert.Empty(new[] { $"Host: {name.Authority}", "X-Api-Key: k1" }.Except(lines));
+            }
+            catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
+            {
+                // A WebSocket does not trust the certificate.
+            }
+        }
+
+        Assert.Equal("replicas.example", asked);
+        await call;
+    }
+
+    /// <summary>A name whose answers the test gives, and a silo that asks for them.</summary>
+    private sealed class Name : IAsyncDisposable
+    {
+        private readonly FakeTime _time = new();
+        private readonly Channel<string[]?> _answers = Channel.CreateBounded<string[]?>(1);
+        private readonly DnsNodeDiscovery _finder;
+        private int _asked;
+
+        public Name(NodeGroup group, IGrainFactory grains)
+        {
+            _finder = new DnsNodeDiscovery(group, ResolveAsync, grains, _time, new LogLines<DnsNodeDiscovery>());
+            _finder.StartAsync(Token);
+        }
+
+        /// <summary>Gives one answer, and waits until all is done that follows from it.</summary>
+        /// <param name="addresses">Null if the name cannot be resolved.</param>
+        public async Task TellAsync(string[]? addresses)
+        {
+            await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), static n => n > 0);
+            int before = Volatile.Read(ref _asked);
+            _time.Advance(TimeSpan.FromSeconds(3));   // while it waits for the answer, so the next look follows at once
+            _answers.Writer.TryWrite(addresses);
+            await TestTime.UntilAsync(() => Task.FromResult(Volatile.Read(ref _asked)), n => n > before);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await _finder.StopAsync(CancellationToken.None);
+            _finder.Dispose();
+        }
+
+        private async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
+        {
+            Assert.Equal("replicas.example", host);
+            Interlocked.Increment(ref _asked);
+            string[]? addresses = await _answers.Reader.ReadAsync(cancellationToken);
+            return addresses?.Select(IPAddress.Parse).ToArray() ?? throw new SocketException((int)SocketError.TryAgain);
+        }
+    }
+}

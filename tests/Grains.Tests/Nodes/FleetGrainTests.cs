@@ -1,0 +1,112 @@
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Nodes;
+
+/// <summary>What is done with all nodes together.</summary>
+public sealed class FleetGrainTests
+{
+    private static readonly RollingRestartPost s_post = new() { Command = "first", Drain = 0, Settle = 0 };
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Order_outlives_the_service_and_the_command()
+    {
+        await using World world = await World.StartAsync(
+            new WorldOptions { Following = new FollowOptions { Depth = FollowOptions.All } });
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, 50, TrustRank.Signed), Token);
+        await using ScriptedEngine a = new(TestChain.Right.Spec), b = new(TestChain.Right.Spec);
+        await FeedAsync(world, "a", a);
+        await FeedAsync(world, "b", b);
+        foreach (string name in (string[])["a", "b"])   // one that is alone at the tip stays, and the other goes first
+        {
+            await World.UntilAsync(
+                async () => (await world.Grains.GetNode(name).GetReport())!.State == NodeState.AtTip, $"{name} lags.");
+        }
+
+        Assert.Equal("There is no node 'c'.", (await Turn().BeginRollingRestart(s_post with { Nodes = ["c"] })).Refusal);
+        Assert.Null((await Turn().BeginRollingRestart(s_post)).Refusal);
+        RollingRestartReport report = await UntilAsync("first", [], "away waiting");
+        Assert.Equal((TestChain.Right.IdAt(50), true, false), (report.Nodes[0].Head, report.IsOut("a"), report.IsOut("b")));
+        Assert.NotNull((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
+        await World.UntilAsync(
+            async () => (await world.Grains.GetHealthMonitor().Evaluate()).Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
+            "The watch does not say that it is restarted.");
+
+        await world.KillAsync();
+        await world.StartSiloAsync();
+        Assert.True((await Turn().GetReport()).IsOut("a"));
+        await UntilAsync("first", new() { ["a"] = 0 }, "done away");
+        Assert.Contains(
+            "ended with 3", (await UntilAsync("first", new() { ["b"] = 3 }, "done failed")).Note, StringComparison.Ordinal);
+
+        Assert.Null((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
+        Assert.NotNull((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);
+        await UntilAsync("second", [], "done away");
+        Assert.False((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "second", Ends = true })).IsOut("b"));
+
+        IFleetGrain Turn() => world.Grains.GetFleet();
+
+        async Task<RollingRestartReport> UntilAsync(string command, Dictionary<string, int?> scripts, string stages)
+        {
+            RollingRestartReport last = await Turn().GetReport();
+            await World.UntilAsync(
+                async () =>
+                {
+                    last = await Turn().StepRollingRestart(new RollingRestartStepPost { Command = command, Scripts = scripts });
+                    return StagesOf(last) == stages;
+                },
+                () => $"{StagesOf(last)}: {last.Refusal} {last.Note}");
+            return last;
+        }
+    }
+
+    [Fact]
+    public async Task Client_that_is_stuck_on_a_block_that_others_have_is_to_be_restarted()
+    {
+        ShiftedTime time = new();
+        await using World world = await World.StartAsync(
+            new WorldOptions { Time = time, Following = new FollowOptions { Depth = FollowOptions.All } });
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(1, 50, TrustRank.Signed), Token);
+        await using ScriptedEngine well = new(TestChain.Right.Spec), stuck = new(TestChain.Right.Spec) { IsStuck = true };
+        await FeedAsync(world, "well", well);
+        await FeedAsync(world, "stuck", stuck);
+        await World.UntilAsync(
+            async () => well.Head == 50
+                && (await ReportAsync()).Note?.Contains("working on blocks", StringComparison.Ordinal) == true,
+            "It does not work on a block.");
+        IFleetGrain turn = world.Grains.GetFleet();
+        Assert.False(await turn.MustRestart("stuck"));
+        time.Skip(TimeSpan.FromMinutes(10));
+        await World.UntilAsync(() => turn.MustRestart("stuck"), "It is not to be restarted.");
+        Assert.False(await turn.MustRestart("well"));
+
+        // The clock was ahead when that was written down. The client that starts is not told to end once more.
+        await world.KillAsync();
+        time.SkipWall(TimeSpan.FromMinutes(-30));
+        await world.StartSiloAsync();
+        Assert.False(await world.Grains.GetFleet().MustRestart("stuck"));
+
+        async Task<NodeReport> ReportAsync() => (await world.Grains.GetNode("stuck").GetReport())!;
+    }
+
+    private static string StagesOf(RollingRestartReport report) =>
+        string.Join(' ', report.Nodes.Select(static n => n.Stage.ToString().ToLowerInvariant()));
+
+    private static async Task FeedAsync(World world, string name, ScriptedEngine engine)
+    {
+        await world.Grains.GetNodeRegistry().Add(name);
+        await world.Grains.GetNode(name).Configure(new NodeSetup
+        {
+            ChainId = TestChain.Id,
+            Kind = NodeKind.Engine,
+            Url = $"{engine.Url}",
+            JwtSecret = engine.JwtSecret,
+        });
+    }
+}

@@ -1,0 +1,174 @@
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.StateSync;
+using OpSync.SiloKit;
+using OpSync.Storage.Postgres;
+using OpSync.Sync.Heads;
+using OpSync.Sync.StateSync;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.StateSync;
+
+/// <summary>A chain whose newest states are kept without an order.</summary>
+public sealed class StateFollowingTests
+{
+    private const ulong Interval = StateFollower.Interval;
+
+    private readonly TestState _state = new(seed: 9, accounts: 200, slotsMax: 6);
+    private readonly ScriptedPeerStates _crowd;
+
+    public StateFollowingTests() => _crowd = new ScriptedPeerStates(_state);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Chain_that_moves_ends_with_its_newest_states_and_those_that_were_ordered()
+    {
+        await using World world = await StartAsync();
+        await MoveOnAsync(world);
+    }
+
+    [Long]
+    [Fact]
+    public async Task Chain_in_a_database_does_the_same()
+    {
+        Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
+        await using PostgresServer server = await PostgresServer.StartAsync();
+        await using World world = await StartAsync(new PostgresOptions { ConnectionString = await server.CreateDatabaseAsync() });
+        await MoveOnAsync(world);
+    }
+
+    [Fact]
+    public async Task State_that_nobody_has_yet_is_asked_for_again_and_an_order_goes_first()
+    {
+        await using World world = await StartAsync();
+        BlockId order = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
+        _state.Change(5);
+        _crowd.Lacking = _state.Root;
+        _crowd.Allow(int.MaxValue / 2);
+        BlockId block = await MoveAsync(world, Interval);
+        await World.UntilAsync(
+            async () => (await FindAsync(world, block))?.Text.Contains("No source has it yet", StringComparison.Ordinal) ?? false,
+            "It does not say what it waits for.");
+        await world.BudgetReturnsAsync();
+
+        Assert.Null((await States(world).Post(order)).Refusal);
+        await UntilAsync(world, order, StateSyncState.Complete);
+        Assert.Equal(StateSyncState.Running, (await FindAsync(world, block))?.State);
+        _crowd.Lacking = null;
+        await UntilAsync(world, block, StateSyncState.Complete);
+    }
+
+    [Fact]
+    public async Task Fetch_of_which_nothing_comes_moves_on_to_a_newer_state()
+    {
+        ShiftedTime time = new();
+        await using World world = await StartAsync(time: time);
+        BlockId first = await MoveAsync(world, Interval);
+        await UntilAsync(world, first, StateSyncState.Running);
+        _state.Change(5);
+        BlockId second = await MoveAsync(world, 2 * Interval);
+        await World.UntilAsync(
+            async () =>
+            {
+                time.Skip(TimeSpan.FromSeconds(1));
+                return await FindAsync(world, second) is not null;
+            },
+            "It stays with the older one.");
+        Assert.Null(await FindAsync(world, first));
+        _crowd.Allow(int.MaxValue / 2);
+        await UntilAsync(world, second, StateSyncState.Complete);
+    }
+
+    [Fact]
+    public async Task Turned_off_it_stops_and_turned_on_it_goes_on()
+    {
+        await using World world = await StartAsync();
+        _crowd.Allow(_state.Items.Count / 2);
+        BlockId block = await MoveAsync(world, Interval);
+        await World.UntilAsync(async () => (await FindAsync(world, block))?.Stored > 20, "Nothing comes.");
+        await RestartAsync(new FollowOptions { IsOn = false });
+        _crowd.Allow(int.MaxValue / 2);
+        Assert.Equal(StateSyncState.Cancelled, (await FindAsync(world, block))?.State);
+        Assert.Contains("state.follow is off", (await FindAsync(world, block))?.Text);
+
+        await RestartAsync(new FollowOptions { IsOn = false, KeepsStates = true });
+        await UntilAsync(world, block, StateSyncState.Complete);
+        Assert.InRange((await FindAsync(world, block))!.Stored, 1, _state.Items.Count - 20);
+
+        async Task RestartAsync(FollowOptions following)
+        {
+            world.ExpectFaults();
+            await world.KillAsync();
+            world.Following = following;
+            await world.StartSiloAsync();
+        }
+    }
+
+    private static IStateSyncGrain States(World world) => world.Grains.GetStateSync(TestChain.Id);
+
+    private static async Task<StateReport?> FindAsync(World world, BlockId block)
+    {
+        await States(world).Poke();   // rather than wait for its timer
+        return Array.Find(await States(world).List(), r => r.Block == block);
+    }
+
+    private static async Task UntilAsync(World world, BlockId block, StateSyncState state)
+    {
+        StateReport? report = null;
+        await World.UntilAsync(
+            async () => (report = await FindAsync(world, block))?.State == state, () => report?.ToString() ?? "There is none.");
+    }
+
+    /// <summary>Has the chain move on, with a restart in between, and looks at what it keeps.</summary>
+    private async Task MoveOnAsync(World world)
+    {
+        _crowd.Allow(int.MaxValue);
+        Hash32 ordered = _state.Root;
+        BlockId order = await StateBlocks.AddAsync(world.Store, 5, ordered);
+        Assert.Null((await States(world).Post(order)).Refusal);
+        await UntilAsync(world, order, StateSyncState.Complete);
+        List<Hash32> roots = [];
+        for (ulong i = 1; i <= StateFollower.KeptMax; i++)
+        {
+            _state.Change(5);
+            roots.Add(_state.Root);
+            BlockId block = await MoveAsync(world, i * Interval);
+            if (i == 3)
+            {
+                world.ExpectFaults();
+                await world.KillAsync();
+                await world.StartSiloAsync();
+            }
+
+            await UntilAsync(world, block, StateSyncState.Complete);
+        }
+
+        ulong[] kept = [.. (await States(world).List()).Select(r => r.Block.Number)];
+        Assert.Equal([8 * Interval, 7 * Interval, 6 * Interval, 5 * Interval, 5], kept);
+        ITrieStore store = (await world.Service<ITrieStores>().FindAsync(TestChain.Id, Token))!;
+        await World.UntilAsync(async () => !(await store.HasAsync([roots[0]], Token))[0], "The oldest root is still there.");
+        Assert.Equal([false, true, true], await store.HasAsync([roots[3], roots[4], ordered], Token));
+    }
+
+    /// <summary>The chain has a block with the newest state, which is safe.</summary>
+    private async Task<BlockId> MoveAsync(World world, ulong number)
+    {
+        BlockId block = await StateBlocks.AddAsync(world.Store, number, _state.Root);
+        await world.Chain.MoveHead(new Anchor(block.Number, block.Hash, TrustRank.Safe));
+        return block;
+    }
+
+    private async Task<World> StartAsync(PostgresOptions? postgres = null, TimeProvider? time = null)
+    {
+        World world = await World.StartAsync(new WorldOptions
+        {
+            Following = new FollowOptions { IsOn = false, KeepsStates = true },
+            Postgres = postgres,
+            Time = time,
+        });
+        world.Crowd.States = _crowd;
+        await world.AddAsync(ScriptedPeer.Honest("a"), ScriptedPeer.Honest("b"));
+        return world;
+    }
+}

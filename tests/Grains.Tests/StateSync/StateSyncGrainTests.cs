@@ -1,0 +1,138 @@
+using OpSync.Codec.Primitives;
+using OpSync.Codec.StateTrie;
+using OpSync.Contracts.StateSync;
+using OpSync.SiloKit;
+using OpSync.Sync.StateSync;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.StateSync;
+
+/// <summary>States that are fetched, replaced by newer ones, given up and pruned.</summary>
+public sealed class StateSyncGrainTests
+{
+    private readonly TestState _state = new(seed: 8, accounts: 900, slotsMax: 12);
+    private readonly ScriptedPeerStates _crowd;
+
+    public StateSyncGrainTests() => _crowd = new ScriptedPeerStates(_state);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Killed_fetch_goes_on_by_itself_and_fetches_only_what_is_missing()
+    {
+        await using World world = await StartAsync();
+        BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
+        Assert.Null((await States(world).Post(block)).Refusal);
+        long stored = 0;
+        for (int life = 0; life < 3; life++)
+        {
+            _crowd.Allow(_state.Items.Count / 4);
+            await UntilAsync(world, r => r.Stored > 50);
+            stored += (await ReportAsync(world)).Stored;
+            world.ExpectFaults();
+            await world.KillAsync();
+            await world.StartSiloAsync();
+        }
+
+        _crowd.Allow(int.MaxValue);
+        StateReport report = await UntilAsync(world, r => r.State == StateSyncState.Complete);
+        Assert.Equal((block, _state.Root), (report.Block, report.Root));
+        Assert.InRange(report.Stored, 1, _state.Items.Count - stored);
+        await AssertHoldsAsync(world);
+    }
+
+    [Fact]
+    public async Task Newer_state_takes_over_and_what_only_older_ones_need_is_pruned()
+    {
+        await using World world = await StartAsync();
+        Hash32 old = _state.Root;
+        BlockId first = await StateBlocks.AddAsync(world.Store, 5, old);
+        _state.Change(30);
+        BlockId second = await StateBlocks.AddAsync(world.Store, 6, _state.Root);
+        await States(world).Post(first);
+        _crowd.Allow(_state.Items.Count / 2);
+        await UntilAsync(world, r => r.Stored > 50);
+
+        Assert.Null((await States(world).Post(second)).Refusal);
+        Assert.NotNull((await States(world).Post(first)).Refusal);
+        _crowd.Allow(int.MaxValue);
+        await UntilAsync(world, r => r.State == StateSyncState.Complete);
+        Assert.Equal(
+            [(6UL, StateSyncState.Complete), (5UL, StateSyncState.Superseded)],
+            (await States(world).List()).Select(r => (r.Block.Number, r.State)));
+
+        // The older one is fetched again, and is kept beside it until it is pruned.
+        await States(world).Post(first);
+        await World.UntilAsync(
+            async () => (await States(world).List()).All(r => r.State == StateSyncState.Complete), "The first is not here.");
+        await AssertHoldsAsync(world);
+        Assert.True(await States(world).Prune([old]));
+        ITrieStore store = await StoreAsync(world);
+        await World.UntilAsync(async () => !(await store.HasAsync([old], Token))[0], "The root is still there.");
+        Assert.Equal([6UL], (await States(world).List()).Select(r => r.Block.Number));
+        Assert.Equal([true], await store.HasAsync([_state.Root], Token));
+    }
+
+    [Fact]
+    public async Task Cancelled_fetch_leaves_nothing_behind()
+    {
+        await using World world = await StartAsync();
+        BlockId block = await StateBlocks.AddAsync(world.Store, 5, _state.Root);
+        await States(world).Post(block);
+        _crowd.Allow(_state.Items.Count / 2);
+        await UntilAsync(world, r => r.Stored > 50);
+
+        Assert.False(await States(world).Prune([_state.Root]));
+        Assert.True(await States(world).Cancel(_state.Root));
+        Assert.False(await States(world).Cancel(_state.Root));
+        ITrieStore store = await StoreAsync(world);
+        Hash32[] keys = [.. _state.Items.Keys.Select(k => k.StoreKey)];
+        await World.UntilAsync(async () => !(await store.HasAsync(keys, Token)).Contains(true), "Something is left.");
+        Assert.Empty(await store.GetWantedRootsAsync(Token));
+        Assert.Equal(StateSyncState.Cancelled, (await ReportAsync(world)).State);
+        await world.BudgetReturnsAsync();
+    }
+
+    [Fact]
+    public async Task Order_that_cannot_be_carried_out_is_refused_with_the_reason()
+    {
+        await using World world = await StartAsync();
+        Assert.Contains("not stored here", (await States(world).Post(TestChain.Right.IdAt(9))).Refusal);
+        Assert.Contains("No safe block", (await States(world).Post(null)).Refusal);
+
+        // Peers that have blocks only are no help, and the status says so.
+        _crowd.IsSpoken = false;
+        await States(world).Post(await StateBlocks.AddAsync(world.Store, 5, _state.Root));
+        await UntilAsync(world, r => r.Text.Contains("None of the 2 known sources gives states", StringComparison.Ordinal));
+    }
+
+    private static IStateSyncGrain States(World world) => world.Grains.GetStateSync(TestChain.Id);
+
+    private static async Task<StateReport> ReportAsync(World world) => (await States(world).List())[0];
+
+    private static async Task<ITrieStore> StoreAsync(World world) =>
+        (await world.Service<ITrieStores>().FindAsync(TestChain.Id, Token))!;
+
+    private static async Task<StateReport> UntilAsync(World world, Func<StateReport, bool> condition)
+    {
+        StateReport report = await ReportAsync(world);
+        await World.UntilAsync(async () => condition(report = await ReportAsync(world)), () => report.ToString());
+        return report;
+    }
+
+    private async Task AssertHoldsAsync(World world)
+    {
+        ITrieStore store = await StoreAsync(world);
+        foreach (KeyValuePair<StateItemKey, byte[]>[] part in _state.Items.Chunk(1_000))
+            Assert.Equal(part.Select(i => i.Value), await store.GetAsync([.. part.Select(i => i.Key.StoreKey)], Token));
+    }
+
+    private async Task<World> StartAsync()
+    {
+        World world = await World.StartAsync();
+        world.Crowd.States = _crowd;
+        await world.AddAsync(ScriptedPeer.Honest("a"), ScriptedPeer.Honest("b"));
+        return world;
+    }
+}

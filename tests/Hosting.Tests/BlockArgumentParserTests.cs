@@ -1,0 +1,51 @@
+using OpSync.Codec.Primitives;
+using OpSync.Hosting.Configuration;
+using Xunit;
+
+namespace OpSync.Hosting.Tests;
+
+/// <summary>Numbers and blocks are taken as people write and copy them.</summary>
+public sealed class BlockArgumentParserTests
+{
+    private const string Hash = "0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83";
+
+    [Theory]
+    [InlineData("1000", 1000ul)]
+    [InlineData(" 1,000 ", 1000ul)]
+    [InlineData("109_279_679", 109279679ul)]
+    [InlineData("109 279 679", 109279679ul)]
+    [InlineData("1'000", 1000ul)]
+    [InlineData("0x3e8", 1000ul)]
+    [InlineData("1,00", null)]
+    [InlineData("1,000_000", null)]
+    [InlineData("1.000", null)]   // one, to half of the world
+    [InlineData("-1", null)]
+    [InlineData("", null)]
+    public void Height_is_read(string text, ulong? expected) =>
+        Assert.Equal(expected, BlockArgumentParser.TryHeight(text, out ulong height) ? height : null);
+
+    [Theory]
+    [InlineData("5:HASH", true)]
+    [InlineData(" 5 : HASH ", true)]
+    [InlineData("5 HASH", true)]
+    [InlineData("5\tHASH\n", true)]
+    [InlineData("1,005: HASH", true)]
+    [InlineData("HASH", false)]
+    [InlineData(":HASH", false)]
+    [InlineData("5:", false)]
+    [InlineData("5:0x1234", false)]
+    public void Block_is_read(string text, bool expected)
+    {
+        Assert.Equal(expected, BlockArgumentParser.TryBlock(text.Replace("HASH", Hash, StringComparison.Ordinal), out BlockId block));
+        if (expected) Assert.Equal((5ul, Hash), (block.Number % 1_000, block.Hash.ToString()));
+    }
+
+    [Theory]
+    [InlineData("import --anchor 5: HASH FILE", "import|--anchor|5: HASH|FILE")]
+    [InlineData("import --anchor 5 HASH FILE", "import|--anchor|5 HASH|FILE")]
+    [InlineData("import --anchor 5:HASH HASH", "import|--anchor|5:HASH|HASH")]
+    [InlineData("sync --anchor 5 --last 5", "sync|--anchor|5|--last|5")]
+    [InlineData("sync --anchor", "sync|--anchor")]
+    public void Anchor_that_a_shell_took_apart_is_one_word(string typed, string expected) =>
+        Assert.Equal(expected.Replace("HASH", Hash, StringComparison.Ordinal).Split('|'), BlockArgumentParser.JoinAnchors(typed.Replace("HASH", Hash, StringComparison.Ordinal).Split(' ')));
+}

@@ -1,0 +1,98 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Contracts.Monitoring;
+using OpSync.Hosting.Cluster;
+using OpSync.Hosting.Configuration;
+using OpSync.Silo.Monitoring;
+using OpSync.SimulationKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Hosting.Tests;
+
+/// <summary>Certificates of a cluster's members: what is wrong with a file is said with its name.</summary>
+public sealed class ClusterTlsTests : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+    private readonly Certificates _certificates, _others;
+
+    public ClusterTlsTests() => (_certificates, _others) = (new Certificates(_temp["own"]), new Certificates(_temp["other"]));
+
+    public void Dispose()
+    {
+        _certificates.Dispose();
+        _others.Dispose();
+        _temp.Dispose();
+    }
+
+    [Theory]
+    [InlineData("own/tls.crt", "own/tls.key", "own/ca.crt", null)]
+    [InlineData("own/tls.crt", "own/tls.key", "", "cluster.tls.ca: TLS between members needs all three")]
+    [InlineData("none", "own/tls.key", "own/ca.crt", "none does not exist.")]
+    [InlineData("own/tls.key", "own/tls.key", "own/ca.crt", "tls.key holds no certificate in PEM form")]
+    [InlineData("own/tls.crt", "other/tls.key", "own/ca.crt", "tls.key does not hold the key of")]
+    [InlineData("own/tls.crt", "own/tls.crt", "own/ca.crt", "tls.crt does not hold the key of")]
+    [InlineData("own/tls.crt", "own/tls.key", "other/ca.crt", "tls.crt is not signed by a certificate in")]
+    [InlineData("old/tls.crt", "old/tls.key", "own/ca.crt", "tls.crt expired at 2")]
+    public void File_that_cannot_be_used_is_named_with_what_is_wrong(
+        string certificate, string key, string authority, string? expected)
+    {
+        _certificates.Renew(_temp["old"], validFor: TimeSpan.FromMinutes(-1));
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("postgres", "Host=db", "test");
+        values.AddText("cluster.address", "10.0.0.1", "test");
+        values.AddText("cluster.tls.certificate", _temp[certificate], "test");
+        values.AddText("cluster.tls.key", _temp[key], "test");
+        if (authority.Length > 0) values.AddText("cluster.tls.ca", _temp[authority], "test");
+
+        ServiceConfig? plan = new ServiceConfigParser(values, Role.Silo).Parse();
+
+        Assert.Empty(values.Warnings);
+        if (expected is null) Assert.NotNull(plan!.ClusterTls);
+        else Assert.Contains(expected, Assert.Single(values.Problems).ToString(), StringComparison.Ordinal);
+    }
+
+    /// <summary>It lived for an hour and has 5 minutes left. One of a year would be named 30 days before.</summary>
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(600, false)]
+    public async Task Certificate_of_a_member_that_runs_out_is_told_to_the_service(int minutes, bool isTold)
+    {
+        _certificates.Renew(_temp["own"], validFor: TimeSpan.FromMinutes(minutes));
+        TlsFiles files = new(_temp["own/tls.crt"], _temp["own/tls.key"], _temp["own/ca.crt"]);
+        Assert.True(ClusterTls.TryOpen(files, out ClusterTls? tls, out _));
+        TaskCompletionSource<ExpiringCertificate[]> told = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        IHealthMonitorGrain grain = StubProxy.Of<IHealthMonitorGrain>((_, args) =>
+        {
+            told.TrySetResult((ExpiringCertificate[])args[0]!);
+            return Task.CompletedTask;
+        });
+
+        // That of a server runs out in any case, so each look tells something.
+        FakeTime time = new(TimeProvider.System.GetUtcNow());
+        CertificateExpiryTracker book = new(time);
+        book.Record("server", _certificates.Renew(_temp["server"], validFor: TimeSpan.FromMinutes(1)));
+        using CertificateExpiryReporter watch = new(
+            tls, book, StubProxy.Of<IGrainFactory>((_, _) => grain), time, NullLogger<CertificateExpiryReporter>.Instance);
+        await watch.StartAsync(TestContext.Current.CancellationToken);
+        ExpiringCertificate[] ending = await told.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
+        await watch.StopAsync(TestContext.Current.CancellationToken);
+        Assert.Equal(isTold, ending.Any(static e => e.Subject.Contains("cluster.tls.certificate", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", 0)]
+    [InlineData("10.0.0.1", 1)]
+    public void Silo_that_others_can_reach_without_TLS_says_so(string address, int warnings)
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("postgres", "Host=db", "test");
+        values.AddText("cluster.address", address, "test");
+
+        Assert.NotNull(new ServiceConfigParser(values, Role.Silo).Parse());
+
+        Assert.Equal(
+            warnings, values.Warnings.Count(static w => w.Text.Contains("ports 11111 and 30000", StringComparison.Ordinal)));
+    }
+}

@@ -1,0 +1,423 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using OpSync.Codec.OpStack;
+using OpSync.Gateway;
+using OpSync.Hosting.Cluster;
+using OpSync.Hosting.Configuration;
+using OpSync.Hosting.Reload;
+using OpSync.Hosting.Stores;
+using OpSync.Silo.Hosting;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Hosting.Tests;
+
+/// <summary>What a process does when its files say something else.</summary>
+public sealed class ConfigDiffTests : IDisposable
+{
+    private const string Node1 = """{ "name": "one", "engine": "http://10.0.0.1:8551", "jwtSecret": "jwt.hex" }""",
+        Node2 = """{ "name": "two", "engine": "http://10.0.0.2:8551" }""";
+
+    private readonly TempDirectory _temp = new();
+
+    public ConfigDiffTests()
+    {
+        Write("jwt.hex", new string('1', 64));
+        Write("headers", "https://rpc.example\nX-Api-Key: k1\n");
+        Write("source", "Authorization: Bearer a");
+    }
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public void Known_network_is_followed_without_a_source()
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "unichain", "test");
+        ChainConfig chain = new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0];
+        Assert.Equal((130ul, "unichain", true), (chain.Spec.ChainId, chain.Name, chain.Following.IsOn));
+        Assert.Equal("0x833c6f278474a78658af91ae8edc926fe33a230e", $"{chain.Following.Signer}".ToLowerInvariant());
+    }
+
+    [Fact]
+    public void Nodes_are_known_by_name_and_only_those_that_change_are_touched()
+    {
+        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: $"{Node1}, {Node2}"));
+        Assert.False(source.HasChanged());
+
+        // Others stand there in another order, with a comment.
+        Write("opsync.json", Config(nodes: $"{Node2}, /* mine */ {Node1}"));
+        Assert.True(source.HasChanged());
+        Assert.False(source.HasChanged());
+        Assert.Empty(Find(source, running).Steps);
+
+        Write("opsync.json", Config(nodes: $$"""{{Node2}}, { "name": "three", "engine": "http://10.0.0.3:8551" }"""));
+        ConfigDiff changes = Find(source, running);
+        Assert.Equal(["nodes[one]", "nodes[three]"], changes.Names);
+        Assert.Equal(
+            [("one", null), ("three", "http://10.0.0.3:8551/")],
+            changes.Steps.Cast<ConfigChange.Node>().Select(static n => (n.Name, n.Setup?.Url)));
+        Assert.Empty(changes.Restart);
+        Assert.Equal(["three", "two"], changes.Plan.Nodes.Keys.Order());
+    }
+
+    /// <summary>A client that is set up anew has no secret for a while.</summary>
+    [Fact]
+    public void Secret_of_a_node_counts_as_its_file_has_it_and_the_former_one_while_there_is_none()
+    {
+        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: Node1));
+        File.Delete(_temp["jwt.hex"]);
+        Assert.True(source.HasChanged());
+        ConfigDiff gone = Find(source, running);
+        Assert.Equal((0x11, null), (gone.Plan.Nodes["one"].JwtSecret![0], gone.Plan.Nodes["one"].Lacks));
+
+        Write("jwt.hex", new string('2', 64));
+        Assert.True(source.HasChanged());
+        Assert.Equal(0x22, Assert.IsType<ConfigChange.Node>(Assert.Single(Find(source, gone.Plan).Steps)).Setup!.JwtSecret![0]);
+    }
+
+    [Fact]
+    public void Keys_tokens_sources_and_receivers_change_at_once()
+    {
+        (ConfigSource source, ServiceConfig running) = Start(Config());
+        Write("headers", "https://rpc.example\nX-Api-Key: k2\n");
+        Write("source", "Authorization: Bearer b");
+        Write("opsync.json", Config(token: "two", more: """, "alerts": { "webhook": "https://hooks.example/1" }"""));
+
+        ConfigDiff changes = Find(source, running);
+
+        Assert.Equal(
+            ["alerts.webhook", "chains[op-mainnet]", "fetch.headers", "http.tokens[reader]"], changes.Names);
+        Assert.Empty(changes.Restart);
+        Assert.Equal("k2", Assert.Single(One<ConfigChange.Keys>().Current.For(new Uri("https://rpc.example/v1"))).Value);
+        Assert.Equal("Bearer b", One<ConfigChange.Chain>().Current.Following.Sources[0].Headers[0].Value);
+        Assert.Equal(Hash("two"), One<ConfigChange.Access>().Current.Tokens[0].Hash);
+        Assert.Equal("https://hooks.example/1", One<ConfigChange.Alerts>().Current.Urls[0].ToString());
+        Assert.True(running.Chains[0].Following.IsEquivalentTo(One<ConfigChange.Chain>().Current.Following));
+
+        // The gateway looks at its settings for each request.
+        GatewaySettings served = running.Gateway!;
+        served.Update(One<ConfigChange.Access>().Current);
+        Assert.Equal(Hash("two"), served.Tokens[0].Hash);
+
+        T One<T>() => Assert.Single(changes.Steps.OfType<T>());
+    }
+
+    [Fact]
+    public void What_needs_a_restart_is_named_until_it_is_taken_back()
+    {
+        string first = Config();
+        (ConfigSource source, ServiceConfig started) = Start(first);
+        Write("opsync.json", first
+            .Replace("op-mainnet\"", "op-mainnet\", \"follow\": { \"depth\": \"none\" }", StringComparison.Ordinal)
+            .Replace(" } ],", " }, { \"network\": \"op-sepolia\" } ],", StringComparison.Ordinal)
+            .Replace("\"http\": {", "\"http\": { \"listen\": \"127.0.0.1:1\",", StringComparison.Ordinal));
+        ConfigDiff changes = Find(source, started);
+        Assert.Equal(["chains[op-mainnet].follow.depth", "chains[op-sepolia]", "http.listen"], changes.Restart.Order());
+        Assert.True(Assert.Single(changes.Plan.Chains).Following.IsOn);
+
+        Write("opsync.json", first);
+        Assert.Empty(ConfigDiff.Find(started, changes.Plan, source.Read(out _)!).Restart);
+    }
+
+    /// <summary>Its addresses stay, and everybody could do everything.</summary>
+    [Fact]
+    public void Last_token_stays_while_other_machines_reach_the_gateway()
+    {
+        (ConfigSource source, ServiceConfig started) = Start(Config(more: """, "p2p": { "listen": "none" }""", listen: "0.0.0.0:8645"));
+        Write("opsync.json", """{ "dataDir": "data", "chains": [ { "network": "op-mainnet" } ] }""");
+        ConfigDiff changes = Find(source, started);
+        Assert.Contains("http.tokens", changes.Restart);
+        Assert.Equal("reader", Assert.Single(changes.Plan.Gateway!.Tokens).Name);
+    }
+
+    [Fact]
+    public void Mistake_changes_nothing_and_is_found_again_in_any_file()
+    {
+        (ConfigSource source, _) = Start(Config());
+        Write("opsync.json", Config()[..^20]);   // it is being written
+        Assert.Null(source.Read(out string mistakes));
+        Assert.Contains("is not JSON", mistakes, StringComparison.Ordinal);
+        Write("opsync.json", Config());
+        Write("headers", "https://rpc.example\nX-Api-Key k3\n");
+        Assert.True(source.HasChanged());
+        Assert.Null(source.Read(out mistakes));
+        Assert.Contains("line 2 of the file is neither a URL nor a header", mistakes, StringComparison.Ordinal);
+        Assert.DoesNotContain("k3", mistakes, StringComparison.Ordinal);
+        Write("headers", "https://rpc.example\nX-Api-Key: k3\n");
+        Assert.True(source.HasChanged());
+        Assert.NotNull(source.Read(out _));
+    }
+
+    /// <summary>Silos and gateways share a file, and only silos check its nodes.</summary>
+    [Fact]
+    public void Gateway_goes_on_taking_changes_after_a_node_stood_there_twice()
+    {
+        const string database = """, "postgres": "Host=db.invalid" """;
+        SettingValues values = Values(Config(nodes: $"{Node1}, {Node1}", more: database));
+        ConfigSource source = new(values, Role.Gateway);
+        ServiceConfig running = new ServiceConfigParser(values, Role.Gateway).Parse()!;
+        Write("opsync.json", Config(nodes: Node1, token: "two", more: database));
+        ConfigChange step = Assert.Single(Find(source, running).Steps);
+        Assert.Equal(Hash("two"), Assert.IsType<ConfigChange.Access>(step).Current.Tokens[0].Hash);
+    }
+
+    /// <summary>Kubernetes has a link in the place of the file, and swaps the directory that it leads to.</summary>
+    [Fact]
+    public void Link_that_leads_to_another_file_is_a_change()
+    {
+        foreach (string version in (string[])["v1", "v2"])
+        {
+            Directory.CreateDirectory(_temp[version]);
+            File.WriteAllText(Path.Combine(_temp[version], "opsync.json"), $$"""
+                { "dataDir": "/nowhere", "chains": [ { "network": "op-mainnet" } ],
+                  "alerts": { "heartbeat": "http://{{version}}/" } }
+                """);
+        }
+
+        File.CreateSymbolicLink(_temp["..data"], _temp["v1"]);
+        File.CreateSymbolicLink(_temp["opsync.json"], Path.Combine("..data", "opsync.json"));
+        (ConfigSource source, ServiceConfig running) = Start(null);
+        File.Delete(_temp["..data"]);
+        File.CreateSymbolicLink(_temp["..data"], _temp["v2"]);
+        Assert.True(source.HasChanged());
+        Assert.Equal(["alerts.heartbeat"], Find(source, running).Names);
+    }
+
+    [Fact]
+    public void Node_with_the_client_of_another_one_is_left_out_by_name()
+    {
+        SettingValues values = Values(Config(nodes: Node1 + """, { "name": "twin", "engine": "http://10.0.0.1:8551/" }"""));
+        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+        Assert.Equal("one", Assert.Single(plan.Nodes).Key);
+        Assert.Contains(values.Warnings, static w => w.Text == "'twin' is left out: it is the client of 'one'.");
+    }
+
+    /// <summary>The one that is left out is fed as soon as the other one has gone, and the other way round.</summary>
+    [Fact]
+    public void Twins_come_and_go_with_each_other()
+    {
+        string twin = Node1.Replace("one", "twin", StringComparison.Ordinal);
+        (ConfigSource source, ServiceConfig running) = Start(Config(nodes: $"{Node1}, {twin}"));
+        Write("opsync.json", Config(nodes: twin));
+        ConfigDiff changes = Find(source, running);
+        Assert.Equal([("one", true), ("twin", false)], Nodes(changes));
+
+        Write("opsync.json", Config(nodes: $"{Node1}, {twin}"));
+        Assert.Equal([("one", false), ("twin", true)], Nodes(Find(source, changes.Plan)));
+
+        static (string, bool)[] Nodes(ConfigDiff changes) =>
+            [.. changes.Steps.Cast<ConfigChange.Node>().Select(static n => (n.Name, n.Setup is null)).Order()];
+    }
+
+    /// <summary>A client reads its secret when it is started. Until then it wants the former one.</summary>
+    [Fact]
+    public void Other_secret_is_for_clients_that_are_started_again_also_while_the_configuration_has_a_mistake()
+    {
+        string config = Config(nodes: Node1).Replace(
+            "\"http\": {", "\"http\": { \"jwtSecret\": \"jwt.hex\",", StringComparison.Ordinal);
+        string mistake = config.Replace("\"nodes\"", "\"knots\"", StringComparison.Ordinal);
+        (ConfigSource source, ServiceConfig running) = Start(config);
+        Write("opsync.json", mistake);
+        Assert.Null(source.Read(out _));
+        Write("jwt.hex", new string('2', 64));
+        Write("headers", "no header");
+        Assert.True(source.HasChanged());
+        ConfigDiff changes = ConfigDiff.Find(running, running, source.Read(out string mistakes)!);
+        Assert.Contains("knots", mistakes, StringComparison.Ordinal);
+        Assert.Equal(0x22, Assert.Single(changes.Steps.OfType<ConfigChange.Access>()).Current.JwtSecret!.Bytes[0]);
+        ConfigChange.Node renewed = Assert.Single(changes.Steps.OfType<ConfigChange.Node>());
+        Assert.Equal((0x22, true), (renewed.Setup!.JwtSecret![0], renewed.AppliesAfterClientRestart));
+
+        // Whatever else has changed counts at once.
+        Write("headers", "");
+        Write("opsync.json", Config(nodes: Node1.Replace("\"one\"", "\"one\", \"head\": \"safe\"", StringComparison.Ordinal)));
+        ConfigChange other = Assert.Single(Find(source, changes.Plan).Steps.OfType<ConfigChange.Node>());
+        Assert.False(other.AppliesAfterClientRestart);
+        Assert.False(renewed.After(other).AppliesAfterClientRestart);
+    }
+
+    [Fact]
+    public void File_that_a_mistake_names_is_looked_for()
+    {
+        (ConfigSource source, _) = Start(Config());
+        Write("opsync.json", Config(more: """, "pair": { "url": "http://10.0.0.6:8645", "token": "pair.token" }"""));
+        Assert.Null(source.Read(out string mistakes));
+        Assert.Contains("pair.token does not exist", mistakes, StringComparison.Ordinal);
+        Assert.False(source.HasChanged());
+        Write("pair.token", "token");
+        Assert.True(source.HasChanged());
+        Assert.NotNull(source.Read(out _));
+        Assert.False(source.HasChanged());
+    }
+
+    /// <summary>Its disk may be mounted later.</summary>
+    [Fact]
+    public async Task Missing_rollup_file_counts_as_it_was_at_the_last_start()
+    {
+        Assert.True(SuperchainRegistry.TryGet("op-sepolia", out _, out ReadOnlyMemory<byte> rules));
+        const string config = """{ "dataDir": "data", "chains": [ { "rollup": "rollup.json", "name": "mine" } ] }""";
+        string rollup = Encoding.UTF8.GetString(rules.Span);
+        Write("rollup.json", rollup);
+        ChainConfig chain = Assert.Single(Start(config).Plan.Chains);
+        File.Delete(_temp["rollup.json"]);
+        Assert.Null(new ServiceConfigParser(Values(config), Role.Up).Parse());   // it never ran
+        await ChainDirectory.OpenWriter(chain.DataDir, chain.Spec, chain.Rollup, chain.RollupFile).DisposeAsync();
+
+        (ConfigSource source, ServiceConfig running) = Start(config);
+        Assert.Equal((chain.Spec.ChainId, "mine"), (running.Chains[0].Spec.ChainId, running.Chains[0].Name));
+        Assert.Contains($"{_temp["rollup.json"]}' does not exist", Assert.Single(running.Missing), StringComparison.Ordinal);
+        Assert.Null(new ServiceConfigParser(Values(config.Replace("rollup.json", "other.json", StringComparison.Ordinal)), Role.Up).Parse());
+
+        Write("opsync.json", config);
+        Write("rollup.json", rollup);
+        Assert.True(source.HasChanged());
+        ConfigDiff back = Find(source, running);
+        Assert.Empty(back.Restart);
+        Assert.Empty(back.Names);
+        Assert.Empty(back.Plan.Missing);
+
+        Write("rollup.json", rollup.Replace("\"block_time\":2", "\"block_time\":1", StringComparison.Ordinal));
+        Assert.Equal(["chains[mine].rollup"], Find(source, running).Restart);
+    }
+
+    [Fact]
+    public void Fork_that_is_still_to_come_counts_at_once_and_one_that_has_passed_after_a_restart()
+    {
+        const long Time = 4_000_000_000;
+        Assert.True(SuperchainRegistry.TryGet("op-sepolia", out _, out ReadOnlyMemory<byte> rules));
+        JsonObject rollup = JsonNode.Parse(rules.Span)!.AsObject();
+        rollup.Remove(RollupConfig.KeyOf(Fork.Lagoon));
+        string first = rollup.ToJsonString();
+        Write("rollup.json", first);
+        (ConfigSource source, ServiceConfig started) = Start("""{ "chains": [ { "rollup": "rollup.json", "name": "mine" } ] }""");
+        ChainSpec served = started.Chains[0].Spec;
+        rollup[RollupConfig.KeyOf(Fork.Lagoon)] = Time;
+        Write("rollup.json", rollup.ToJsonString());
+
+        ConfigDiff late = At(Time, started);
+        Assert.Equal(["chains[mine].rollup"], late.Restart);
+        Assert.Empty(late.Steps);
+        Assert.Empty(late.Names);
+
+        ConfigDiff early = At(Time - 1, late.Plan);
+        Assert.Empty(early.Restart);
+        started.Gateway!.Update(Assert.Single(early.Steps.OfType<ConfigChange.Access>()).Current);
+        Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
+
+        // Once it has passed, nobody takes it back; and another change leaves it as it is.
+        Write("rollup.json", first);
+        Write("opsync.json", """{ "chains": [ { "rollup": "rollup.json", "name": "mine", "keep": "30d" } ] }""");
+        ConfigDiff back = At(Time, early.Plan);
+        Assert.Equal(["chains[mine].rollup"], back.Restart);
+        started.Gateway.Update(Assert.Single(back.Steps.OfType<ConfigChange.Access>()).Current);
+        Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
+        Assert.Equal(Fork.Lagoon, Assert.Single(back.Steps.OfType<ConfigChange.Chain>()).Current.Spec.ForkAt(Time));
+
+        ConfigDiff At(long time, ServiceConfig running) =>
+            ConfigDiff.Find(started, running, source.Read(out _)!, new FakeTime(DateTimeOffset.FromUnixTimeSeconds(time)));
+    }
+
+    [Fact]
+    public void Rates_and_the_token_of_the_second_service_change_at_once_and_that_service_goes_with_a_restart()
+    {
+        const string pair = """, "pair": { "url": "http://10.0.0.6:8645", "token": "pair.token" }""";
+        Write("pair.token", "one");
+        (ConfigSource source, ServiceConfig started) = Start(Config(more: pair));
+        Write("pair.token", "two\n");
+        Write("opsync.json", Config(more: pair + """, "p2p": { "peerRate": 7, "serveRate": 9 }""")
+            .Replace("\"fetch\": {", "\"fetch\": { \"endpointRate\": 8,", StringComparison.Ordinal));
+        ConfigDiff changes = Find(source, started);
+        Assert.Empty(changes.Restart);
+        Assert.True(Assert.Single(changes.Steps.OfType<ConfigChange.Chain>()).HasOtherRate);
+        SiloSettings silo = started.Silo;
+        silo.Reload(Assert.Single(changes.Steps.OfType<ConfigChange.Others>()).Current);
+        Assert.Equal((7, 8, 9, "two"), (silo.Peers.Rate, silo.Endpoints.Rate, silo.Serve.PeerRate, silo.Pair!.Token));
+
+        Write("opsync.json", Config());
+        changes = ConfigDiff.Find(started, changes.Plan, source.Read(out _)!);
+        Assert.Equal(["pair.token", "pair.url"], changes.Restart.Order());
+        silo.Reload(Assert.Single(changes.Steps.OfType<ConfigChange.Others>()).Current);
+        Assert.Equal((20, "two"), (silo.Serve.PeerRate, silo.Pair!.Token));
+    }
+
+    /// <summary>A certificate and its key only fit each other.</summary>
+    [Fact]
+    public void Certificate_is_renewed_with_its_key_also_while_the_configuration_has_a_mistake()
+    {
+        using Certificates certificates = new(_temp["tls"]);
+        const string database = """, "postgres": "Host=db.invalid" """;
+        string config = Config(more: database + """
+            , "cluster": { "tls": { "certificate": "tls/tls.crt", "key": "tls/tls.key", "ca": "tls/ca.crt" } }
+            """);
+        SettingValues values = Values(config);
+        ConfigSource source = new(values, Role.Gateway);
+        ServiceConfig started = new ServiceConfigParser(values, Role.Gateway).Parse()!;
+        Write("opsync.json", config[..^5]);
+        Assert.Null(source.Read(out _));
+        certificates.Renew();
+        Assert.True(source.HasChanged());
+        Assert.NotEqual(certificates.Current.SerialNumber, started.ClusterTls!.Certificate.SerialNumber);
+        started.ClusterTls.Update(Assert.IsType<ConfigChange.Certificate>(Assert.Single(Find(source, started).Steps)).Current);
+        Assert.Equal(certificates.Current.SerialNumber, started.ClusterTls.Certificate.SerialNumber);
+
+        Write("opsync.json", Config(more: database));
+        ConfigDiff off = Find(source, started);
+        Assert.Empty(off.Steps);
+        Assert.Equal(TlsFiles.Settings.Order(), off.Restart.Order());
+    }
+
+    [Fact]
+    public void Hash_of_a_token_counts_as_its_file_has_it_unless_a_variable_gives_one()
+    {
+        Write("hash", $"{Convert.ToHexStringLower(Hash("two"))}\n");
+        string config = Regex.Replace(Config(), "\"hash\": *\"[^\"]*\"", "\"hashFile\": \"hash\"");
+        (ConfigSource source, ServiceConfig running) = Start(config);
+        Assert.Equal(Hash("two"), running.Gateway!.Tokens[0].Hash);
+        Write("hash", $"sha256:{Convert.ToHexStringLower(Hash("three"))}");
+        Assert.True(source.HasChanged());
+        Assert.Equal(Hash("three"), Assert.IsType<ConfigChange.Access>(Find(source, running).Steps.Single()).Current.Tokens[0].Hash);
+
+        File.Delete(_temp["hash"]);
+        ServiceConfig without = source.Read(out _)!;
+        Assert.Equal(new byte[32], without.Gateway!.Tokens[0].Hash);
+        Assert.Contains(without.Warnings, w => w.Contains($"{_temp["hash"]} does not exist", StringComparison.Ordinal));
+        SettingValues values = Values(config);
+        values.AddText("http.tokens[0].hash", Convert.ToHexStringLower(Hash("four")), "variable");
+        Assert.Equal(Hash("four"), new ServiceConfigParser(values, Role.Up).Parse()!.Gateway!.Tokens[0].Hash);
+    }
+
+    private static ConfigDiff Find(ConfigSource source, ServiceConfig running) =>
+        ConfigDiff.Find(running, running, source.Read(out string mistakes) ?? throw new InvalidOperationException(mistakes));
+
+    private static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
+
+    private static string Config(string nodes = "", string token = "one", string more = "", string? listen = null) => $$"""
+        { "dataDir": "data",
+          "chains": [ { "network": "op-mainnet", "source": "http://127.0.0.1:1", "sourceHeaders": "source" } ],
+          "nodes": [ {{nodes}} ], "fetch": { "headers": "headers" },
+          "http": { {{(listen is null ? "" : $"\"listen\": \"{listen}\",")}} "tokens": [
+            { "name": "reader", "hash": "{{Convert.ToHexStringLower(Hash(token))}}", "scopes": [ "read" ] } ] }{{more}} }
+        """;
+
+    private void Write(string name, string text) => File.WriteAllText(_temp[name], text);
+
+    private SettingValues Values(string? text)
+    {
+        if (text is not null) Write("opsync.json", text);
+        SettingValues values = new();
+        values.AddFile(_temp["opsync.json"]);
+        return values;
+    }
+
+    private (ConfigSource Source, ServiceConfig Plan) Start(string? text)
+    {
+        SettingValues values = Values(text);
+        ConfigSource source = new(values, Role.Up);
+        ServiceConfig? plan = new ServiceConfigParser(values, Role.Up).Parse();
+        Assert.True(plan is not null, string.Join('\n', values.FormatErrors()));
+        return (source, plan);
+    }
+}

@@ -1,0 +1,191 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using OpSync.Gateway;
+using OpSync.Hosting.Configuration;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Hosting.Tests;
+
+/// <summary>Mistakes in a configuration are found before anything starts, and explained.</summary>
+public sealed class InvalidConfigTests
+{
+    [Theory]
+    [InlineData("""{"chains":"op-mainnet"}""", "chains (x.json): must be a list of objects")]
+    [InlineData("""{"chains":["op-mainnet"]}""", "chains[0] (x.json): must be an object")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":"0.0.0.0:1"}""", "http (x.json): must be an object")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"chains":[{"network":"op-sepolia"}]}""", "x.json: names something twice")]
+    [InlineData("""{"chains":[{"network":"op-mainnet","name":"Main"},{"network":"op-sepolia","name":"main"}]}""", "chains[1]: Chain 11155420 'main' has the id or the name of another one")]
+    [InlineData("""{"chains":[{"network":"op-mainnet","dataDir":"d"},{"network":"op-sepolia","dataDir":"d"}]}""", "is the directory of chain 'op-mainnet'")]
+    [InlineData("""{"chains":[{"network":"op-mainnet","anchors":["7:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83"]}]}""", "is none of this chain, whose genesis block is 105235063")]
+    [InlineData("""{"chains":[{"network":"op-mainnet","sourceKind":"geth"}]}""", "'geth' is not opNode, execution or supernode")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":{"listen":["::1:8645"]}}""", "'::1:8645' is not ADDRESS:PORT")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":{"listen":["[::1]"]}}""", "'[::1]' is not ADDRESS:PORT")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"p2p":{"listen":["0.0.0.0:9223"]}}""", "p2p.listen (x.json): Address '0.0.0.0:9223' must be a TCP multiaddr")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"p2p":{"key":"x.json"}}""", "x.json' cannot be used")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"url":"10.0.0.6:8645"}}""", "is not an http or https URL")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"token":"x.json"}}""", "is for pair.url, which is missing")]
+    [InlineData(
+        """{"chains":[{"network":"op-mainnet"}],"nodes":[{"engine":"http://a","driver":"op-node"}]}""",
+        "'op-node' is not op-supernode")]
+    [InlineData("""{"chains":[{"network":"op-mainnet"}]""", "x.json: is not JSON")]
+    public void One_mistake_is_one_problem_that_says_what_is_wrong(string json, string expected)
+    {
+        using TempDirectory temp = new();
+        File.WriteAllText(temp["x.json"], json);
+        SettingValues values = new();
+        values.AddFile(temp["x.json"]);
+
+        Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
+
+        Assert.Contains(expected, Assert.Single(values.Problems).ToString(), StringComparison.Ordinal);
+    }
+
+    private const string Group = """{"name":"a","engine":"http://a","eachAddress":true}""";
+
+    private const string OneOfIt = """{"name":"a-10.0.0.1","engine":"http://b"}""";
+
+    [Theory]
+    [InlineData(Group, OneOfIt, "'a-10.0.0.1' is the name of another node too")]
+    [InlineData(OneOfIt, Group, "'a' is the name of another node too")]
+    [InlineData("""{"engine":"http://a"}""", """{"engine":"http://a","rpc":"http://b","eachAddress":true}""", "that of engine")]
+    public void Nodes_that_cannot_be_told_apart_are_a_mistake(string first, string second, string expected)
+    {
+        using TempDirectory temp = new();
+        File.WriteAllText(temp["x.json"], $$"""{"chains":[{"network":"op-mainnet"}],"nodes":[{{first}},{{second}}]}""");
+        SettingValues values = new();
+        values.AddFile(temp["x.json"]);
+
+        Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
+
+        Assert.Contains(expected, Assert.Single(values.Problems).ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Of_a_wrong_file_the_first_mistakes_are_told_and_how_many_there_are()
+    {
+        using TempDirectory temp = new();
+        File.WriteAllText(temp["headers"], string.Concat(Enumerable.Repeat("x\n", 100_000)));
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("fetch.headers", temp["headers"], "test");
+        for (int i = 0; i < 1_000; i++) values.AddText($"colour{i}", "red", "test");
+
+        Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
+
+        string[] told = [.. values.FormatErrors()];
+        Assert.Equal(21, told.Length);
+        Assert.Contains("line 10 of the file", string.Join('\n', told), StringComparison.Ordinal);
+        Assert.Equal($"There are {101_000 - 20} more mistakes like these.", told[^1]);
+    }
+
+    [Theory]
+    [InlineData("0", "/ip4/127.0.0.1/tcp/0")]
+    [InlineData("30303", "/ip4/127.0.0.1/tcp/30303")]
+    [InlineData("10.0.0.5:30303", "/ip4/10.0.0.5/tcp/30303")]
+    [InlineData("9223", null)]
+    [InlineData("none", null)]
+    public void Clients_have_a_port_of_their_own_where_libp2p_listens(string listen, string? expected)
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("p2p.listen", "/ip4/127.0.0.1/tcp/9223", "test");
+        values.AddText("eth.listen", listen, "test");
+
+        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+
+        Assert.Equal((expected, listen != "none"), (plan.Silo.Network.ClientListen?.ToString(), plan.Silo.Network.ServesClients));
+        Assert.Equal("/ip4/127.0.0.1/tcp/9223", Assert.Single(plan.Silo.Listen).ToString());
+    }
+
+    [Theory]
+    [InlineData("base-mainnet", null, 2)]
+    [InlineData("base-sepolia", "9200", 2)]
+    [InlineData("op-mainnet", null, 1)]
+    public void Clients_of_Base_are_looked_for_in_their_own_network(string chain, string? port, int networks)
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", chain, "test");
+        if (port is not null) values.AddText("eth.basePort", port, "test");
+
+        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+
+        Assert.Equal(networks, plan.Silo.Network.Networks.Count);
+        Assert.Equal(port, plan.Silo.Network.Networks[^1].Port?.ToString(CultureInfo.InvariantCulture));
+        Assert.Equal(networks == 2, plan.Silo.Network.Networks[^1].IsOfBase);
+    }
+
+    [Fact]
+    public void A_network_of_the_registry_answers_as_op_node_does_and_says_what_it_lacks()
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "zora-mainnet", "test");
+        values.AddText("chains[1].network", "redstone-mainnet", "test");
+        values.AddText("chains[2].network", "bose", "test");
+
+        Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
+
+        Assert.StartsWith("Unknown network 'bose'.", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
+        ConfigProblem warning = Assert.Single(values.Warnings);
+        Assert.Equal("chains[1].network", warning.Path);
+        Assert.StartsWith("redstone-mainnet has no built-in time for Fjord, Granite,", warning.Text, StringComparison.Ordinal);
+
+        values = new SettingValues();
+        values.AddText("chains[0].network", "zora-mainnet", "test");
+        GatewayChain rpc = new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0].Gateway;
+        Assert.Equal(7_777_777ul, rpc.Spec.ChainId);
+        Assert.Equal("0x6f54ca6f6ede96662024ffd61bfd18f3f4e34dff", (string)JsonNode.Parse(rpc.RollupConfigJson!.Value.Span)!["batch_inbox_address"]!);
+    }
+
+    [Fact]
+    public void States_are_followed_if_that_is_set_and_a_warning_says_that_it_needs_a_source()
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "zora-mainnet", "test");
+        Assert.False(new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0].Following.KeepsStates);
+
+        values.AddText("chains[0].state.follow", "true", "test");
+        Assert.True(new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0].Following.KeepsStates);
+        Assert.Contains("name a source", Assert.Single(values.Warnings).Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>With two votes, one op-node could outvote an honest source.</summary>
+    [Theory]
+    [InlineData("http://127.0.0.1:9545,http://localhost:9545,http://127.0.0.1:9546", 1)]
+    [InlineData("https://opt.g.alchemy.com/v2/a,https://opt.g.alchemy.com/v2/b", 1)]
+    [InlineData("https://127.0.0.1/,https://127.0.0.2/", 0)]
+    public void Sources_that_speak_with_one_voice_are_named_and_kept(string sources, int told)
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("chains[0].source", sources, "test");
+
+        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+
+        Assert.Equal(sources.Split(',').Length, plan.Chains[0].Gateway.Sources.Count);
+        Assert.Equal(told, plan.Chains[0].Following.Sources.Count(s => s.DuplicateOf == plan.Chains[0].Following.Sources[0].Key));
+        Assert.Equal(told, values.Warnings.Count(static w => w.Text.Contains("the same voice", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void What_is_wrong_with_the_blocks_to_keep_is_told_once()
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+        values.AddText("chains[0].keep", "some", "test");
+
+        Assert.Null(new ServiceConfigParser(values, Role.Up).Parse());
+        Assert.StartsWith("'some' is no rule", Assert.Single(values.Problems).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_known_network_answers_with_all_keys_of_its_rollup_configuration()
+    {
+        SettingValues values = new();
+        values.AddText("chains[0].network", "op-mainnet", "test");
+
+        ServiceConfig plan = new ServiceConfigParser(values, Role.Up).Parse()!;
+
+        Assert.NotNull(JsonNode.Parse(Assert.Single(plan.Chains).Gateway.RollupConfigJson!.Value.Span)!["batch_inbox_address"]);
+    }
+}

@@ -1,0 +1,66 @@
+using System.Diagnostics;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.ProcessKit;
+
+/// <summary>An <c>opsync serve</c> in a process of its own.</summary>
+internal sealed class Server : IAsyncDisposable
+{
+
+    private readonly Process _process;
+
+    private Server(Process process, string address, string? enode)
+    {
+        Enode = enode;
+        _process = process;
+        Address = address;
+        Errors = process.StandardError.ReadToEndAsync();
+    }
+
+    /// <summary>What it has said on stderr, once it has ended.</summary>
+    public Task<string> Errors { get; }
+
+    /// <summary>Full multiaddr with the peer id.</summary>
+    public string Address { get; }
+
+    /// <summary>The URL that execution clients take; null for a peer of the demo.</summary>
+    public string? Enode { get; }
+
+    /// <summary>The peer id of <see cref="Address"/>.</summary>
+    public string PeerId => Address[(Address.LastIndexOf('/') + 1)..];
+
+    public static Task<Server> StartAsync(params string[] arguments) =>
+        StartAsync(Opsync.Start(["serve", "--listen", "/ip4/127.0.0.1/tcp/0", "--serve-rate", "5000", .. arguments]),
+            isServe: true);
+
+    /// <summary>A serving peer of the demo without limits.</summary>
+    public static Task<Server> StartHonestAsync(params string[] arguments) => StartAsync(Opsync.Start(["demo-peer", "--role", "Honest", .. arguments]));
+
+    /// <summary>A serving peer of the demo that gives forged blocks and headers.</summary>
+    public static Task<Server> StartLyingAsync(params string[] arguments) => StartAsync(Opsync.Start(["demo-peer", "--role", "Lying", .. arguments]));
+
+    private static async Task<Server> StartAsync(Process process, bool isServe = false)
+    {
+        string? address = await process.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
+        if (address is null) Assert.Fail("serve ended: " + await process.StandardError.ReadToEndAsync());
+        string? enode = isServe ? await process.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max) : null;
+        return new Server(process, address, enode);
+    }
+
+    /// <summary>SIGTERM; returns the exit code.</summary>
+    public async Task<int> StopAsync()
+    {
+        await Opsync.SignalAsync(_process, "-TERM");
+        await _process.WaitForExitAsync().WaitAsync(TestTime.Max);
+        return _process.ExitCode;
+    }
+
+    /// <summary>Ends it, and waits until it writes no more: its directory may be about to go.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (!_process.HasExited) _process.Kill(entireProcessTree: true);
+        await _process.WaitForExitAsync();
+        _process.Dispose();
+    }
+}

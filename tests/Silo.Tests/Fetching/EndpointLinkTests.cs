@@ -1,0 +1,108 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Peers;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Http;
+using OpSync.SimulationKit;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Peers;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Fetching;
+
+/// <summary>What the grain of an endpoint hears, and when the endpoint is asked again.</summary>
+public sealed class EndpointLinkTests : IAsyncDisposable
+{
+    private readonly FakeTime _time = new();
+    private readonly Channel<LinkState> _told = Channel.CreateBounded<LinkState>(64);
+    private readonly RpcEndpoint _endpoint;
+    private readonly JsonRpcClient _rpc;
+    private readonly EndpointLink _link;
+    private volatile object? _refusal;   // a status and the seconds to wait
+
+    public EndpointLinkTests()
+    {
+        _endpoint = new RpcEndpoint(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Refusal = _ => _refusal is (int status, int seconds) ? (status, "no", seconds) : null,
+        };
+        Assert.True(RollupConfig.TryRead(File.ReadAllBytes(DevnetBlocks.Rollup), out ChainSpec? chain, out string? error), error);
+        _rpc = new JsonRpcClient(TimeProvider.System);
+        BlockEndpoint endpoint = new(_endpoint.Url, PeerPreference.Usual, []);
+        IPeerGrain peer = StubProxy.Of<IPeerGrain>((_, args) =>
+        {
+            _told.Writer.TryWrite((LinkState)args[0]!);
+            return Task.FromResult(0L);
+        });
+        _link = new EndpointLink(
+            endpoint, chain, new RpcSyncClient(_rpc, endpoint, chain, new RpcEndpointLimits(), _time),
+            new RpcSyncClient(_rpc, endpoint, chain, new RpcEndpointLimits(), _time), new LinkContext(
+                StubProxy.Of<IGrainFactory>((_, _) => peer), new PeerEpochs(), _ => { }, new PeerLinkOptions(), _time,
+                NullLogger.Instance, CancellationToken.None));
+    }
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        _link.Stop();
+        await _endpoint.DisposeAsync();
+        _rpc.Dispose();
+    }
+
+    [Fact]
+    public async Task Endpoint_that_wants_to_rest_is_left_alone_at_once_and_exactly_as_long()
+    {
+        _link.Connect([]);
+        await WhenToldAsync(isConnected: true);
+        for (int i = 0; i < 5; i++)
+        {
+            _refusal = (429, 3);
+            await AskAsync();
+            LinkState state = await WhenToldAsync(isConnected: false);
+            Assert.Equal("it is asked too much, and left alone for 3 s", state.Problem);
+
+            _refusal = null;
+            await WhenPausedAsync();
+            _time.Advance(TimeSpan.FromSeconds(3));
+            await WhenToldAsync(isConnected: true);
+        }
+    }
+
+    [Fact]
+    public async Task Endpoint_that_is_down_is_looked_at_after_pauses_however_many_calls_fail()
+    {
+        _link.Connect([]);
+        await WhenToldAsync(isConnected: true);
+        _refusal = (401, 0);
+        await AskAsync();
+        await WhenToldAsync(isConnected: false);
+        await WhenPausedAsync();
+        int before = _endpoint.Requests;
+        for (int i = 0; i < 5; i++) await AskAsync();
+        _time.Advance(TimeSpan.FromSeconds(1.25));
+        await WhenToldAsync(isConnected: false);
+        Assert.Equal(before + 5 + 1, _endpoint.Requests);
+    }
+
+    /// <summary>The link's loop has a timer all the time, so the pause is the second one.</summary>
+    private Task WhenPausedAsync() => _time.WhenArmedAsync(2, Token);
+
+    private async Task AskAsync()
+    {
+        ReadReservation room = new(new ByteBudget(64 << 20), urgent: false, priority: 0, new PeerLinkOptions(), _time);
+        RangeKey range = new(DevnetBlocks.ChainId, "range", 0);
+        await _link.Request(range, 1, 1, 1 << 20, room, Token).FirstAsync(Token);
+    }
+
+    private async Task<LinkState> WhenToldAsync(bool isConnected)
+    {
+        while (true)
+        {
+            LinkState state = await _told.Reader.ReadAsync(Token).AsTask().WaitAsync(TimeSpan.FromSeconds(20), Token);
+            if (state.Connected == isConnected) return state;
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using OpSync.Contracts.Fetching;
+using OpSync.Contracts.Peers;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Swarms;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Peers;
+using OpSync.SiloKit;
+using OpSync.SimulationKit;
+using OpSync.Sync.Fetching;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Fetching;
+
+/// <summary>Questions end with what they are for, and give back the bytes they took.</summary>
+public sealed class PeerRequestSenderTests : IDisposable
+{
+    private static readonly RangeKey s_range = new(TestChain.Id, "range", 2);
+    private readonly FakeTime _time = new();
+    private readonly ByteBudget _full = new(2 * ByteBudget.Reserve);
+    private readonly PeerKey _peer;
+    private readonly PeerLinks _links;
+
+    public PeerRequestSenderTests()
+    {
+        using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
+        _peer = new PeerKey(identity.Id.ToString());
+        IPeerGrain peer = StubProxy.Of<IPeerGrain>((_, _) => Task.CompletedTask);
+        IGrainFactory grains = StubProxy.Of<IGrainFactory>((_, _) => peer);
+        IOptions<PeerLinkOptions> options = Options.Create(new PeerLinkOptions { RoomWaitMax = TimeSpan.FromMinutes(1) });
+        ChainRegistry chains = new([new ServedChain(TestChain.Right.Spec, null!)]);
+        PeerRequestSender asker = new(
+            chains, _full, null!, new FetchReporter(grains, _time, NullLogger<FetchReporter>.Instance), options, _time,
+            NullLogger<PeerRequestSender>.Instance);
+        _links = new PeerLinks(
+            new SwarmHolder(), chains, [], grains, new SwarmBlocklist(new AccessList(_time)), new PeerEpochs(), own: null!, asker,
+            reports: null!, options, _time, NullLogger<PeerLinks>.Instance);
+        Assert.True(_full.TryTake(ByteBudget.Reserve, urgent: false));
+    }
+
+    public void Dispose() => _links.Stop();
+
+    [Fact]
+    public async Task Cancelled_range_ends_its_questions_and_leaves_those_of_others()
+    {
+        _links.Connect(_peer, [], epoch: 1);
+        Task<PeerResponse> cancelled = AskAsync(s_range), other = AskAsync(s_range with { RangeId = "other" });
+
+        _links.Cancel(_peer, s_range);
+        Assert.Equal(FetchOutcome.OurFault, (await cancelled).Outcome);
+        Assert.False(other.IsCompleted);
+
+        _links.Stop();
+        Assert.Equal(FetchOutcome.OurFault, (await other).Outcome);
+        Assert.Equal(ByteBudget.Reserve, _full.Used);
+    }
+
+    [Fact]
+    public async Task Question_ends_when_its_time_is_up()
+    {
+        _links.Connect(_peer, [], epoch: 1);
+        Task<PeerResponse> asked = AskAsync(null);
+        _time.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal(FetchOutcome.OurFault, (await asked).Outcome);   // there was no room for its answer
+        Assert.Equal(ByteBudget.Reserve, _full.Used);
+
+        _full.Return(ByteBudget.Reserve, urgent: false);
+        Assert.Equal(FetchOutcome.OurFault, (await AskAsync(null)).Outcome);   // the swarm has not started
+        Assert.Equal(0, _full.Used);
+    }
+
+    [Fact]
+    public async Task Source_without_a_link_is_not_asked() =>
+        Assert.Equal(FetchOutcome.NotAsked, (await AskAsync(s_range)).Outcome);
+
+    [Fact]
+    public async Task Activation_that_was_replaced_gets_no_answer()
+    {
+        _links.Connect(_peer, [], epoch: 2);
+        Task<PeerResponse> asked = AskAsync(s_range, epoch: 2);
+        Assert.Equal(FetchOutcome.OurFault, (await AskAsync(s_range, epoch: 1)).Outcome);
+        Assert.False(asked.IsCompleted);
+    }
+
+    private Task<PeerResponse> AskAsync(RangeKey? range, long epoch = 1) =>
+        _links.SendAsync(_peer, TestChain.Id, new GetHeadersRequest(100, null, 10) { Range = range }, epoch);
+}

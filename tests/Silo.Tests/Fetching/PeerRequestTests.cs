@@ -1,0 +1,105 @@
+using System.Text.Json;
+using OpSync.Codec.Bulk;
+using OpSync.Codec.Keccak;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Receipts;
+using OpSync.Codec.StateTrie;
+using OpSync.Contracts.Fetching;
+using OpSync.Silo.Fetching;
+using OpSync.SiloKit;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Fetching;
+
+/// <summary>How answers are checked, and whose fault they are.</summary>
+public sealed class PeerRequestTests
+{
+    private static readonly byte[] s_one = [1], s_two = [2], s_large = new byte[600];
+
+    private static readonly GetStateItemsRequest s_state = new([Key(s_one, false), Key(s_two, true), Key(s_large, true)]);
+
+    [Fact]
+    public void Pieces_of_a_state_may_come_in_any_order_and_with_gaps()
+    {
+        PeerResponse answer = FetchOutcomes.From(s_state.Check([s_large, null, s_one]));
+        StateItemsResponse found = Assert.IsType<StateItemsResponse>(answer.Value);
+        Assert.Equal((FetchOutcome.Good, 3), (answer.Outcome, found.Covered));
+        Assert.Equal([s_state.Items[2].Hash, s_state.Items[0].Hash], found.Hashes);
+    }
+
+    [Fact]
+    public void Bytes_that_nobody_asked_for_prove_a_fault_and_what_came_before_them_counts()
+    {
+        PeerResponse answer = FetchOutcomes.From(s_state.Check([s_one, [3], s_two]), isOwnForm: false);
+        Assert.Equal(FetchOutcome.HashMismatch, answer.Outcome);
+        Assert.Equal([s_state.Items[0].Hash], Assert.IsType<StateItemsResponse>(answer.Value).Hashes);
+        Assert.Equal(FetchOutcome.HashMismatch, FetchOutcomes.From(s_state.Check([s_one, s_one])).Outcome);
+    }
+
+    [Fact]
+    public void Block_of_another_fork_is_no_lie_and_one_that_cannot_be_read_is_none_either()
+    {
+        byte[] wire = TestChain.Right.WireAt(7);
+        Assert.Equal(FetchOutcome.Good, Judge(new GetBlockRequest(7, TestChain.Right.HashAt(7)), wire));
+        Assert.Equal(FetchOutcome.NotFound, Judge(new GetBlockRequest(7, TestChain.Wrong.HashAt(7)), wire));
+        Assert.Equal(FetchOutcome.Failed, Judge(new GetBlockRequest(8), wire));
+        Assert.Equal(FetchOutcome.NotFound, Judge(new GetBlockRequest(7), [1]));
+    }
+
+    [Fact]
+    public void Headers_that_do_not_hang_on_their_hash_prove_a_lie_only_where_the_source_wrote_them()
+    {
+        byte[] bytes = new byte[HeadersWriter.SizeMax(1)];
+        HeadersWriter writer = new(bytes);
+        writer.Commit(HeaderExtractor.Extract(
+            TestChain.Wrong.Spec, TestChain.Wrong.WireAt(9), TestChain.Wrong.IdAt(9), writer.Next));
+        writer.End(BulkEnd.Complete, default);
+
+        ParsedResponse found = new GetHeadersRequest(9, TestChain.Right.HashAt(9), 1).Check(
+            bytes.AsSpan(0, writer.Written), TestChain.Right.Spec);
+        Assert.Equal(FetchOutcome.Malformed, FetchOutcomes.From(found).Outcome);
+        Assert.Equal(FetchOutcome.NotFound, FetchOutcomes.From(found, isOwnForm: false).Outcome);
+    }
+
+    /// <summary>Clients answer in different ways for blocks that they lack (op-geth, reth): none of that is a lie.</summary>
+    [Fact]
+    public void Receipts_are_told_apart_by_the_roots_of_their_blocks()
+    {
+        int[] numbers = [DevnetReceipts.Canyon - 1, DevnetReceipts.Canyon + 1, DevnetBlocks.Last];
+        byte[][] lists = [.. numbers.Select(static n => ReceiptList.Write(DevnetReceipts.Of(n)!))];
+        GetReceiptsRequest question = new([.. numbers.Select(static n => new ReceiptsBlockRef(DevnetBlocks.Ids[n], RootOf(n)))]);
+        byte[] empty = [0xc0], cheaper = ReceiptList.Write(
+            [.. DevnetReceipts.Of(numbers[2])!.Select(static r => r with { CumulativeGasUsed = r.CumulativeGasUsed - 1 })]);
+        byte[] plain = ReceiptList.Write(
+            [.. DevnetReceipts.Of(numbers[2])!.Select(static r => r with { DepositVersion = null })]);
+
+        AssertFound(FetchOutcome.Good, "012", lists);
+        AssertFound(FetchOutcome.Good, "02", lists[0], lists[2]);          // one is left out
+        AssertFound(FetchOutcome.Good, "02", lists[0], empty, lists[2]);   // or empty
+        AssertFound(FetchOutcome.NotFound, "");
+        AssertFound(FetchOutcome.NotFound, "", empty);
+        AssertFound(FetchOutcome.Failed, "0", lists[0], cheaper);          // it may have a field that is not known here
+        AssertFound(FetchOutcome.Failed, "0", lists[0], plain);            // it leaves a field out, as some services do
+        AssertFound(FetchOutcome.Failed, "0", lists[0], [0xc1, 0x05]);
+
+        void AssertFound(FetchOutcome outcome, string places, params byte[][] answer)
+        {
+            PeerResponse judged = FetchOutcomes.From(question.Check(answer.Select(static l => (ReadOnlyMemory<byte>)l)));
+            byte[]?[] found = (judged.Value as ReceiptsResponse)?.Lists ?? [];
+            string given = string.Concat(Enumerable.Range(0, found.Length).Where(i => found[i] is not null));
+            Assert.Equal((outcome, places), (judged.Outcome, given));
+        }
+
+        static Hash32 RootOf(int number)
+        {
+            using JsonDocument block = JsonDocument.Parse(DevnetBlocks.Find($"0x{number:x}")!);
+            return Hash32.Parse(block.RootElement.GetProperty("receiptsRoot").GetString()!);
+        }
+    }
+
+    private static FetchOutcome Judge(PeerRequest question, byte[] answer) =>
+        FetchOutcomes.From(question.Check(answer, TestChain.Right.Spec)).Outcome;
+
+    private static StateItemKey Key(byte[] bytes, bool isCode) => new(Keccak256.Hash(bytes), isCode);
+}

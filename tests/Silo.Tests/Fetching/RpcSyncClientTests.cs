@@ -1,0 +1,195 @@
+using System.Net;
+using System.Text.Json;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Http;
+using OpSync.Sync.Peers;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Fetching;
+
+/// <summary>What an endpoint's answers mean, and how fast and in what portions it is asked after them.</summary>
+public sealed class RpcSyncClientTests : IReadBudget, IDisposable
+{
+    private readonly JsonRpcClient _rpc = new(TimeProvider.System);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private static ChainSpec Chain { get; } = ReadChain();
+
+    public void Dispose() => _rpc.Dispose();
+
+    public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
+
+    [Theory]
+    [InlineData(429, "Your app has exceeded its compute units per second capacity", nameof(CallFault.Limited))]
+    [InlineData(-32005, "daily request count exceeded, request rate limited", nameof(CallFault.Limited))]
+    [InlineData(-32012, "credits limited to 6000/sec", nameof(CallFault.Limited))]
+    [InlineData(-32007, "50/second request limit reached", nameof(CallFault.Limited))]
+    [InlineData(-32600, "batch too large", nameof(CallFault.TooMany))]
+    [InlineData(-32005, "batch item count exceeded", nameof(CallFault.TooMany))]
+    [InlineData(-32003, "response too large", nameof(CallFault.TooMany))]
+    [InlineData(-32000, "Header not found", nameof(CallFault.NotFound))]
+    [InlineData(4444, "pruned history unavailable", nameof(CallFault.NotFound))]
+    [InlineData(-32000, "pruned history unavailable", nameof(CallFault.NotFound))]
+    [InlineData(-32001, "Unable to find the block", nameof(CallFault.NotFound))]
+    [InlineData(-32005, "query timeout exceeded", nameof(CallFault.Failed))]
+    [InlineData(-32603, "internal error", nameof(CallFault.Failed))]
+    public void Errors_of_providers_are_understood(int code, string message, string expected)
+    {
+        using JsonDocument error = JsonDocument.Parse(JsonSerializer.Serialize(new { code, message }));
+        Assert.Equal(expected, CallFaults.Classify(error.RootElement).ToString());
+    }
+
+    [Theory]
+    [InlineData(HttpStatusCode.TooManyRequests, "", false, nameof(CallFault.Limited))]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "", true, nameof(CallFault.Limited))]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "", false, nameof(CallFault.Failed))]
+    [InlineData(HttpStatusCode.Unauthorized, "invalid project id", false, nameof(CallFault.Refused))]
+    [InlineData(HttpStatusCode.Forbidden, "daily quota reached", false, nameof(CallFault.Limited))]
+    [InlineData(HttpStatusCode.RequestEntityTooLarge, "", false, nameof(CallFault.TooMany))]
+    [InlineData(HttpStatusCode.BadGateway, "<html>", false, nameof(CallFault.Failed))]
+    public void Refusals_over_http_are_understood(HttpStatusCode status, string words, bool hasRetryAfter, string expected) =>
+        Assert.Equal(expected, CallFaults.Classify(status, words, hasRetryAfter).ToString());
+
+    [Fact]
+    public async Task Batches_shrink_until_the_endpoint_takes_them_and_grow_again_later()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { BatchMax = 5 };
+        RpcSyncClient client = Ask(endpoint);
+        for (int count = 32; count > 4; count = client.BatchMax)
+        {
+            using RpcBlocks refused = await client.GetAsync(1, count, isFull: true, this, Token);
+            Assert.Equal(CallFault.TooMany, refused.Problem?.Fault);
+        }
+
+        using RpcBlocks taken = await client.GetAsync(1, client.BatchMax, isFull: true, this, Token);
+        Assert.Null(taken.Problem);
+        for (int i = 0; i < client.BatchMax; i++)
+        {
+            Assert.Null(taken.Read(i, out JsonElement block));
+            Assert.Equal($"0x{i + 1:x}", block.GetProperty("number").GetString());
+        }
+
+        int before = client.BatchMax;
+        for (int i = 0; i < 100; i++) (await client.GetAsync(1, 1, isFull: false, this, Token)).Dispose();
+        Assert.Equal(before * 2, client.BatchMax);   // it may have been a bad moment
+    }
+
+    [Fact]
+    public async Task Endpoint_that_says_when_to_come_back_is_left_alone_until_then()
+    {
+        await using RpcEndpoint endpoint = new(
+            DevnetBlocks.ChainId, DevnetBlocks.Find)
+        { Refusal = static _ => (429, "slow down", 60) };
+        RpcSyncClient client = Ask(endpoint);
+        for (int i = 0; i < 3; i++)
+        {
+            using RpcBlocks refused = await client.GetAsync(1, 1, isFull: true, this, Token);
+            Assert.Equal(i == 0 ? CallFault.Limited : CallFault.Spared, refused.Problem?.Fault);
+        }
+
+        Assert.Equal(1, endpoint.Requests);
+    }
+
+    [Fact]
+    public async Task Packed_answer_that_nobody_asked_for_and_ids_as_text_are_read()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { Packs = true, IdsAsText = true };
+        using RpcBlocks blocks = await Ask(endpoint).GetAsync(7, 3, isFull: true, this, Token);
+        Assert.Null(blocks.Problem);
+        for (int i = 0; i < 3; i++)
+        {
+            Assert.Null(blocks.Read(i, out JsonElement block));
+            Assert.Equal($"0x{i + 7:x}", block.GetProperty("number").GetString());
+        }
+    }
+
+    [Fact]
+    public async Task Refusals_within_a_batch_leave_the_other_answers_as_they_are()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find)
+        {
+            Plan = new ProviderPlan(5, PlanRefusal.EachCall),
+        };
+        RpcSyncClient client = Ask(endpoint);
+        using RpcBlocks blocks = await client.GetAsync(1, 8, isFull: true, this, Token);
+        Assert.Equal((null, 3), (blocks.Problem, blocks.Limited));
+        Assert.Equal(
+            [null, null, null, null, null, CallFault.Limited, CallFault.Limited, CallFault.Limited],
+            Enumerable.Range(0, 8).Select(i => blocks.Read(i, out _)?.Fault));
+        Assert.InRange(client.Limit!.Value, 1, 5);
+    }
+
+    [Fact]
+    public async Task Key_goes_to_its_server_alone_and_no_redirect_is_followed()
+    {
+        await using RpcEndpoint target = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        await using RpcEndpoint old = new(DevnetBlocks.ChainId, DevnetBlocks.Find) { MovedTo = new Uri(target.Url, "secret") };
+        using JsonRpcClient rpc = new(TimeProvider.System, new ServerHeaders([(old.Url, "X-Api-Key", "k1")]));
+        (_, CallProblem? problem) = await Ask(old, rpc).CallAsync("eth_chainId", Token);
+        Assert.Equal(
+            (CallFault.Refused, $"it has moved to {target.Url.ToString().TrimEnd('/')}: name it by that address"),
+            (problem!.Fault, problem.Text));
+        Assert.Equal(("k1", 0), (old.Headers["X-Api-Key"], target.Requests));
+
+        (string? result, _) = await Ask(target, rpc).CallAsync("eth_chainId", Token);
+        Assert.Equal(("0x385", null), (result, target.Headers["X-Api-Key"]));
+    }
+
+    [Fact]
+    public async Task Key_that_was_replaced_goes_with_the_next_call()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        ServerHeaders keys = new([(endpoint.Url, "X-Api-Key", "k1")]);
+        using JsonRpcClient rpc = new(TimeProvider.System, keys);
+        RpcSyncClient client = Ask(endpoint, rpc);
+        await client.CallAsync("eth_chainId", Token);
+        keys.Reload(new ServerHeaders([(endpoint.Url, "X-Api-Key", "k2")]));
+        await client.CallAsync("eth_chainId", Token);
+        Assert.Equal("k2", endpoint.Headers["X-Api-Key"]);
+    }
+
+    [Fact]
+    public async Task Headers_are_those_of_another_OpSync_and_one_of_another_fork_is_not_found()
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        RpcSyncClient client = Ask(endpoint);
+        BlockId top = new(DevnetBlocks.Last, Hash32.Parse(DevnetBlocks.Anchor.Split(':')[1]));
+        PeerResponse answer = await client.QueryAsync(new GetHeadersRequest(top.Number, top.Hash, 100), this, Token);
+        HeadersResponse found = Assert.IsType<HeadersResponse>(answer.Value);
+        Assert.Equal(
+            (FetchOutcome.Good, EndpointRateController.CallsFirst, top.Hash),
+            (answer.Outcome, found.Hashes.Length, found.Hashes[0]));
+        answer = await client.QueryAsync(new GetHeadersRequest(top.Number - 1, top.Hash, 10), this, Token);
+        Assert.Equal((FetchOutcome.NotFound, null), (answer.Outcome, answer.Value));
+    }
+
+    [Theory]
+    [InlineData(true, 5)]
+    [InlineData(false, 1)]
+    public async Task Blocks_by_hash_come_in_one_call_if_their_height_is_known(bool isKnown, int expected)
+    {
+        await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
+        BlockId top = new(DevnetBlocks.Last, Hash32.Parse(DevnetBlocks.Anchor.Split(':')[1]));
+        PeerResponse answer = await Ask(endpoint).QueryAsync(
+            new GetAncestorsRequest(top.Hash, isKnown ? top.Number : null, 5), this, Token);
+        CheckedBlock[] blocks = Assert.IsType<CheckedBlock[]>(answer.Value);
+        Assert.Equal((FetchOutcome.Good, expected, top, 1), (answer.Outcome, blocks.Length, blocks[0].Id, endpoint.Requests));
+    }
+
+    private RpcSyncClient Ask(RpcEndpoint endpoint, JsonRpcClient? rpc = null) =>
+        new(
+            rpc ?? _rpc, new BlockEndpoint(endpoint.Url, PeerPreference.Usual, []), Chain, new RpcEndpointLimits(),
+            TimeProvider.System);
+
+    private static ChainSpec ReadChain()
+    {
+        Assert.True(RollupConfig.TryRead(File.ReadAllBytes(DevnetBlocks.Rollup), out ChainSpec? chain, out string? error), error);
+        return chain;
+    }
+}

@@ -1,0 +1,218 @@
+using OpSync.Codec.OpStack;
+using OpSync.Contracts.Heads;
+using OpSync.Demo.Samples;
+using OpSync.Libp2p.Identity;
+using OpSync.Libp2p.Protocols.Gossipsub;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Heads;
+using OpSync.Silo.Nodes;
+using OpSync.SiloKit;
+using OpSync.Storage;
+using OpSync.Sync.Fetching;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Storing;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Heads;
+
+/// <summary>What a silo does with gossiped blocks: a row for each rule of op-node's validation.</summary>
+public sealed class ChainGossipTests : IDisposable
+{
+    private static readonly SampleChain Chain = new(
+        new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Isthmus });
+    private static readonly SampleBlock[] Blocks = [.. Chain.Blocks(20)];
+    private static readonly string Topic = BlockTopic.Name(SampleChainOptions.DefaultChainId, PayloadVersion.V4);
+
+    private readonly SampleSequencer _sequencer = new(SampleChainOptions.DefaultChainId);
+    private readonly SampleSequencer _stranger = new(SampleChainOptions.DefaultChainId, seed: 2);
+    private readonly PeerIdentity[] _peers = [.. Enumerable.Range(0, 3).Select(_ => PeerIdentity.Create(KeyType.Ed25519))];
+    private readonly ShiftedTime _time = new();
+    private readonly SignerDirectory _signers = new();
+    private readonly ByteBudget _budget = new(64 << 20);
+    private readonly StoreQueue _store = new();
+    private readonly List<PeerId> _blamed = [];
+    private readonly ChainGossip _gossip;
+
+    public ChainGossipTests()
+    {
+        _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(_sequencer.Address.ToString()));
+        ServedChain served = new(Chain.Spec, new TestStore(null!)) { Following = new FollowOptions() };
+        _gossip = new ChainGossip(served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+        At(Blocks[10]);
+    }
+
+    [Fact]
+    public void Good_block_is_taken_once_stored_with_its_signature_and_told()
+    {
+        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(GossipRule.Seen, Judge(_sequencer.ToMessage(Blocks[10]), peer: 1));
+        StoreJob job = Assert.Single(_store.Jobs);
+        Assert.Equal((Blocks[10].Facts.Id, TrustRank.Signed), (job.Item.Block.Id, job.Item.Rank));
+        Assert.True(
+            BlockSignature.TryRecover(
+                SampleChainOptions.DefaultChainId, Blocks[10].Ssz, job.Item.Block.Signature,
+                out OpSync.Codec.Primitives.Address signer));
+        Assert.Equal(_sequencer.Address, signer);
+        Assert.Equal(Blocks[10].ToWire(), job.Item.Block.Wire);
+        Assert.Empty(_gossip.DrainReceived(1, "silo").Blocks);
+        job.Done!(new AppendResult(job.Item.Block.Id, true, null, null));
+        GossipedBlock heard = Assert.Single(_gossip.DrainReceived(1, "silo").Blocks);
+        Assert.True(heard is { IsStored: true, IsCanonical: true });
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public void Each_rule_has_its_verdict_and_only_proof_is_blamed()
+    {
+        byte[] good = _sequencer.ToMessage(Blocks[10]);
+        (GossipRule Rule, byte[] Data, bool IsRejected, bool IsBlamed)[] table =
+        [
+            (GossipRule.BadLength, [], true, true),
+            (GossipRule.BadSnappy, good[..^5], true, true),
+            (GossipRule.TooShort, SampleSequencer.Pack([], new byte[65]), true, true),
+            (GossipRule.WrongSigner, _stranger.ToMessage(Blocks[10]), true, false),
+            (GossipRule.TooOld, _sequencer.ToMessage(Blocks[0]), true, false),
+            (GossipRule.TooEarly, _sequencer.ToMessage(Blocks[15]), true, false),
+        ];
+        foreach ((GossipRule rule, byte[] data, bool isRejected, bool isBlamed) in table)
+        {
+            _blamed.Clear();
+            if (rule == GossipRule.TooOld) _time.SkipWall(TimeSpan.FromSeconds(50));
+            Assert.Equal((rule, isRejected, isBlamed), (Judge(data), rule.IsRejected(), _blamed.Count > 0));
+            if (rule == GossipRule.TooOld) _time.SkipWall(-TimeSpan.FromSeconds(50));
+        }
+
+        // The known signer goes on to sign: so the other signature was a lie, which the peer answers for once.
+        _blamed.Clear();
+        Judge(_stranger.ToMessage(Blocks[11]));
+        At(Blocks[15]);
+        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[15])));
+        Assert.Single(_blamed);
+    }
+
+    [Fact]
+    public void Peers_that_knew_a_new_signer_before_us_are_not_blamed()
+    {
+        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
+        Assert.Equal(GossipRule.WrongSigner, Judge(_stranger.ToMessage(Blocks[11])));
+        _signers.Set(
+            SampleChainOptions.DefaultChainId, new SignerSet(_stranger.Address.ToString(), _sequencer.Address.ToString()));
+        At(Blocks[15]);
+        Assert.Equal(GossipRule.None, Judge(_stranger.ToMessage(Blocks[15])));
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public void Signature_that_several_peers_bring_instead_of_the_known_one_is_told_and_nobody_is_blamed()
+    {
+        for (int i = 0; i < 3; i++) Assert.Equal(GossipRule.WrongSigner, Judge(_stranger.ToMessage(Blocks[10]), i));
+        Assert.Equal(_stranger.Address.ToString(), _gossip.DrainReceived(3, "silo").UnknownSigner);
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public void Block_without_room_is_told_all_the_same()
+    {
+        _store.IsFull = true;
+        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[10])));
+        Assert.False(Assert.Single(_gossip.DrainReceived(1, "silo").Blocks).IsStored);
+        Assert.Equal(0, _budget.Used);
+    }
+
+    [Fact]
+    public async Task While_signed_blocks_are_refused_only_what_hangs_on_a_readable_block_is_stored_and_relayed()
+    {
+        string folder = Directory.CreateTempSubdirectory("opsync-").FullName;
+        await using DataDirectory directory = DataDirectory.OpenWriter(
+            folder, new ChainIdentity(SampleChainOptions.DefaultChainId, Chain.Spec.Genesis.Hash));
+        IBlockStore store = directory.Blocks;
+        ServedChain served = new(Chain.Spec, store) { Following = new FollowOptions(), IsOnlyLinked = true };
+        ChainGossip gossip = new(served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+        async Task<GossipRule> JudgeAsync(int number)
+        {
+            byte[] data = _sequencer.ToMessage(Blocks[number]);
+            return await gossip.ValidateAsync(
+                new GossipMessage(Topic, data, gossip.IdOf(Topic, data), _peers[0].Id, _time.GetTimestamp()));
+        }
+
+        Assert.Equal(GossipRule.Unlinked, await JudgeAsync(10));
+        Assert.True(GossipRule.Unlinked.IsIgnored());
+        Assert.Empty(_store.Jobs);
+        Assert.False(Assert.Single(gossip.DrainReceived(1, "silo").Blocks).IsStored);
+
+        SampleBlock below = Blocks[11];
+        At(below);
+        await store.AppendAsync(
+            [
+                new AppendItem(
+                    new StoredBlock(
+                        below.Facts.Number, below.Facts.Hash, below.Facts.ParentHash, below.Facts.Timestamp, below.ToWire()),
+                    TrustRank.Signed),
+            ],
+            TestContext.Current.CancellationToken);
+        Assert.Equal((GossipRule.None, GossipRule.None), (await JudgeAsync(12), await JudgeAsync(13)));
+        Assert.Equal(2, _store.Jobs.Count);
+        Assert.Empty(_blamed);
+    }
+
+    [Fact]
+    public void Clock_that_is_behind_is_told_when_every_new_block_seems_early()
+    {
+        _time.SkipWall(TimeSpan.FromSeconds(-20));
+        for (int n = 10; n < 13; n++) Assert.Equal(GossipRule.TooEarly, Judge(_sequencer.ToMessage(Blocks[n])));
+        Assert.InRange(_gossip.DrainReceived(1, "silo").ClockAhead ?? 0, 20, 30);
+        At(Blocks[13]);
+        Assert.Equal(GossipRule.None, Judge(_sequencer.ToMessage(Blocks[13])));
+        Assert.Null(_gossip.DrainReceived(1, "silo").ClockAhead);
+    }
+
+    [Fact]
+    public void Seventh_block_of_one_height_is_refused()
+    {
+        SeenBlocks seen = new();
+        for (ulong fork = 0; fork < SeenBlocks.OfHeightMax; fork++) Assert.Equal(
+            GossipRule.None, seen.Validate(TestChainId(5, fork)));
+        Assert.Equal(GossipRule.TooManyOfHeight, seen.Validate(TestChainId(5, 99)));
+        Assert.Equal(GossipRule.None, seen.Validate(TestChainId(6, 0)));
+        for (ulong n = 100; n < 100 + SeenBlocks.HeightsMin; n++) seen.Validate(TestChainId(n, 0));
+        Assert.Equal(GossipRule.None, seen.Validate(TestChainId(5, 99)));   // forgotten
+    }
+
+    public void Dispose()
+    {
+        _sequencer.Dispose();
+        _stranger.Dispose();
+        foreach (PeerIdentity peer in _peers) peer.Dispose();
+    }
+
+    private static OpSync.Codec.Primitives.BlockId TestChainId(ulong number, ulong fork) =>
+        new(number, new OpSync.Codec.Primitives.Hash32(
+            [.. BitConverter.GetBytes(number), .. BitConverter.GetBytes(fork), .. new byte[16]]));
+
+    /// <summary>The clock shows the time of a block.</summary>
+    private void At(SampleBlock block) =>
+        _time.SkipWall(DateTimeOffset.FromUnixTimeSeconds((long)block.Facts.Timestamp) - _time.GetUtcNow());
+
+    private GossipRule Judge(byte[] data, int peer = 0)
+    {
+        ValueTask<GossipRule> judging = _gossip.ValidateAsync(
+            new GossipMessage(Topic, data, _gossip.IdOf(Topic, data), _peers[peer].Id, _time.GetTimestamp()));
+        Assert.True(judging.IsCompleted);
+        return judging.GetAwaiter().GetResult();
+    }
+
+    private sealed class StoreQueue : IStoreQueue
+    {
+        public List<StoreJob> Jobs { get; } = [];
+
+        public bool IsFull { get; set; }
+
+        public bool TryEnqueue(StoreJob job)
+        {
+            if (!IsFull) Jobs.Add(job);
+            return !IsFull;
+        }
+
+        public bool IsQueued(ulong chainId, OpSync.Codec.Primitives.Hash32 hash) => false;
+    }
+}

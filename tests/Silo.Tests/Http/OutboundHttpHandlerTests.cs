@@ -1,0 +1,166 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using OpSync.Silo.Http;
+using OpSync.Silo.Monitoring;
+using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Http;
+
+/// <summary>How a name becomes a connection, and what is said where none comes about.</summary>
+public sealed class OutboundHttpHandlerTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Address_that_leads_nowhere_does_not_keep_us_from_the_next_one()
+    {
+        using NamedServer server = new("127.0.0.1", 0, "there");
+        using BlackholePort deaf = new("127.0.0.2", server.Port);
+        using JsonRpcClient rpc = Client(TimeProvider.System, "127.0.0.2", "127.0.0.1");
+        Assert.Equal(("there", null), await AskAsync(rpc, $"http://client.example:{server.Port}"));
+    }
+
+    [Fact]
+    public async Task Name_that_moves_is_followed_though_the_old_machine_answers_on()
+    {
+        FakeTime time = new();
+        string[] addresses = ["127.0.0.1"];
+        using NamedServer old = new("127.0.0.1", 0, "old"), next = new("127.0.0.2", old.Port, "new");
+        using JsonRpcClient rpc = new(time, handler: new OutboundHttpHandler(time, resolve: (_, _) => Task.FromResult(Parse(addresses))));
+        Assert.Equal("old", (await AskAsync(rpc, $"http://client.example:{old.Port}")).Result);
+        addresses = ["127.0.0.2"];
+        time.Advance(TimeSpan.FromSeconds(3));
+
+        // The first call after that has the name looked up, and does not wait for it.
+        await TestTime.UntilAsync(() => AskAsync(rpc, $"http://client.example:{old.Port}"), static a => a.Result == "new");
+
+        // While nobody can tell where it is, the connection that there is stays.
+        addresses = [];
+        time.Advance(TimeSpan.FromSeconds(3));
+        for (int i = 0; i < 3; i++)
+            Assert.Equal("new", (await AskAsync(rpc, $"http://client.example:{old.Port}")).Result);
+
+        addresses = ["127.0.0.1"];
+        time.Advance(TimeSpan.FromSeconds(30));
+        await TestTime.UntilAsync(() => AskAsync(rpc, $"http://client.example:{old.Port}"), static a => a.Result == "old");
+    }
+
+    [Theory]
+    [InlineData("http")]
+    [InlineData("ws")]
+    public async Task Connection_that_does_not_come_about_is_no_late_answer(string scheme)
+    {
+        FakeTime time = new();
+        using BlackholePort deaf = new("127.0.0.1", 0);
+        using JsonRpcClient rpc = Client(time, "127.0.0.1");
+        CallProblem problem = await FailAsync(rpc, time, $"{scheme}://client.example:{deaf.Port}");
+        Assert.Equal(CallFault.Unreachable, problem.Fault);
+        Assert.Contains("a firewall drops what is sent there", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Silent_name_service_is_named()
+    {
+        FakeTime time = new();
+        using JsonRpcClient rpc = new(
+            time, handler: new OutboundHttpHandler(time, resolve: static (_, _) => new TaskCompletionSource<IPAddress[]>().Task));
+        CallProblem problem = await FailAsync(rpc, time, "http://client.example:1");
+        Assert.Equal(CallFault.Unreachable, problem.Fault);
+        Assert.Contains("the name service does not answer", problem.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>As with a dead name server before one that answers.</summary>
+    [Fact]
+    public async Task Answer_of_the_name_service_that_comes_late_serves_the_next_call()
+    {
+        FakeTime time = new();
+        TaskCompletionSource<IPAddress[]> answer = new();
+        using NamedServer server = new("127.0.0.1", 0, "there");
+        using JsonRpcClient rpc = new(time, handler: new OutboundHttpHandler(time, resolve: (_, _) => answer.Task));
+        string url = $"http://client.example:{server.Port}";
+        Assert.Contains("the name service does not answer", (await FailAsync(rpc, time, url)).Text, StringComparison.Ordinal);
+        answer.SetResult(Parse("127.0.0.1"));
+        Assert.Equal("there", (await AskAsync(rpc, url)).Result);
+    }
+
+    [Theory]
+    [InlineData(-60, -1, "its certificate expired on ")]
+    [InlineData(1, 60, "its certificate is valid only from ")]
+    [InlineData(-1, 300, "signed by nobody whom this machine trusts")]
+    [InlineData(-60, -1, "its certificate expired on ", "wss")]
+    public async Task Fault_of_a_certificate_is_said_as_such(int begins, int ends, string expected, string scheme = "https")
+    {
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
+        using NamedServer server = new("127.0.0.1", 0, "there", certificate);
+        using JsonRpcClient rpc = Client(TimeProvider.System, "127.0.0.1");
+        (_, CallProblem? problem) = await AskAsync(rpc, $"{scheme}://client.example:{server.Port}");
+        Assert.Contains(expected, problem!.Text, StringComparison.Ordinal);
+        Assert.Equal(CallFault.Unreachable, problem.Fault);
+    }
+
+    [Theory]
+    [InlineData(-300, 29, true)]
+    [InlineData(-300, 40, false)]
+    [InlineData(-60, 29, false)]   // one of 90 days is renewed by a program about then
+    [InlineData(-80, 10, true)]
+    [InlineData(-300, -1, true)]
+    public async Task Certificate_that_runs_out_is_remembered(int begins, int ends, bool isTold)
+    {
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        CertificateExpiryTracker book = new(TimeProvider.System);
+        using X509Certificate2 certificate = NamedServer.Certificate(now.AddDays(begins), now.AddDays(ends));
+        using NamedServer server = new("127.0.0.1", 0, "there", certificate);
+        using JsonRpcClient rpc = new(TimeProvider.System, handler: new OutboundHttpHandler(
+            TimeProvider.System, book, static (_, _) => Task.FromResult(Parse("127.0.0.1"))));
+        await AskAsync(rpc, $"https://client.example:{server.Port}");
+        Assert.Equal(isTold ? ["client.example"] : [], book.Expiring.Select(static e => e.Whose));
+    }
+
+    /// <summary>As with replicas behind one name, of which one was forgotten.</summary>
+    [Fact]
+    public void Certificate_that_runs_out_is_not_hidden_by_a_newer_one_of_the_same_name_while_it_is_seen()
+    {
+        FakeTime time = new(TimeProvider.System.GetUtcNow());
+        CertificateExpiryTracker book = new(time);
+        DateTimeOffset now = time.GetUtcNow();
+        using X509Certificate2 old = NamedServer.Certificate(now.AddDays(-300), now.AddDays(3));
+        using X509Certificate2 renewed = NamedServer.Certificate(now, now.AddDays(300));
+        for (int i = 0; i < 3; i++)
+        {
+            book.Record("replicas", old);
+            time.Advance(TimeSpan.FromMinutes(5));
+            book.Record("replicas", renewed);
+            Assert.Single(book.Expiring);
+        }
+
+        time.Advance(TimeSpan.FromMinutes(5));
+        book.Record("replicas", renewed);
+        Assert.Empty(book.Expiring);
+    }
+
+    private static JsonRpcClient Client(TimeProvider time, params string[] addresses) =>
+        new(time, handler: new OutboundHttpHandler(time, resolve: (_, _) => Task.FromResult(Parse(addresses))));
+
+    private static IPAddress[] Parse(params string[] addresses) => [.. addresses.Select(IPAddress.Parse)];
+
+    private static async Task<(string? Result, CallProblem? Problem)> AskAsync(JsonRpcClient rpc, string url)
+    {
+        (JsonElement result, CallProblem? problem) = await rpc.CallAsync(
+            new SourceEndpoint(new Uri(url), SourceKind.Execution, []), "web3_clientVersion", "[]", JsonValueKind.String, Token);
+        return (problem is null ? result.GetString() : null, problem);
+    }
+
+    /// <summary>Lets time pass until a call has failed.</summary>
+    private static async Task<CallProblem> FailAsync(JsonRpcClient rpc, FakeTime time, string url)
+    {
+        Task<(string?, CallProblem? Problem)> call = AskAsync(rpc, url);
+        await time.WhenArmedAsync(2, Token);   // the time for the answer, and that for the connection
+        time.Advance(AddressRace.ConnectTimeout);
+        return (await call).Problem!;
+    }
+}

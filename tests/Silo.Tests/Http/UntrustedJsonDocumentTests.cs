@@ -1,0 +1,116 @@
+using System.Net;
+using System.Text;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Contracts.Fetching;
+using OpSync.Libp2p.Protocols.RequestResponse;
+using OpSync.Silo.Fetching;
+using OpSync.Silo.Heads;
+using OpSync.Silo.Http;
+using OpSync.SiloKit;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Peers;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Http;
+
+/// <summary>Whatever an endpoint answers is a verdict about that answer, and costs no more than it is paid for.</summary>
+public sealed class UntrustedJsonDocumentTests : HttpMessageHandler, IReadBudget
+{
+    private string _answer = "";
+    private long _paid;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(@"""a\ud83d""", "a\uFFFD")]
+    [InlineData(@"""\udc4b\ud83d\ud83d\udc4b\ud83d""", "\uFFFD\uFFFD\U0001F44B\uFFFD")]
+    [InlineData(@"""\\ud83d\\\udc4b\""""", "\\ud83d\\\uFFFD\"")]
+    [InlineData("\uFEFF\"b\"", "b")]
+    public async Task Half_characters_are_replaced(string json, string expected)
+    {
+        using UntrustedJsonDocument read = await ReadAsync(Encoding.UTF8.GetBytes(json), 1_000);
+        Assert.Equal(expected, read.Root.GetString());
+    }
+
+    [Fact]
+    public async Task Bytes_that_are_no_text_are_replaced()
+    {
+        using UntrustedJsonDocument read = await ReadAsync([(byte)'"', 0xF0, 0x9F, 0x91, .. "\u00e4"u8, 0xFF, (byte)'"'], 1_000);
+        Assert.Equal("???\u00e4?", read.Root.GetString());
+    }
+
+    [Fact]
+    public async Task Answer_is_paid_for_with_what_a_document_makes_of_it()
+    {
+        byte[] zeros = Encoding.ASCII.GetBytes($"[{string.Join(',', Enumerable.Repeat(0, 100_000))}]");
+        await Assert.ThrowsAsync<UntrustedJsonDocument.TooLargeException>(() => ReadAsync(zeros, 1_000_000));
+        Assert.InRange(_paid, 1, 2_000_000);
+        _paid = 0;
+        (await ReadAsync(zeros, 2_000_000)).Dispose();
+        Assert.InRange(_paid, 1_400_000, 1_500_000);
+        await Assert.ThrowsAsync<UntrustedJsonDocument.TooLargeException>(() => ReadAsync(zeros, zeros.Length - 1));
+    }
+
+    /// <summary>Each value of each good answer, in turn, is replaced by values of all kinds.</summary>
+    [Fact]
+    public async Task No_odd_value_in_an_answer_throws()
+    {
+        string hash = $"\"0x{new string('1', 64)}\"";
+        string l1 = $$"""{"hash":{{hash}},"number":7,"parentHash":{{hash}},"timestamp":7}""";
+        string l2 = $$"""{"hash":{{hash}},"number":7,"parentHash":{{hash}},"timestamp":7,"l1origin":{{l1}},"sequenceNumber":0}""";
+        string status = $$"""{"current_l1":{{l1}},"head_l1":{{l1}},"unsafe_l2":{{l2}},"safe_l2":{{l2}},"finalized_l2":{{l2}}}""";
+        string block = $$"""{"hash":{{hash}},"number":"0x7","parentHash":{{hash}},"timestamp":"0x7"}""";
+        using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
+        Uri url = new("http://source.example");
+        await TryAsync(Whole(status), () => Poll(SourceKind.OpNode).PollAsync(5, Token));
+        await TryAsync(Whole(block), () => Poll(SourceKind.Execution).PollAsync(5, Token));
+        await TryAsync(Whole(hash), () => L1SignerReader.ReadAsync(rpc, url, default, Token));
+        await TryAsync(
+            """{"jsonrpc":"2.0","id":1,"error":{"code":-32005,"message":"slow down","data":{"see":"url"}}}""",
+            () => Poll(SourceKind.OpNode).PollAsync(5, Token));
+
+        TrustedSourceClient Poll(SourceKind kind) => new(
+            rpc, new SourceEndpoint(url, kind, []), Networks.OpMainnet, TimeProvider.System, url);
+    }
+
+    [Fact]
+    public async Task No_odd_value_in_a_block_or_proof_throws()
+    {
+        using JsonRpcClient rpc = new(TimeProvider.System, handler: this);
+        BlockEndpoint endpoint = new(new Uri("http://source.example"), PeerPreference.Usual, []);
+        byte[] rollup = await File.ReadAllBytesAsync(DevnetBlocks.Rollup, Token);
+        Assert.True(RollupConfig.TryRead(rollup, out ChainSpec? chain, out string? error), error);
+        string block = Encoding.UTF8.GetString(DevnetBlocks.Find("0x7")!);
+        Hash32 hash = DevnetBlocks.Ids[7].Hash;
+        await TryAsync(Whole(block), () => NewClient().QueryAsync(new GetAncestorsRequest(hash, null, 1), this, Token));
+        await TryAsync(Whole(block), () => NewClient().QueryAsync(new GetHeadersRequest(7, hash, 1), this, Token));
+
+        RpcSyncClient NewClient() => new(rpc, endpoint, chain, new RpcEndpointLimits(), TimeProvider.System);
+    }
+
+    public ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken)
+    {
+        _paid += moreBytes;
+        return ValueTask.CompletedTask;
+    }
+
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(_answer) });
+
+    private static string Whole(string result) => $$"""{"jsonrpc":"2.0","id":1,"result":{{result}}}""";
+
+    private async Task TryAsync(string good, Func<Task> ask)
+    {
+        foreach (string answer in JsonMutations.Variants(good))
+        {
+            _answer = answer;
+            Exception? thrown = await Record.ExceptionAsync(ask);
+            Assert.True(thrown is null, $"{answer[..Math.Min(answer.Length, 2_000)]}: {thrown}");
+        }
+    }
+
+    private Task<UntrustedJsonDocument> ReadAsync(byte[] text, int bytesMax) =>
+        UntrustedJsonDocument.ReadAsync(new MemoryStream(text), bytesMax, this, Token);
+}

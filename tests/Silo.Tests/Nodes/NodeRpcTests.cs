@@ -1,0 +1,245 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using OpSync.Silo.Http;
+using OpSync.Silo.Nodes;
+using OpSync.SiloKit;
+using OpSync.Sync.Nodes;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Nodes;
+
+/// <summary>How long the answer of a node is waited for, and what its refusals mean.</summary>
+public sealed class NodeRpcTests
+{
+    private static readonly NodeAddress Node = new(901, NodeKind.Engine, new Uri("http://node.example:8551"), null);
+    private static readonly NodeAddress OpNode = Node with { Kind = NodeKind.OpNode };
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>To give up 1,500 blocks took a client 298 s, and who asked it again after 10 s made it worse.</summary>
+    [Fact]
+    public async Task Forkchoice_that_takes_minutes_is_waited_for_and_not_repeated()
+    {
+        FakeTime time = new();
+        TaskCompletionSource<string> work = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Answers answers = new(method => method == "eth_blockNumber" ? Task.FromResult("\"result\":\"0x1\"") : work.Task);
+        using JsonRpcClient client = new(time, handler: answers);
+        Task<(JsonElement Result, NodeRpcResponse? Trouble)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
+            "engine_forkchoiceUpdatedV3", "[]", JsonValueKind.Object);
+        while (time.Elapsed < TimeSpan.FromMinutes(5))
+        {
+            await time.WhenArmedAsync(2, Token);   // the end of its time, and the next question
+            time.Advance(TimeSpan.FromSeconds(5));
+        }
+
+        work.SetResult("\"result\":{}");
+        Assert.Null((await call).Trouble);
+        Assert.Single(answers.Methods, "engine_forkchoiceUpdatedV3");
+    }
+
+    [Fact]
+    public async Task Client_that_answers_to_nothing_is_given_up_within_half_a_minute()
+    {
+        FakeTime time = new();
+        using JsonRpcClient client = new(time, null, new Answers(static _ => new TaskCompletionSource<string>().Task));
+        Task<(JsonElement Result, NodeRpcResponse? Trouble)> call = new NodeRpc(client, Node, time, Token).WorkAsync(
+            "engine_newPayloadV4", "[]", JsonValueKind.Object);
+        while (!call.IsCompleted)
+        {
+            await Task.WhenAny(time.WhenArmedAsync(2, Token), call);
+            time.AdvanceToNext();
+        }
+
+        Assert.Equal(NodeStatusCode.Timeout, (await call).Trouble?.Status);
+        Assert.InRange(time.Elapsed, TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(30));
+    }
+
+    [Theory]
+    [InlineData(403, "invalid host specified\n", NodeStatusCode.HostRejected, "node.example")]
+    [InlineData(403, "no", NodeStatusCode.Forbidden, "no")]
+    [InlineData(401, "signature is invalid\n", NodeStatusCode.Forbidden, "signature is invalid")]
+    [InlineData(413, "", NodeStatusCode.TooLarge, "413")]
+    [InlineData(200, "{\"error\":{\"code\":-38006,\"message\":\"Too deep reorg\"}}", NodeStatusCode.TooDeep, "Too deep reorg")]
+    [InlineData(200, "{\"error\":{\"code\":-38002,\"message\":\"x\"}}", NodeStatusCode.BadHeads, "x")]
+    public async Task Refusals_are_understood(int status, string body, NodeStatusCode expected, string words)
+    {
+        using JsonRpcClient client = new(
+            TimeProvider.System, null, new Answers(static _ => Task.FromResult(""), (HttpStatusCode)status, body));
+        (_, NodeRpcResponse? trouble) = await new NodeRpc(client, Node, TimeProvider.System, Token).CallAsync("any", "[]");
+        Assert.Equal(expected, trouble?.Status);
+        Assert.Contains(words, trouble!.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("\"result\":\"reth/v1.10.2-8e3b5e6/x86_64-unknown-linux-gnu\"", "reth")]
+    [InlineData("\"result\":\"Geth/v1.101602.3-stable/linux-amd64/go1.24\"", "Geth")]
+    [InlineData("\"error\":{\"code\":-32601,\"message\":\"Method not found\"}", "reth")]   // at the port of its Engine API
+    [InlineData("\"result\":\"\\ud800\"", "reth")]
+    public async Task Client_says_which_program_it_runs(string version, string expected)
+    {
+        Answers answers = new(method => Task.FromResult(method switch
+        {
+            "eth_chainId" => "\"result\":\"0x385\"",
+            "web3_clientVersion" => version,
+            _ => "\"result\":[{\"code\":\"RH\",\"name\":\"Reth\",\"version\":\"1.10.2\",\"commit\":\"0x8e3b5e6\"}]",
+        }));
+        (string name, NodeRpcResponse? fault) = await FindAsync(Node, answers);
+        Assert.Equal((expected, null), (name, fault));
+    }
+
+    [Fact]
+    public async Task Execution_client_in_the_place_of_an_op_node_is_told_as_that()
+    {
+        Answers answers = new(static method => Task.FromResult(
+            method == "eth_chainId" ? "\"result\":\"0x385\"" : "\"error\":{\"code\":-32601,\"message\":\"no such method\"}"));
+        (_, NodeRpcResponse? fault) = await FindAsync(OpNode, answers);
+        Assert.Equal(NodeStatusCode.ChainMismatch, fault?.Status);
+        Assert.Contains("execution client", fault!.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>kona-node and base-consensus write the name of a chain that has one.</summary>
+    [Theory]
+    [InlineData("901", "0x01", null)]
+    [InlineData("\"base\"", "GENESIS", null)]
+    [InlineData("\"base\"", "0x01", NodeStatusCode.ChainMismatch)]
+    [InlineData("10", "GENESIS", NodeStatusCode.ChainMismatch)]
+    [InlineData("{}", "\\ud800", NodeStatusCode.ChainMismatch)]   // half a character
+    public async Task Chain_of_an_op_node_is_known_by_its_number_or_its_first_block(
+        string id, string hash, NodeStatusCode? expected)
+    {
+        string first = hash.Replace("GENESIS", TestChain.Right.Spec.Genesis.Hash.ToString(), StringComparison.Ordinal);
+        Answers answers = new(method => Task.FromResult(method == "optimism_rollupConfig"
+            ? $"\"result\":{{\"l2_chain_id\":{id},\"genesis\":{{\"l2\":{{\"hash\":\"{first}\"}}}}}}" : "\"error\":{}"));
+        Assert.Equal(expected, (await FindAsync(OpNode, answers)).Fault?.Status);
+    }
+
+    private static async Task<(string Client, NodeRpcResponse? Fault)> FindAsync(NodeAddress node, Answers answers)
+    {
+        using JsonRpcClient client = new(TimeProvider.System, handler: answers);
+        NodeRpc rpc = new(client, node, TimeProvider.System, Token);
+        NodeCalls calls = node.Kind == NodeKind.Engine
+            ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, node.Url, new());
+        (NodeSoftwareInfo program, NodeRpcResponse? fault) = await new NodeSoftwareDetector(TimeProvider.System).FindAsync(
+            node, TestChain.Right.Spec.Genesis, rpc, calls);
+        return (program.Client, fault);
+    }
+
+    /// <summary>Only "none" is "none". Pruned heights, failures and methods that a proxy does not pass on say nothing.</summary>
+    [Theory]
+    [InlineData(NodeKind.Engine, null, "", NodeStatusCode.Lacking)]
+    [InlineData(NodeKind.Engine, 4444, "pruned history unavailable", NodeStatusCode.Failed)]
+    [InlineData(NodeKind.Engine, -32000, "header not found", NodeStatusCode.Failed)]
+    [InlineData(NodeKind.OpNode, -32000, "could not get payload: not found", NodeStatusCode.Lacking)]
+    [InlineData(NodeKind.OpNode, -32000, "historical state is not available", NodeStatusCode.Failed)]
+    [InlineData(NodeKind.OpNode, -32601, "Method not found", NodeStatusCode.NoMethod)]
+    public async Task Answer_that_is_missing_is_no_answer(NodeKind kind, int? code, string words, NodeStatusCode expected)
+    {
+        string answer = code is null ? "\"result\":null" : $"\"error\":{{\"code\":{code},\"message\":\"{words}\"}}";
+        using JsonRpcClient client = new(TimeProvider.System, handler: new Answers(_ => Task.FromResult(answer)));
+        NodeRpc rpc = new(client, Node, TimeProvider.System, Token);
+        NodeCalls calls = kind == NodeKind.Engine
+            ? new EngineCalls(rpc, TestChain.Right.Spec) : new OpNodeCalls(rpc, TestChain.Right.Spec, Node.Url, new());
+        Assert.Equal((null, expected), await calls.BlockAsync(5) is var (block, trouble) ? (block, trouble?.Status) : default);
+    }
+
+    /// <summary>In execution-layer mode op-node names each block that it hears of.</summary>
+    /// <param name="has">The newest block of its execution client; null if a proxy does not let us ask.</param>
+    /// <param name="lowest">That client has pruned what is below.</param>
+    /// <param name="isNameLost">True if the question for its program got no answer.</param>
+    [Theory]
+    [InlineData(100UL)]
+    [InlineData(98UL)]
+    [InlineData(63UL)]
+    [InlineData(0UL)]
+    [InlineData(null)]
+    [InlineData(63UL, 60UL)]
+    [InlineData(63UL, 0UL, true)]
+    public async Task Op_node_is_asked_what_its_client_has_of_the_block_that_it_names(
+        ulong? has, ulong lowest = 0, bool isNameLost = false)
+    {
+        await using ScriptedOpNode node = new(TestChain.Right.Spec) { IsBehindProxy = has is null, Lowest = lowest };
+        node.Do(model =>
+        {
+            for (ulong n = 1; n <= (has ?? 50); n++) model.Take(TestChain.Right.IdAt(n), TestChain.Right.IdAt(n - 1).Hash);
+            model.Work();
+            model.IsLeavingSync = true;
+            model.Take(TestChain.Right.IdAt(100), TestChain.Right.IdAt(99).Hash);
+            return 0;
+        });
+        using JsonRpcClient client = new(TimeProvider.System);
+        OpNodeCalls calls = new(
+            new NodeRpc(client, OpNode with { Url = node.Url }, TimeProvider.System, Token), TestChain.Right.Spec, node.Url,
+            new());
+        (NodeHeads? heads, _) = await calls.GetHeadsAsync(isNameLost ? "" : await calls.NameAsync());
+        Assert.Equal(
+            (TestChain.Right.IdAt(100), TestChain.Right.IdAt(has ?? 100), has is not null),
+            (heads!.Reported, heads.Unsafe, heads.ReportsExecuted));
+    }
+
+    /// <summary>L1 has each upgrade since the first one, and whatever time somebody wrote there.</summary>
+    /// <param name="own">The time that its own list has for the coming one.</param>
+    [Theory]
+    [InlineData("runtime-admin", true, false, 1, true)]
+    [InlineData("runtime-admin", true, true, 1, false)]
+    [InlineData("runtime-admin", false, false, 1_900_000_000, false)]   // it will halt there
+    [InlineData("metrics-only", true, false, 1_900_000_000, true)]
+    public async Task Node_of_Base_is_ready_only_for_an_upgrade_that_it_supports(
+        string mode, bool isSupported, bool isMalformed, int own, bool isReady)
+    {
+        const ulong coming = 1_900_000_000;
+        var upgrades = Enumerable.Range(1, 20).Select(static n => (ulong)n).Append(coming).Append(ulong.MaxValue).Select(
+            time => new { upgrade_id = "some", activation_timestamp = time, supported = isSupported, malformed = isMalformed });
+        Answers answers = new(method => Task.FromResult(method switch
+        {
+            "optimism_rollupConfig" => $"\"result\":{{\"l2_chain_id\":901,\"base\":{{\"everest\":{own}}}}}",
+            "base_upgradeReadiness" => $"\"result\":{JsonSerializer.Serialize(new { mode, upgrades })}",
+            _ => "\"error\":{}",
+        }));
+        using JsonRpcClient client = new(TimeProvider.System, handler: answers);
+        NodeRpc rpc = new(client, OpNode, TimeProvider.System, Token);
+        (NodeSoftwareInfo program, _) = await new NodeSoftwareDetector(TimeProvider.System).FindAsync(
+            OpNode, TestChain.Right.Spec.Genesis, rpc, new OpNodeCalls(rpc, TestChain.Right.Spec, OpNode.Url, new()));
+        Assert.Equal((coming, isReady), (program.Announced.Max(static f => f.Time), program.ForkTimes!.Contains(coming)));
+    }
+
+    [Theory]
+    [InlineData("false", false)]
+    [InlineData("""{"currentBlock":"0x10","highestBlock":"0x20"}""", true)]
+    [InlineData("""{"currentBlock":"0x20","highestBlock":"0x20","txIndexRemainingBlocks":"0x5"}""", false)]
+    [InlineData("""{"currentBlock":"0x20","highestBlock":"0x20","stages":[{"name":"Headers","block":"0x0"}]}""", true)]
+    public void Client_that_only_indexes_does_not_sync(string syncing, bool isSyncing)
+    {
+        using JsonDocument json = JsonDocument.Parse(syncing);
+        Assert.Equal(isSyncing, EngineCalls.ProgressOf(json.RootElement) is not null);
+    }
+
+    /// <summary>A node whose answers a test writes.</summary>
+    /// <param name="answer">The part of the answer with the result or the error, by method.</param>
+    /// <param name="status">Status of each answer.</param>
+    /// <param name="body">The whole body, in place of an answer.</param>
+    private sealed class Answers(
+        Func<string, Task<string>> answer, HttpStatusCode status = HttpStatusCode.OK, string? body = null) : HttpMessageHandler
+    {
+        private readonly List<string> _methods = [];
+
+        public string[] Methods
+        {
+            get
+            {
+                lock (_methods) return [.. _methods];
+            }
+        }
+
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            using JsonDocument call = JsonDocument.Parse(await request.Content!.ReadAsByteArrayAsync(cancellationToken));
+            string method = call.RootElement.GetProperty("method").GetString()!;
+            lock (_methods) _methods.Add(method);
+            string text = body ?? $"{{\"jsonrpc\":\"2.0\",\"id\":1,{await answer(method).WaitAsync(cancellationToken)}}}";
+            return new HttpResponseMessage(status) { Content = new ByteArrayContent(Encoding.UTF8.GetBytes(text)) };
+        }
+    }
+}

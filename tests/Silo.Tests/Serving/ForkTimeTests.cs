@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.OpStack;
+using OpSync.Libp2p.Identity;
+using OpSync.Silo.Chains;
+using OpSync.Silo.Peers;
+using OpSync.SimulationKit;
+using OpSync.Sync.Storing;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Serving;
+
+/// <summary>A chain gets the time of a fork while its silo runs.</summary>
+public sealed class ForkTimeTests
+{
+    private const ulong Time = 4_000_000_000;
+
+    [Fact]
+    public async Task Blocks_have_the_new_layout_from_then_on_and_execution_clients_hear_of_it()
+    {
+        ChainSpec spec = Chain(0, 0, 0, 0);
+        IBlockStore store = StubProxy.Of<IBlockStore>(static (_, _) => throw new IOException("It holds nothing."));
+        ServedChain chain = new(spec, store);
+        using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
+        await using ExecutionNetwork network = new(
+            new ChainRegistry([chain]), identity, TimeProvider.System, NullLogger.Instance);
+        Assert.Equal((PayloadVersion.V2, 0UL), (spec.VersionAt(Time), network.Members[0].Forks.At(0, 0).Next));
+
+        chain.Reload(new ServedChain(Chain(0, 0, 0, 0, Time), store));
+
+        Assert.Equal((PayloadVersion.V2, PayloadVersion.V3), (spec.VersionAt(Time - 1), spec.VersionAt(Time)));
+        Assert.Equal(Time, network.Members[0].Forks.At(0, 0).Next);
+    }
+
+    private static ChainSpec Chain(params ReadOnlySpan<ulong?> times)
+    {
+        Assert.True(ForkSchedule.TryCreate(times, out ForkSchedule? forks, out _));
+        return new ChainSpec(901, default, 1, default, forks, new BlockTime(0, 2_000));
+    }
+}

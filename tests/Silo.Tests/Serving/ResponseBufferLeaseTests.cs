@@ -1,0 +1,46 @@
+using System.Net;
+using OpSync.Libp2p.Swarms;
+using OpSync.Silo.Serving;
+using OpSync.Sync.Fetching;
+using Xunit;
+
+namespace OpSync.Silo.Tests.Serving;
+
+/// <summary>No answer is in memory before it is paid for.</summary>
+public sealed class ResponseBufferLeaseTests
+{
+    private static readonly IPAddress s_asker = IPAddress.Parse("192.0.2.1"), s_other = IPAddress.Parse("198.51.100.1");
+
+    [Fact]
+    public void Buffers_are_paid_for_before_they_are_made_and_until_the_answer_has_left()
+    {
+        FairShareQuota shares = new(1_000);
+        using ResponseBufferLease first = new(shares, s_asker);
+        Assert.Equal(600, first.Buffers.Take(600).Length);
+        Assert.Equal(600, shares.Used);
+
+        ResponseBufferLease second = new(shares, s_other);
+        Assert.Throws<MemoryBudgetExceededException>(() => second.Buffers.Take(500));
+        Assert.Equal(600, shares.Used);
+
+        first.Dispose();
+        first.Dispose();
+        second.Dispose();
+        Assert.Equal(0, shares.Used);
+    }
+
+    [Fact]
+    public void What_is_reserved_is_used_up_first()
+    {
+        FairShareQuota shares = new(10_000);
+        using ResponseBufferLease room = new(shares, s_asker);
+        Assert.True(room.TryReserve(300));
+        room.Buffers.Take(100);
+        room.Buffers.Take(200);
+        Assert.Equal(300, shares.Used);
+        room.Buffers.Take(50);
+        Assert.Equal(350, shares.Used);
+        Assert.True(room.TryReserve(200));
+        Assert.Equal(350, shares.Used);
+    }
+}

@@ -1,0 +1,121 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Codec.Secp256k1;
+using OpSync.Devp2p.Eth;
+using OpSync.Devp2p.Records;
+using OpSync.Devp2p.Rlpx;
+using Xunit;
+
+namespace OpSync.SiloKit;
+
+/// <summary>An execution client on this machine that gives blocks, or what a test gives in their place. It treats this machine as
+/// geth and reth treat a public address: it takes one connection in 30 s, and none any more after a Status of another
+/// chain.</summary>
+internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
+{
+    private readonly IEthBlocks _truth;
+    private readonly NodeKey _key = NodeKey.Create();
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private static readonly TimeSpan s_rest = TimeSpan.FromSeconds(30);
+
+    private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly EthNode _node;
+    private readonly Task _accepting;
+    private volatile bool _hasBanned;
+
+    /// <param name="speaksFirst">Whether it says its chain at once, as both do, or waits to hear ours for a second.</param>
+    public ExecutionClient(ChainSpec chain, IEthBlocks truth, bool speaksFirst = true)
+    {
+        _truth = truth;
+        Assert.True(ForkList.TryCreate(chain, out ForkList? forks));
+        EthNodeOptions options = speaksFirst ? new() { StatusPatience = TimeSpan.Zero } : new();
+        _node = new EthNode(
+            options, _key, new EthChain(chain.ChainId, forks), this, null, NullLogger.Instance, TimeProvider.System);
+        _listener.Start();
+        int port = ((IPEndPoint)_listener.LocalEndpoint).Port;
+        Url = new EnodeUrl(_key.PublicKey, "127.0.0.1", port, port).ToString();
+        _accepting = AcceptAsync();
+    }
+
+    /// <summary>Answers in place of the truth.</summary>
+    public Func<HeadersQuery, EthResponseBuilder, CancellationToken, ValueTask>? Headers { get; init; }
+
+    /// <inheritdoc cref="Headers"/>
+    public Func<ReadOnlyMemory<Hash32>, EthResponseBuilder, CancellationToken, ValueTask>? Bodies { get; init; }
+
+    public string Url { get; }
+
+    public NodeKey Key => _key;
+
+    /// <summary>Connections that it did not take.</summary>
+    public int Refused { get; private set; }
+
+    /// <summary>The name by which a silo knows it.</summary>
+    public string Id => ExecutionKey.OfUrl(Url)!.Value.Value;
+
+    /// <summary>Completes when it has been asked for what the test gives; where that is both, for bodies.</summary>
+    public Task Asked => _asked.Task;
+
+    public ServedBlockRange Served => _truth.Served;
+
+    public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken)
+    {
+        if (Headers is null) return _truth.ReadHeadersAsync(query, answer, cancellationToken);
+        if (Bodies is null) _asked.TrySetResult();
+        return Headers(query, answer, cancellationToken);
+    }
+
+    public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken)
+    {
+        if (Bodies is null) return _truth.ReadBodiesAsync(hashes, answer, cancellationToken);
+        _asked.TrySetResult();
+        return Bodies(hashes, answer, cancellationToken);
+    }
+
+    public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>
+        _truth.FindNumberAsync(hash, cancellationToken);
+
+    public async ValueTask DisposeAsync()
+    {
+        _listener.Dispose();
+        await _accepting;
+        await _node.DisposeAsync();
+        _key.Dispose();
+    }
+
+    private async Task AcceptAsync()
+    {
+        long? last = null;
+        try
+        {
+            while (true)
+            {
+                Socket socket = await _listener.AcceptSocketAsync();
+                bool isEarly = last is { } at && Stopwatch.GetElapsedTime(at) < s_rest;
+                last = Stopwatch.GetTimestamp();
+                if (!isEarly && !_hasBanned)
+                {
+                    _ = TakeAsync(socket);
+                    continue;
+                }
+
+                Refused++;
+                socket.Close(timeout: 0);
+            }
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // Disposed.
+        }
+    }
+
+    private async Task TakeAsync(Socket socket)
+    {
+        ConnectResult result = await _node.AcceptAsync(new NetworkStream(socket, ownsSocket: true));
+        if (result.End?.Cause == EndCause.OtherChain) _hasBanned = true;
+    }
+}

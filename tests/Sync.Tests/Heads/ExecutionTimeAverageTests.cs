@@ -1,0 +1,52 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Tests.Ranges;
+
+namespace OpSync.Sync.Tests.Heads;
+
+/// <summary>What a limit means in time must not depend on how fast the blocks of a chain come.</summary>
+public sealed class ExecutionTimeAverageTests
+{
+    private const ulong Genesis = 1_800_000_000;
+
+    [Theory]
+    [InlineData(200, 10_000)]
+    [InlineData(2_000, 11_999)]
+    [InlineData(12_000, 71_999)]   // five blocks late, and the sixth is not due
+    public void Chain_is_live_for_as_long_behind_its_newest_block(int blockTime, int age)
+    {
+        ChainSpec chain = Chain(blockTime);
+        BlockId head = new(7, TestChain.Hash(7));
+        L2BlockRef block = new(head, TestChain.Hash(6), chain.TimestampOf(7), null, 0);
+        FollowSnapshot facts = new(new LegacyFollowState { Unsafe = new Head(block, HeadSource.Signature, default), ContiguousHead = head });
+
+        Assert.Equal(FollowState.Live, Judge(age));
+        Assert.NotEqual(FollowState.Live, Judge(age + 1));
+
+        FollowState Judge(int milliseconds)
+        {
+            DateTimeOffset now = chain.TimeOf(7).AddMilliseconds(milliseconds);
+            return FollowStatus.Evaluate(chain, facts, new CatchUpDetector(TimeSpan.FromSeconds(30)), true, false, now).State;
+        }
+    }
+
+    /// <summary>The gossip rule of time lets blocks of 65 s pass: none of these may be taken twice.</summary>
+    [Theory]
+    [InlineData(2_000)]
+    [InlineData(200)]
+    [InlineData(10)]
+    public void Each_height_that_can_still_come_is_remembered(int blockTime)
+    {
+        SeenBlocks seen = SeenBlocks.Of(Chain(blockTime));
+        ulong count = (ulong)(65_000 / blockTime);
+        for (ulong number = 1; number <= count; number++) Assert.Equal(GossipRule.None, seen.Validate(Block(number)));
+        Assert.Equal(GossipRule.Seen, seen.Validate(Block(1)));
+
+        static BlockId Block(ulong number) => new(number, TestChain.Hash(number));
+    }
+
+    private static ChainSpec Chain(int blockTime) => new(
+        1, new BlockId(0, TestChain.Hash(0)), Genesis, default, ForkSchedule.FromGenesis(Fork.Jovian),
+        new BlockTime(0, (ulong)blockTime));
+}

@@ -1,0 +1,337 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Sync.Tests.Heads.ForkChoice;
+
+/// <summary>Situations in which an earlier form of the choice gave dead blocks to nodes, or stood still.</summary>
+public sealed class ChoiceCases
+{
+    private const int Start = 150;
+
+    [Fact]
+    public Task Source_that_has_just_synced_calls_its_newest_block_final() => PlayAsync(async w =>
+    {
+        w.Sources[0].Mode = SourceMode.JustSynced;
+        await w.RunAsync(5);
+        w.FailOver(5);
+        w.Sources[0].Mode = SourceMode.Well;
+    });
+
+    [Fact]
+    public Task Source_derives_anew_after_a_replacement_while_the_sequencer_stands_still() => PlayAsync(async w =>
+    {
+        w.Replace(4, stand: 296);
+        await w.RunAsync(40);
+        w.Sources[0].Mode = SourceMode.Reset;
+        await w.RunAsync(60);
+        w.Sources[0].Mode = SourceMode.Well;
+        await w.RunAsync(200);
+    });
+
+    [Fact]
+    public Task Sequencer_signs_on_a_replaced_branch_for_minutes() => PlayAsync(w =>
+    {
+        w.Replace(120);
+        return w.RunAsync(200);
+    });
+
+    [Fact]
+    public Task One_late_message_of_a_replaced_branch() => PlayAsync(async w =>
+    {
+        var old = w.Tip;
+        w.Replace(0, stand: 120);
+        await w.RunAsync(26);
+        w.Hear(w.Extend(old.Id));
+        await w.RunAsync(150);
+    });
+
+    [Fact]
+    public Task Only_source_missed_an_upgrade() => PlayAsync(async w =>
+    {
+        w.Sources[0].Mode = SourceMode.Lost;
+        await w.RunAsync(300);
+        w.Sources[0].Mode = SourceMode.Well;
+    });
+
+    /// <summary>Where its client refuses a block, an op-node puts an empty one there, without interop too.</summary>
+    [Fact]
+    public async Task Outdated_source_makes_an_empty_block_on_a_chain_without_interop()
+    {
+        ChoiceWorld world = new(fork: Fork.Jovian);
+        await world.RunAsync(Start);
+        world.Sources[0].Mode = SourceMode.Empty;
+        await world.RunAsync(300);
+        Assert.Equal((world.Tip.Id, true), (world.Look.Heads.ContiguousHead, world.Look.Heads.ForkChoice!.Divergence.IsDispute));
+    }
+
+    [Fact]
+    public Task One_of_two_nodes_behind_an_address_missed_an_upgrade() => PlayAsync(async w =>
+    {
+        w.Sources.Add(new SourceNode(SourceMode.Lost));
+        await w.RunAsync(300);
+        w.Sources.RemoveAt(1);
+    });
+
+    [Fact]
+    public Task One_of_two_nodes_behind_an_address_sees_a_replacement_late() => PlayAsync(async w =>
+    {
+        w.Sources.Add(new SourceNode(SourceMode.Old) { Old = (w.Tip, w.SafeOf(w.Tip)) });
+        w.Replace(4, stand: 96);
+        await w.RunAsync(100);
+        w.Sources.RemoveAt(1);
+    });
+
+    [Fact]
+    public Task Signatures_cease_after_a_failover() => PlayAsync(async w =>
+    {
+        await w.RunAsync(1);
+        w.FailOver(2);
+        w.IsGossiping = false;
+        await w.RunAsync(300);
+        w.Skipped = TimeSpan.FromHours(3);
+        await w.RunAsync(300);
+        w.Begin();   // what has ceased does not begin anew with a process
+    });
+
+    [Fact]
+    public Task Signatures_cease() => PlayAsync(async w =>
+    {
+        w.IsGossiping = false;
+        await w.RunAsync(300);
+        w.Skipped = TimeSpan.FromHours(3);
+        await w.RunAsync(300);
+        w.Begin();   // what has ceased does not begin anew with a process
+    });
+
+    [Fact]
+    public Task All_clients_missed_an_upgrade_and_are_replaced() => PlayAsync(
+        async w =>
+        {
+            w.CallInvalid(w.Tip.Id, "reth", "a");
+            w.CallInvalid(w.Tip.Id, "reth", "b");
+            await w.RunAsync(60);
+            w.Renew("reth", "a");
+            w.Renew("reth", "b");
+            await w.RunAsync(600);
+        },
+        hasSource: false);
+
+    [Fact]
+    public Task Two_clients_missed_an_upgrade_and_another_one_has_executed_its_first_block() => PlayAsync(
+        async w =>
+        {
+            w.CallValid(w.Tip.Id, "reth", "c");
+            w.CallInvalid(w.Tip.Id, "reth", "a");
+            w.CallInvalid(w.Tip.Id, "geth", "b");
+            await w.RunAsync(60);
+        },
+        hasSource: false, swingsMax: 0);
+
+    /// <summary>It was away at the upgrade, or is the first of a forgotten fleet to get the new version.</summary>
+    [Theory]
+    [InlineData("executes", true)]
+    [InlineData("refuses", false)]
+    [InlineData("goes away", false)]
+    [InlineData("says nothing for an hour", false)]
+    public async Task Client_that_comes_to_an_invalid_block_has_its_say(string what, bool isRight)
+    {
+        ChoiceWorld world = new(hasSource: false);
+        await world.RunAsync(Start);
+        BlockId block = world.Tip.Id, below = new(block.Number - 1, world.Tip.ParentHash);
+        world.CallInvalid(block, "reth", "a");
+        world.CallInvalid(block, "reth", "b");
+        await world.RunAsync(60);
+        Assert.Equal(below, world.Look.Heads.ContiguousHead);
+
+        world.CallValid(below, "reth", "c");
+        await world.RunAsync(10);
+        Assert.Equal(world.Tip.Id, world.Look.Heads.ContiguousHead);
+
+        if (what == "executes") world.CallValid(block, "reth", "c");
+        else if (what == "refuses") world.CallInvalid(block, "reth", "c");
+        else if (what == "goes away") world.CallValid(null, "reth", "c");
+        else world.Skipped = TimeSpan.FromHours(1);
+        await world.RunAsync(20);
+        Assert.Equal(isRight ? world.Tip.Id : below, world.Look.Heads.ContiguousHead);
+    }
+
+    /// <summary>The sequencer fails over at an upgrade. The forgotten clients see the first block of the new branch sooner than
+    /// the other one, which has far to go back.</summary>
+    [Fact]
+    public async Task Clients_that_refuse_an_executed_block_stop_no_other_branch()
+    {
+        ChoiceWorld world = new(hasSource: false);
+        await world.RunAsync(Start);
+        BlockId left = world.Tip.Id;
+        world.CallValid(left, "reth", "c");
+        foreach (string machine in (string[])["a", "b"]) world.CallInvalid(left, "reth", machine);
+        world.FailOver(3);
+        await world.RunAsync(20);
+        BlockId taken = world.Tree.Ancestor(world.Tip, left.Number).Id;
+        Assert.NotEqual(left, taken);
+        foreach (string machine in (string[])["a", "b"]) world.CallInvalid(taken, "reth", machine);
+        await world.RunAsync(20);
+        Assert.Equal(world.Tip.Id, world.Look.Heads.ContiguousHead);
+    }
+
+    [Fact]
+    public Task Source_knows_nothing_of_the_replacement() => PlayAsync(async w =>
+    {
+        w.Sources[0].Mode = SourceMode.Plain;
+        w.Replace(0, stand: 120);
+        await w.RunAsync(150);
+        w.Sources[0].Mode = SourceMode.Well;
+    });
+
+    [Fact]
+    public Task Source_without_gossip_after_a_replacement() => PlayAsync(async w =>
+    {
+        w.Replace(4);
+        w.Sources[0].Mode = SourceMode.Jumps;
+        w.IsGossiping = false;
+        await w.RunAsync(150);
+        w.IsGossiping = true;
+        w.Sources[0].Mode = SourceMode.Well;
+    });
+
+    [Fact]
+    public async Task Pruned_blocks_are_not_fetched_again()
+    {
+        ChoiceWorld world = new();
+        await world.RunAsync(Start);
+        long fetched = world.Fetched;
+        for (ulong end = 10; end < 60; end += 10)
+        {
+            world.Rows.Prune(end);
+            await world.RunAsync(20);
+        }
+
+        world.Begin();
+        world.Rows.Prune(70);
+        await world.RunAsync(20);
+        Assert.Equal((fetched, world.Tip.Id), (world.Fetched, world.Look.Heads.ContiguousHead));
+        Assert.Equal(70UL, world.Look.Record.From);
+    }
+
+    [Fact]
+    public async Task Hole_far_below_is_fetched_and_stops_nobody()
+    {
+        ChoiceWorld world = new();
+        await world.RunAsync(Start);
+        world.Rows.Lose(new BlockRange(12, 18));
+        world.Look.OnAdminTarget(world.Tip);
+        await world.RunAsync(1);
+        Assert.Equal(world.Tip.Id, world.Look.Heads.ContiguousHead);
+        await world.RunAsync(20);
+        Assert.Null(world.Rows.FindBreak(1, world.Tip.Id));
+        Assert.Equal(0, world.Swings);
+    }
+
+    /// <summary>A process that has just begun has heard nobody: two old words are no witnesses.</summary>
+    [Fact]
+    public async Task Old_signature_makes_no_block_final_after_a_start()
+    {
+        ChoiceWorld world = new();
+        await world.RunAsync(Start);
+        world.IsGossiping = false;
+        await world.RunAsync(40);
+        BlockId? final = world.Look.Heads.Finalized?.Id;
+        world.Begin();
+        await world.RunAsync(8);
+        Assert.Equal(final, world.Look.Heads.Finalized?.Id);
+    }
+
+    [Fact]
+    public Task One_answer_is_of_two_nodes_and_one_of_them_missed_an_upgrade() => PlayAsync(
+        async w =>
+        {
+            w.Sources[0].Mode = SourceMode.Shared;
+            await w.RunAsync(300);
+            w.Sources[0].Mode = SourceMode.Well;
+        },
+        swingsMax: 0);
+
+    /// <summary>The store goes away when the block is to be hidden.</summary>
+    [Fact]
+    public async Task Invalid_block_is_hidden_as_soon_as_the_store_is_back()
+    {
+        ChoiceWorld world = new(hasSource: false);
+        await world.RunAsync(Start);
+        BlockId block = world.Tip.Id;
+        world.CallInvalid(block, "reth", "a");
+        world.CallInvalid(block, "geth", "b");
+        await world.RunAsync(4);
+        world.AwayUntil = world.Now + 20;
+        await world.RunAsync(24);
+        Assert.Equal(block.Number - 1, world.Rows.Islands(new BlockRange(1, ulong.MaxValue))[^1].Range.Last);
+        Assert.Equal(block.Number - 1, world.Look.Heads.ContiguousHead?.Number);
+    }
+
+    [Fact]
+    public async Task Clock_that_is_set_forward_begins_no_dispute()
+    {
+        ChoiceWorld world = new();
+        await world.RunAsync(Start);
+        world.Sources[0].Mode = SourceMode.Lost;
+        await world.RunAsync(6);
+        Assert.True(world.Look.Heads.ForkChoice!.Divergence.IsDiverged);
+        world.Skipped = TimeSpan.FromMinutes(1);
+        await world.RunAsync(4);
+        Assert.False(world.Look.Heads.ForkChoice!.Divergence.IsDispute);
+        await world.RunAsync(20);
+        Assert.True(world.Look.Heads.ForkChoice!.Divergence.IsDispute);
+    }
+
+    [Fact]
+    public async Task Invalid_block_in_a_dispute_takes_nothing_below_it_from_nodes()
+    {
+        ChoiceWorld world = new();
+        await world.RunAsync(Start);
+        world.Sources[0].Mode = SourceMode.Lost;
+        await world.RunAsync(100);
+        BlockId block = world.Tip.Id;
+        world.CallInvalid(block, "reth", "a");
+        world.CallInvalid(block, "geth", "b");
+        await world.RunAsync(20);
+        ChainHeads heads = world.Look.Heads;
+        Assert.Equal((true, block.Number - 1), (heads.ForkChoice!.Divergence.IsDispute, heads.ContiguousHead?.Number));
+    }
+
+    /// <summary>Whatever a look has done when the store fails or the process dies, the next one does the rest.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Look_may_end_before_any_of_its_calls(bool isKilled)
+    {
+        for (int call = 0; call < 60; call++)
+        {
+            ChoiceWorld world = new();
+            await world.RunAsync(Start);
+            world.Replace(4);
+            await world.RunAsync(3);
+            int left = call;
+            if (isKilled) world.Store.CallsLeft = call;
+            else world.Store.Meddle = () =>
+            {
+                if (left-- == 0) throw new IOException("a call failed");
+            };
+            await world.RunAsync(60);
+            Assert.Equal(("", 0), (world.Faults(), world.Dead));
+        }
+    }
+
+    private static async Task PlayAsync(Func<ChoiceWorld, Task> play, bool hasSource = true, int swingsMax = 2)
+    {
+        ChoiceWorld world = new(hasSource);
+        await world.RunAsync(Start);
+        (world.Dead, world.Swings) = (0, 0);
+        await play(world);
+        int swings = world.Swings;
+        await world.RunAsync(200);
+        world.Note("end");
+        string faults = world.Faults(), trace = string.Join('\n', world.Trace);
+        Assert.True(faults.Length == 0 && world.Dead == 0 && swings <= swingsMax,
+            $"{faults}; dead blocks for {world.Dead} s, nodes lost blocks {swings} times\n{trace}");
+    }
+}

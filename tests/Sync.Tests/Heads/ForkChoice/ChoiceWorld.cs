@@ -1,0 +1,385 @@
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Following;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Heads.ForkChoice;
+
+namespace OpSync.Sync.Tests.Heads.ForkChoice;
+
+/// <summary>A sequencer, the nodes behind its trusted source, and one service that follows them, second by second. Events change
+/// the world. The checks know the truth, the service does not.</summary>
+internal sealed class ChoiceWorld
+{
+    private const int BlockSeconds = 2, SafeLag = 20, FinalLag = 60, PollPause = 4, GossipAgeMax = 60;
+
+    private static readonly DateTimeOffset Began = DateTimeOffset.FromUnixTimeSeconds(1_700_000_000);
+
+    private readonly Dictionary<Hash32, int> _madeAt = [];
+    private readonly HashSet<Hash32> _quick = [];          // derived blocks: safe at once
+    private readonly HashSet<Hash32> _replacements = [];   // blocks with deposits alone
+    private readonly List<(int At, L2BlockRef Safe)> _told = [];
+    private readonly HashSet<BlockId> _finals = [];
+    private readonly SimHeadStore _store;
+    private readonly SimHeadRanges _ranges;
+    private readonly FollowOptions _following;
+    private PersistedHeadState _disk = new();
+    private L2BlockRef? _source;        // the truth while it is not the sequencer's tip
+    private L2BlockRef? _ghost, _lostTip;
+    private int _ghostUntil, _polls;
+    private BlockId? _last;
+    private ulong _finalMax;
+    private int? _doubtedAt;
+    private int _servedAt;   // when a look last came to its end
+
+    public ChoiceWorld(bool hasSource = true, ulong finalBackMax = 1_000, Fork fork = Fork.Lagoon)
+    {
+        (HasSource, FinalBackMax) = (hasSource, finalBackMax);
+        Chain = new ChainSpec(
+            1, new BlockId(0, new Hash32([.. Enumerable.Repeat((byte)1, 32)])), (ulong)Began.ToUnixTimeSeconds(), default,
+            ForkSchedule.FromGenesis(fork), new BlockTime(0, BlockSeconds * 1_000));
+        Tree = new BlockTree(Chain);
+        Rows = new StoredChain();
+        _store = new SimHeadStore(Rows, Tree, _replacements);
+        _ranges = new SimHeadRanges(Rows, hash => Lost.Contains(hash) ? null : Tree.Find(hash), _store.Call);
+        _following = new FollowOptions { Depth = FollowOptions.All, Signer = new Address(new byte[20]) };
+        Tip = new L2BlockRef(Chain.Genesis, default, Chain.GenesisTime, null, 0);
+        Look = null!;
+        Begin();
+    }
+
+    public bool HasSource { get; }
+
+    /// <summary>If a source takes back more blocks than this as final, it has to say so for a while.</summary>
+    public ulong FinalBackMax { get; }
+
+    public ChainSpec Chain { get; }
+
+    public BlockTree Tree { get; }
+
+    public StoredChain Rows { get; }
+
+    public SimHeadStore Store => _store;
+
+    /// <summary>Blocks that ranges have fetched.</summary>
+    public long Fetched => _ranges.Fetched;
+
+    public HeadReconciler Look { get; private set; }
+
+    public int Now { get; private set; }
+
+    public L2BlockRef Tip { get; private set; }
+
+    public bool IsReplacing => _source is not null;
+
+    public List<SourceNode> Sources { get; } = [new()];
+
+    /// <summary>Blocks that nobody gives.</summary>
+    public HashSet<Hash32> Lost { get; } = [];
+
+    /// <summary>What happens at a later second.</summary>
+    public List<(int At, Action Act)> Later { get; } = [];
+
+    public bool IsGossiping { get; set; } = true;
+
+    /// <summary>Until then the service is not running.</summary>
+    public int DownUntil { get; set; }
+
+    /// <summary>Until then the store is away.</summary>
+    public int AwayUntil { get; set; }
+
+    /// <summary>Who passes the sequencer's blocks on.</summary>
+    public Action<L2BlockRef>? Gossip { get; set; }
+
+    /// <summary>Seconds in which nodes were given dead blocks, long after the source had told better.</summary>
+    public int Dead { get; set; }
+
+    /// <summary>How often nodes lost blocks.</summary>
+    public int Swings { get; set; }
+
+    /// <summary>True to note every step.</summary>
+    public bool IsTracing { get; init; } = Environment.GetEnvironmentVariable("OPSYNC_TRACE") == "1";
+
+    /// <summary>What happened, for people.</summary>
+    public List<string> Trace { get; } = [];
+
+    /// <summary>Time that passed for the service while the chain stood still.</summary>
+    public TimeSpan Skipped { get; set; }
+
+    private Instant Clock => (Instant)Began + Skipped + TimeSpan.FromSeconds(Now);
+
+    private L2BlockRef Truth => _source ?? Tip;
+
+    public async Task RunAsync(int seconds)
+    {
+        for (int i = 0; i < seconds; i++) await StepAsync();
+    }
+
+    /// <summary>Begins a process with what was written.</summary>
+    public void Begin()
+    {
+        _store.CallsLeft = null;
+        Look = new HeadReconciler(Chain, _following, _store, _ranges, WriteAsync, _disk, Clock);
+    }
+
+    public bool IsOn(BlockId low, L2BlockRef top) => Tree.Ancestor(top, low.Number).Id == low;
+
+    public L2BlockRef SafeOf(L2BlockRef top, int lag = 0) => Settled(top, SafeLag + lag, _quick);
+
+    public L2BlockRef FinalOf(L2BlockRef top, int lag = 0) => Settled(top, FinalLag + lag, []);
+
+    public L2BlockRef Extend(BlockId parent)
+    {
+        L2BlockRef block = Tree.Extend(parent);
+        _madeAt[block.Id.Hash] = Now;
+        return block;
+    }
+
+    /// <summary>A new leader lacks the newest blocks.</summary>
+    public void FailOver(ulong blocks)
+    {
+        ulong most = Tip.Id.Number - Math.Min(Tip.Id.Number, SafeOf(Tip).Id.Number + 1);
+        Tip = Tree.Ancestor(Tip, Tip.Id.Number - Math.Min(blocks, most));
+    }
+
+    /// <summary>L1 loses what the safe blocks rest on.</summary>
+    public void LoseL1(ulong blocks)
+    {
+        ulong safe = SafeOf(Tip).Id.Number, lowest = Math.Max(FinalOf(Tip).Id.Number, _finalMax);
+        Tip = Tree.Ancestor(Tip, Math.Max(lowest, safe - Math.Min(safe, blocks)));
+    }
+
+    /// <summary>Another chain did not do what a block relied on: the one above the safe block is replaced. The sequencer signs on
+    /// its old branch for a while, and then goes over.</summary>
+    /// <param name="stand">Seconds in which it stands still before that.</param>
+    public void Replace(int ghostSeconds, int stand = 0)
+    {
+        L2BlockRef low = Tree.Ancestor(Tip, SafeOf(Tip).Id.Number + 1);
+        L2BlockRef made = Extend(new BlockId(low.Id.Number - 1, low.ParentHash));
+        _quick.Add(made.Id.Hash);
+        _replacements.Add(made.Id.Hash);
+        (_source, _ghost, _ghostUntil) = (made, Tip, Now + ghostSeconds);
+        Later.Add((Now + ghostSeconds + stand, () => (Tip, _source) = (made, null)));
+    }
+
+    public void CallInvalid(BlockId block, string client, string machine) =>
+        Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, null, block, IsKept: true), Clock);
+
+    public void CallValid(BlockId? block, string client, string machine) =>
+        Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, block, null, IsKept: true), Clock);
+
+    /// <summary>A client is another version now.</summary>
+    public void Renew(string client, string machine) =>
+        Look.OnClientStatus(new ClientHeadStatus(machine, client, machine, null, null, "new", IsKept: true), Clock);
+
+    /// <summary>A signed block reaches the service: the silo stores it, and tells.</summary>
+    public void Hear(L2BlockRef block)
+    {
+        if (!IsGossiping || Now < DownUntil) return;
+        if (Now >= AwayUntil)
+        {
+            bool isLinked = Rows.Find(block.Id.Number - 1) is { Rank: >= TrustRank.Signed } below
+                && below.Hash == block.ParentHash;
+            if (isLinked || !Look.RequiresAncestryCheck) Rows.Append(block.Id, block.ParentHash, TrustRank.Signed);
+        }
+
+        _heard.Enqueue(block);
+    }
+
+    private readonly Queue<L2BlockRef> _heard = [];
+
+    /// <summary>What is wrong although all has been calm for long.</summary>
+    public string Faults()
+    {
+        List<string> faults = [];
+        ChainHeads heads = Look.Heads;
+        if (_finals.Any(f => !IsOn(f, Tip))) faults.Add("a dead block is final");
+        bool isNew = heads.ContiguousHead is { } whole && IsOn(whole, Tip) && whole.Number + 4 >= Tip.Id.Number;
+        if (!isNew) faults.Add("the head stands still");
+        if (HasSource && Lags(heads.Finalized, FinalOf(Tip))) faults.Add("final stands still");
+        if (HasSource && Lags(heads.Safe, SafeOf(Tip))) faults.Add("safe stands still");
+        if (heads.ContiguousHead is { } top && Rows.FindBreak(1, top) is { } gap) faults.Add(gap);
+        return string.Join(", ", faults);
+
+        static bool Lags(Head? head, L2BlockRef truth) => !(head?.Id.Number + (16 / BlockSeconds) >= truth.Id.Number);
+    }
+
+    private async Task StepAsync()
+    {
+        Now++;
+        foreach ((int, Action Act) due in Later.Where(l => l.At <= Now).ToArray())
+        {
+            Later.Remove(due);
+            due.Act();
+        }
+
+        Produce();
+        if (Now >= DownUntil)
+        {
+            if (HasSource && Now % PollPause == 0) Poll(Sources[++_polls % Sources.Count]);
+            _store.IsAway = Now < AwayUntil;
+            await ServeAsync();
+            _ranges.Advance();
+        }
+
+        Check();
+    }
+
+    private async Task ServeAsync()
+    {
+        while (_heard.TryDequeue(out L2BlockRef block)) await TryAsync(() => Look.OnSignedBlockAsync(block, Clock));
+        await TryAsync(async () =>
+        {
+            await Look.TickAsync(Clock);
+            _servedAt = Now;
+        });
+    }
+
+    /// <summary>The store is away, or the process dies at this very call.</summary>
+    private async Task TryAsync(Func<ValueTask> act)
+    {
+        try
+        {
+            await act();
+        }
+        catch (IOException)
+        {
+            if (_store.CallsLeft == 0) Begin();
+        }
+    }
+
+    private ValueTask WriteAsync(PersistedHeadState record)
+    {
+        _store.Call();
+        _disk = record;
+        return default;
+    }
+
+    private void Produce()
+    {
+        ulong due = (ulong)(Now / BlockSeconds);
+        for (int i = 0; i < 4 && _source is null && Tip.Id.Number < due; i++)
+        {
+            Tip = Extend(Tip.Id);
+            if ((int)Tip.Id.Number * BlockSeconds > Now - GossipAgeMax) Say(Tip);
+        }
+
+        if (_ghost is not { } ghost || Now >= _ghostUntil || ghost.Id.Number >= due) return;
+        _ghost = Extend(ghost.Id);
+        Say(_ghost.Value);
+    }
+
+    private void Say(L2BlockRef block) => (Gossip ?? Hear)(block);
+
+    /// <summary>The silo asks the source, and drops what cannot be final, as it does before the core hears of it.</summary>
+    private void Poll(SourceNode node)
+    {
+        if (node.Mode == SourceMode.Silent) return;
+        L2BlockRef top = Truth;
+        switch (node.Mode)
+        {
+            case SourceMode.Lost or SourceMode.Empty:
+                top = ExtendLost(isEmpty: node.Mode == SourceMode.Empty);
+                break;
+            case SourceMode.Plain:
+                top = _ghost ?? top;
+                break;
+            case SourceMode.Old:
+                top = node.Old.Top;
+                break;
+            default:
+                break;
+        }
+
+        L2BlockRef safe = SafeOf(top, node.Lag), final = FinalOf(top, node.Lag);
+        if (node.Mode == SourceMode.Old) safe = node.Old.Safe;
+        if (node.Mode == SourceMode.Jumps && !_quick.Contains(safe.Id.Hash))
+            top = safe = Tree.Ancestor(safe, Math.Max(safe.Id.Number / 10 * 10, final.Id.Number));
+        if (node.Mode == SourceMode.Reset) safe = final;
+        if (node.Mode == SourceMode.Shared) final = FinalOf(ExtendLost(isEmpty: false));
+        if (node.Mode == SourceMode.Anchor) safe = final = Tree.Ancestor(top, 1);
+        if (node.Mode == SourceMode.JustSynced) safe = final = top;
+        else if (node.Mode is not (SourceMode.Lost or SourceMode.Empty or SourceMode.Shared))
+            _finalMax = Math.Max(_finalMax, final.Id.Number);
+        if (node.Mode is SourceMode.Well or SourceMode.Reset && safe.Id.Number > 0) _told.Add((Now, safe));
+
+        bool isDoubtful = IsDoubtful(final.Id.Number);
+        bool isFinal = _madeAt.GetValueOrDefault(final.Id.Hash) <= Now - FinalLag;
+        L2BlockRef? at = Look.Heads.ForkChoice?.QueryHeight is { } ask && ask <= top.Id.Number ? Tree.Ancestor(top, ask) : null;
+        Look.OnQuorum(new QuorumHeads(
+            top, isDoubtful || safe.Id.Number == 0 ? null : safe,
+            isDoubtful || !isFinal || final.Id.Number == 0 ? null : final, at));
+    }
+
+    /// <summary>The branch of those who missed an upgrade.</summary>
+    private L2BlockRef ExtendLost(bool isEmpty)
+    {
+        _lostTip ??= Tree.Ancestor(Tip, SafeOf(Tip).Id.Number);
+        while (_lostTip.Value.Id.Number < Tip.Id.Number)
+        {
+            _lostTip = Extend(_lostTip.Value.Id);
+            _madeAt[_lostTip.Value.Id.Hash] = Now - SafeLag;
+            _quick.Add(_lostTip.Value.Id.Hash);
+            if (isEmpty) _replacements.Add(_lostTip.Value.Id.Hash);
+        }
+
+        return _lostTip.Value;
+    }
+
+    /// <summary>As <see cref="SourceQuorum"/>, for shorter chains.</summary>
+    private bool IsDoubtful(ulong final)
+    {
+        if (final + FinalBackMax >= _topFinal || Now - _doubtedAt >= 30)
+        {
+            (_topFinal, _doubtedAt) = (final, null);
+            return false;
+        }
+
+        _doubtedAt ??= Now;
+        return true;
+    }
+
+    private ulong _topFinal;
+
+    private void Check()
+    {
+        if (Look.Heads.Finalized is { } final) _finals.Add(final.Id);
+        if (Look.Heads.ContiguousHead is not { } whole) return;
+        L2BlockRef told = Tree.Find(whole.Hash)!.Value, top = Truth;
+        if (_last is { } last && !IsOn(last, told))
+        {
+            Swings++;
+            Note("nodes lose blocks");
+        }
+
+        if (_last != whole && IsTracing) Note("");
+        _last = whole;
+        if (IsOn(whole, top) || IsOn(top.Id, told)) return;
+        if (_servedAt < Now) return;   // the store failed: it could not read what it has to give
+        bool isToldBetter = _told.Any(t => Now - t.At > 12 && t.Safe.Id.Number <= whole.Number
+            && IsOn(t.Safe.Id, top) && !IsOn(t.Safe.Id, told));
+        if (!isToldBetter) return;
+        Dead++;
+        Note("dead blocks");
+    }
+
+    public void Note(string what)
+    {
+        ForkChoiceResult? c = Look.Heads.ForkChoice;
+        Trace.Add($"{Now,4} {what,-20} tip {Name(Truth.Id)}, whole {Name(Look.Heads.ContiguousHead)}, head {Name(c?.Head)}, "
+            + $"safe {Name(c?.Safe)}, final {Name(c?.Finalized)}, signed {Name(c?.Signed)}"
+            + $"{(c?.Divergence.IsDiverged == true ? ", apart" : "")}"
+            + $"{(c?.Divergence.IsDispute == true ? ", dispute" : "")}{(c?.RequiresAncestryCheck == true ? ", careful" : "")}"
+            + $", wrong {string.Join(' ', c?.Rejected.Select(w => Name(w)) ?? [])}");
+    }
+
+    private string Name(BlockId? block) => block is not { } b || Tree.Find(b.Hash) is not { } known ? "-"
+        : IsOn(b, Truth) || IsOn(Truth.Id, known) ? $"{b.Number}" : $"{b.Number}'";
+
+    private L2BlockRef Settled(L2BlockRef top, int lag, HashSet<Hash32> quick)
+    {
+        L2BlockRef block = top;
+        while (block.Id.Number > 0 && !quick.Contains(block.Id.Hash) && _madeAt[block.Id.Hash] + lag > Now)
+            block = Tree.Find(block.ParentHash) ?? new L2BlockRef(Chain.Genesis, default, 0, null, 0);
+        return block;
+    }
+}

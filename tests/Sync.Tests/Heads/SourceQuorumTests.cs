@@ -1,0 +1,226 @@
+using System.Globalization;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Heads;
+using OpSync.Sync.Tests.Ranges;
+
+namespace OpSync.Sync.Tests.Heads;
+
+/// <summary>What several trusted sources say together, whatever becomes of some of them.</summary>
+public sealed class SourceQuorumTests
+{
+    /// <summary>The other branch has its own blocks from here on.</summary>
+    private const ulong SplitAt = 1_000;
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(4);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Block_below_the_safe_one_is_passed_on_if_most_sources_name_it(bool isOneOther)
+    {
+        SourceQuorum votes = new(default);
+        votes.SetSources(["a", "b"]);
+        L2BlockRef safe = Block(2_000, isOther: false), asked = Block(1_500, isOther: false);
+        votes.OnResponse("a", new SourceHeads(safe, safe, null, Block(1_500, isOneOther), 7), Period);
+        votes.OnResponse("b", new SourceHeads(safe, safe, null, asked, 7), Period);
+        Assert.Equal(isOneOther ? null : asked, votes.ComputeQuorum(static _ => null, Period).At);
+    }
+
+    [Fact]
+    public void Most_sources_are_believed_whatever_becomes_of_the_others()
+    {
+        for (int seed = 0; seed < 400; seed++)
+        {
+            Random random = new(seed);
+            int count = random.Next(3, 8), bad = random.Next((count + 1) / 2);
+            int names = random.Next(1, 4);   // of each bad one
+            World world = new(random, count + (bad * (names - 1)), i => i < bad * names ? i / names : i);
+            for (int i = 0; i < bad * names; i++)
+                world.Sources[i].Manner = i % names == 0 ? (Manner)random.Next(1, 7) : world.Sources[i - 1].Manner;
+            Assert.True(world.Run(rounds: 100) <= 40, $"seed {seed}: safe is late");
+            L2BlockRef? dead = world.Told.Cast<L2BlockRef?>().FirstOrDefault(
+                static b => b!.Value.Id != Block(b.Value.Id.Number, isOther: false).Id);
+            string manners = string.Join(' ', world.Sources.Select(static s => s.Manner));
+            Assert.True(dead is null, $"seed {seed}: misled by {manners} to {dead}");
+        }
+    }
+
+    [Fact]
+    public void Two_that_disagree_make_nothing_safe_or_final_and_both_are_named()
+    {
+        World world = new(new Random(1), 2);
+        Assert.True(world.Run(rounds: 20) <= 40);
+        world.Sources[1].Manner = Manner.Elsewhere;
+        world.Run(rounds: 100);
+        Assert.Equal(["0", "1"], world.Last.Split!.Sides.SelectMany(static s => s).Order());
+        Assert.All(world.Told, static b => Assert.True(b.Id.Number < SplitAt));
+
+        // Mended, it costs nothing more.
+        world.Sources[1].Manner = Manner.Good;
+        Assert.True(world.Run(rounds: 10) <= 40);
+        Assert.Null(world.Last.Split);
+    }
+
+    [Fact]
+    public void Sequencer_decides_between_two()
+    {
+        World world = new(new Random(1), 3) { IsSigned = true };
+        world.Sources[0].Manner = Manner.Silent;
+        world.Sources[1].Manner = Manner.Elsewhere;
+        Assert.True(world.Run(rounds: 200) <= 40);
+        Assert.True(world.Safe > SplitAt);
+        Assert.Equal(
+            [SourceHealth.Unresponsive, SourceHealth.Diverged, SourceHealth.Healthy],
+            Enumerable.Range(0, 3).Select(i => world.Votes.HealthOf($"{i}", world.Now)));
+        Assert.All(world.Told, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Two_names_of_one_that_goes_astray_do_not_outvote_another(bool isSigned)
+    {
+        World world = new(new Random(1), 3, static i => i / 2) { IsSigned = isSigned };
+        Assert.True(world.Run(rounds: 20) <= 40);
+        world.Sources[0].Manner = world.Sources[1].Manner = Manner.Elsewhere;
+        ulong late = world.Run(rounds: 200);
+        Assert.All(world.Told, static b => Assert.Equal(Block(b.Id.Number, isOther: false).Id, b.Id));
+        Assert.Equal(SourceHealth.Healthy, world.Votes.HealthOf("2", world.Now));
+        if (isSigned) Assert.True(late <= 40);
+        else Assert.Equal(["0 1", "2"], world.Last.Split!.Sides.Select(static s => string.Join(' ', s.Order())).Order());
+    }
+
+    [Fact]
+    public void Names_of_one_source_stand_in_for_each_other()
+    {
+        World world = new(new Random(1), 3, static i => i / 2) { IsSigned = true };
+        world.Sources[0].Manner = Manner.Silent;
+        world.Sources[2].Manner = Manner.Elsewhere;
+        Assert.True(world.Run(rounds: 200) <= 40);
+        Assert.Equal(SourceHealth.Diverged, world.Votes.HealthOf("2", world.Now));
+    }
+
+    [Theory]
+    [InlineData(Manner.Silent, SourceHealth.Unresponsive)]
+    [InlineData(Manner.Stopped, SourceHealth.Stopped)]
+    [InlineData(Manner.WithoutL1, SourceHealth.Stopped)]
+    [InlineData(Manner.Late, SourceHealth.Lagging)]
+    internal void One_of_two_that_brings_nothing_is_named_and_soon_costs_nothing(Manner manner, SourceHealth standing)
+    {
+        World world = new(new Random(1), 2);
+        world.Run(rounds: 10);
+        world.Sources[0].Manner = manner;
+        Assert.True(world.Run(rounds: 100) <= 40);
+        Assert.Equal(standing, world.Votes.HealthOf("0", world.Now));
+        Assert.Equal(SourceHealth.Healthy, world.Votes.HealthOf("1", world.Now));
+    }
+
+    [Fact]
+    public void Final_block_of_long_ago_is_doubted()
+    {
+        SourceQuorum votes = new(default);
+        votes.SetSources(["one"]);
+        L2BlockRef old = Block(10, false), now = Block(50_000, false);
+        votes.OnResponse("one", new SourceHeads(now, now, now), default);
+        votes.OnResponse("one", new SourceHeads(now, old, old), Period);
+        QuorumHeads agreed = votes.ComputeQuorum(static _ => null, Period);
+        Assert.Equal((now, null, null), (agreed.Unsafe, agreed.Safe, agreed.Finalized));
+    }
+
+    private static L2BlockRef Block(ulong number, bool isOther)
+    {
+        Hash32 HashAt(ulong n) => TestChain.Hash(n, isOther && n >= SplitAt ? 1UL : 0);
+        return new L2BlockRef(new BlockId(number, HashAt(number)), HashAt(number - 1), number, null, 0);
+    }
+
+    internal enum Manner
+    {
+        Good,
+        Silent,
+        Stopped,
+        Late,
+        Elsewhere,
+
+        /// <summary>It begins anew, and names blocks of long ago.</summary>
+        Restarting,
+
+        /// <summary>It has lost its L1 endpoint: new blocks come from its peers, and none becomes safe.</summary>
+        WithoutL1,
+    }
+
+    internal sealed class Source
+    {
+        public ulong Safe { get; set; } = 400;
+
+        public Manner Manner { get; set; }
+    }
+
+    /// <summary>Sources that derive a chain, each a little later or earlier, and the silo that asks them.</summary>
+    private sealed class World
+    {
+        private readonly Random _random;
+
+        /// <param name="voiceOf">Whose voice each of them has; null if each has its own.</param>
+        public World(Random random, int count, Func<int, int>? voiceOf = null)
+        {
+            _random = random;
+            Sources = [.. Enumerable.Range(0, count).Select(static _ => new Source())];
+            Votes.SetSources(
+                [.. Enumerable.Range(0, count).Select(static i => $"{i}")],
+                voiceOf is null ? null : name => $"{voiceOf(int.Parse(name, CultureInfo.InvariantCulture))}");
+        }
+
+        public SourceQuorum Votes { get; } = new(default);
+
+        public IReadOnlyList<Source> Sources { get; }
+
+        public TimeSpan Now { get; private set; }
+
+        public ulong Safe { get; private set; } = 500;
+
+        public bool IsSigned { get; init; }
+
+        public QuorumHeads Last { get; private set; }
+
+        /// <summary>Every block that was called safe or final.</summary>
+        public List<L2BlockRef> Told { get; } = [];
+
+        /// <summary>Asks all of them some times.</summary>
+        /// <returns>Blocks by which the safe head that they agreed on is late.</returns>
+        public ulong Run(int rounds)
+        {
+            ulong safe = 0;
+            for (; rounds > 0; rounds--)
+            {
+                Now += Period;
+                Safe += (ulong)_random.Next(0, 20);
+                ulong? ask = Votes.QueryHeight;
+                foreach ((int i, Source source) in Sources.Index())
+                {
+                    Votes.OnResponse($"{i}", Say(source, ask), Now);
+                    Last = Votes.ComputeQuorum(n => IsSigned ? Block(n, isOther: false).Id.Hash : null, Now);
+                    Told.AddRange(((L2BlockRef?[])[Last.Safe, Last.Finalized]).OfType<L2BlockRef>());
+                    safe = Last.Safe?.Id.Number ?? safe;
+                }
+            }
+
+            return Safe - safe;
+        }
+
+        private SourceHeads? Say(Source source, ulong? ask)
+        {
+            if (source.Manner == Manner.Silent) return null;
+            if (source.Manner == Manner.Restarting && _random.Next(3) == 0) return null;
+            bool isOld = source.Manner == Manner.Restarting && _random.Next(2) == 0;
+            ulong late = source.Manner == Manner.Late ? 800UL : (ulong)_random.Next(5);
+            bool isStill = source.Manner is Manner.Stopped or Manner.WithoutL1;
+            if (!isStill) source.Safe = Safe - Math.Min(Safe - 10, late);
+            ulong safe = isOld ? 2 : source.Safe, tip = (source.Manner == Manner.WithoutL1 ? Safe : safe) + 100;
+            L2BlockRef At(ulong n) => Block(n, source.Manner == Manner.Elsewhere);
+            return new SourceHeads(
+                At(tip), At(safe), At(isOld ? 2 : safe - Math.Min(safe - 1, 200)), ask is { } n && n <= tip ? At(n) : null,
+                isStill ? 7 : (ulong)Now.TotalSeconds);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>Nodes that come and go with the addresses of a name.</summary>
+public sealed class DnsMembershipTrackerTests
+{
+    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(3);
+
+    private readonly DnsMembershipTracker _watch = new();
+    private readonly HashSet<string> _nodes = [];
+    private TimeSpan _now;
+
+    [Fact]
+    public void Node_is_set_up_once_and_again_if_another_silo_has_forgotten_it()
+    {
+        _nodes.Add(Node(1));   // from before this process
+        Assert.Equal([Node(1), Node(2)], _watch.Compare(_nodes, Set(1, 2), Set(), _now).Add);
+        Assert.Equal([Node(1), Node(2)], Step(Set(1, 2), Set()).Add);   // it could not be done
+        Assert.Empty(Step(Set(1, 2), Set()).Add);
+        _nodes.Remove(Node(2));
+        Assert.Equal([Node(2)], Step(Set(1, 2), Set()).Add);
+    }
+
+    /// <summary>The remarks of the class have the table.</summary>
+    [Theory]
+    [InlineData(true, true, false, 6)]
+    [InlineData(true, false, false, 600)]
+    [InlineData(true, true, true, 597)]   // ten minutes after it came back
+    [InlineData(false, true, false, 600)]
+    [InlineData(false, false, false, null)]
+    public void Node_is_forgotten_after_a_while(bool hasAnswer, bool isSilent, bool cameBack, int? seconds)
+    {
+        Step(Set(1, 2), Set());
+        if (cameBack) Step(Set(1), Set());
+        Step(Set(1, 2), Set());
+        TimeSpan start = _now;   // the first look without it
+        while (_nodes.Count == 2 && _now < TimeSpan.FromHours(2)) Step(hasAnswer ? Set(1) : null, isSilent ? Set(2) : Set());
+        Assert.Equal(seconds, _nodes.Count == 2 ? null : (int)(_now - s_pause - start).TotalSeconds);
+        Assert.Contains(Node(1), _nodes);
+    }
+
+    /// <summary>Some servers give a few of many addresses, other ones each time.</summary>
+    [Fact]
+    public void Nodes_of_a_name_that_gives_its_addresses_in_turn_stay()
+    {
+        Random random = new(7);
+        int[] all = [.. Enumerable.Range(1, 40)];
+        for (int i = 0; i < 200; i++) Step(Set(random.GetItems(all, 8)), Set());
+        Assert.Equal(40, _nodes.Count);
+        for (int i = 0; i < 2_000; i++) Assert.Empty(Step(Set(random.GetItems(all, 8)), Set(3)).Remove);
+    }
+
+    private (string[] Add, string[] Remove) Step(HashSet<string>? named, HashSet<string> silent)
+    {
+        (string[] add, string[] remove) = _watch.Compare(_nodes, named, silent, _now);
+        _nodes.ExceptWith(remove);
+        _nodes.UnionWith(add);
+        foreach (string node in add) _watch.Done(node);
+        _now += s_pause;
+        return (add, remove);
+    }
+
+    private static HashSet<string> Set(params int[] hosts) => [.. hosts.Select(Node)];
+
+    private static string Node(int host) => $"replicas-10.0.0.{host}";
+}

@@ -1,0 +1,223 @@
+using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Nodes;
+using OpSync.TestKit;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>Execution clients that answer as op-geth and op-reth do are brought to the tip of a real chain.</summary>
+public sealed class EngineDriverTests
+{
+    [Fact]
+    public void New_client_is_brought_to_the_tip()
+    {
+        EngineWorld world = new();
+        world.RunUntilTip();
+        Assert.Equal(
+            (460UL, 440UL, 420UL), (world.Engine.Head.Number, world.Engine.Safe?.Number, world.Engine.Finalized?.Number));
+        Assert.Equal(460, world.Engine.Payloads);
+        Assert.InRange(world.Choices.Count(), 460 / 32, 460 / 32 + 2);
+    }
+
+    [Fact]
+    public void Client_on_another_fork_goes_over_from_where_both_part()
+    {
+        EngineWorld world = new();
+        world.GiveFork(from: 300, to: 350);
+        world.RunUntilTip();
+        Assert.Equal(460 - 299, world.Engine.Payloads - 350);   // no block of before the fork comes twice
+    }
+
+    /// <summary>On another branch than that of its head a client takes many times longer for a block.</summary>
+    [Fact]
+    public void Client_gets_one_block_of_another_branch_and_the_others_when_it_has_gone_over()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth);
+        world.GiveFork(from: 100, to: 450);
+        world.RunUntilTip();
+        Assert.Equal(1, world.Engine.SidePayloads);
+    }
+
+    [Fact]
+    public void Client_that_syncs_by_itself_gets_the_newest_block_only()
+    {
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer }) { HasPeers = true };
+        world.RunUntilTip();
+        Assert.Equal(0, world.Engine.Payloads);
+    }
+
+    [Fact]
+    public void Chain_that_has_no_blocks_yet_is_no_reason_to_give_a_client_up()
+    {
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer })
+        {
+            HasPeers = true,
+            IsEmpty = true,
+        };
+        world.RunFor(TimeSpan.FromMinutes(5));
+        world.IsEmpty = false;
+        world.RunUntilTip();
+        Assert.Equal(0, world.Engine.Payloads);
+    }
+
+    [Fact]
+    public void Blocks_that_are_missing_here_are_fetched_down_to_where_both_forks_part()
+    {
+        EngineWorld world = new() { Lowest = 351 };
+        world.GiveFork(from: 300, to: 350);
+        world.RunUntilTip();
+        Assert.InRange(world.Lowest, 200UL, 300UL);
+    }
+
+    [Fact]
+    public void Client_that_gets_nothing_from_peers_is_handed_the_blocks()
+    {
+        EngineWorld world = new(new EngineDriverOptions { Mode = NodeSyncMode.ExecutionLayer });
+        world.RunUntilTip();
+        Assert.Equal(460, world.Engine.Payloads);
+    }
+
+    [Fact]
+    public void Client_with_newer_blocks_is_left_alone()
+    {
+        EngineWorld world = new();
+        world.RunUntilTip();
+        world.Top = 400;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal((NodeState.Ahead, 460UL), (world.Queue.Status.State, world.Engine.Head.Number));
+    }
+
+    /// <summary>op-reth lets the forkchoice of an ancestor change nothing, so its head is of the old branch until the next
+    /// block.</summary>
+    [Theory]
+    [InlineData(ClientKind.Geth)]
+    [InlineData(ClientKind.Reth)]
+    public void Client_whose_blocks_the_chain_has_left_is_not_ahead(ClientKind kind)
+    {
+        EngineWorld world = new(kind: kind);
+        world.RunUntilTip();
+        world.Reorganise(400);
+        world.Top = 399;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(NodeState.Waiting, world.Queue.Status.State);
+        Assert.Contains("left", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.Top = 410;
+        Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(11));
+    }
+
+    [Theory]
+    [InlineData(NodeStatusCode.Timeout, NodeState.Unreachable, "in time")]
+    [InlineData(NodeStatusCode.Forbidden, NodeState.Refusing, "JWT")]
+    [InlineData(NodeStatusCode.HostRejected, NodeState.Refusing, "--authrpc.vhosts=")]
+    [InlineData(NodeStatusCode.NoMethod, NodeState.Refusing, "8551")]
+    [InlineData(NodeStatusCode.HardforkMismatch, NodeState.Refusing, "fork times")]
+    [InlineData(NodeStatusCode.Failed, NodeState.Refusing, "disk")]
+    [InlineData(NodeStatusCode.Syncing, NodeState.Refusing, "--syncmode=full")]
+    public void Client_that_takes_nothing_is_explained_and_tried_again(NodeStatusCode status, NodeState state, string word)
+    {
+        EngineWorld world = new() { Fault = () => status };
+        int steps = world.RunFor(TimeSpan.FromMinutes(10));
+        Assert.Equal(state, world.Queue.Status.State);
+        Assert.Contains(word, world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.InRange(steps, 10, 250);   // again and again, but no faster than every half minute in the end
+        world.Fault = static () => null;
+        world.RunUntilTip();
+    }
+
+    [Fact]
+    public void Client_at_whose_port_nobody_listens_is_tried_every_second()
+    {
+        EngineWorld world = new() { Fault = static () => NodeStatusCode.Unreachable };
+        Assert.InRange(world.RunFor(TimeSpan.FromMinutes(10)), 550, 601);
+        Assert.Equal(NodeState.Unreachable, world.Queue.Status.State);
+        world.Fault = static () => null;
+        Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(4));
+    }
+
+    [Fact]
+    public void Client_that_has_not_run_its_newest_block_gets_it_again()
+    {
+        EngineWorld world = new() { Top = 400 };
+        world.RunUntilTip();
+        world.Engine.Restart(lost: 0, isDazed: true);
+        world.Top = 460;
+        world.RunUntilTip();
+    }
+
+    /// <summary>A forkchoice for a block that it has lost would send op-reth to its peers, and into hours of stages.</summary>
+    [Fact]
+    public void Client_that_was_killed_is_asked_for_its_newest_block_before_it_hears_of_another_one()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 400, HasPeers = true };
+        world.RunUntilTip();
+        world.Engine.Restart(lost: 70);
+        world.Top = 401;
+        world.Steps.Clear();
+        world.RunUntilTip();
+        Assert.Null(world.Engine.Progress);
+        Assert.Equal([362UL, 394, 401], world.Choices.Select(static c => c.Head.Number).Distinct());
+    }
+
+    /// <summary>Base makes five a second. News wake it, and what came while it worked is told at once.</summary>
+    [Fact]
+    public void Blocks_that_came_meanwhile_are_told_with_one_forkchoice()
+    {
+        EngineWorld world = new() { Top = 400, SafeLag = null };
+        world.RunUntilTip();
+        world.Top = 405;
+        world.Steps.Clear();
+        world.RunUntil(() => world.IsAtTip);
+        Assert.Equal(new NodeStep.Push(401, 405, world.At(400).Hash), Assert.Single(world.Steps.OfType<NodeStep.Push>()));
+        Assert.Equal(world.At(405), Assert.Single(world.Choices).Head);
+        Assert.True(Assert.IsType<NodeStep.Wait>(world.Queue.Next(world.Tip, world.Now)).WakesOnUpdate);
+    }
+
+    [Fact]
+    public void Client_that_was_restarted_while_the_chain_stands_still_hears_of_its_safe_block_again()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth);
+        world.RunUntilTip();
+        world.Engine.Restart(lost: 30);
+        Assert.Null(world.Engine.Safe);
+        Assert.InRange(world.RunUntil(() => world.Engine.Safe == world.At(440)), TimeSpan.Zero, TimeSpan.FromSeconds(11));
+    }
+
+    /// <summary>Restarts, lost blocks, reorganisations, errors of every kind, in both modes: the heads are in order at each step,
+    /// no invalid block comes twice, and it ends at the tip or says why not.</summary>
+    [Fact]
+    public void Bad_days_end_at_the_tip_or_with_a_cause()
+    {
+        int stopped = 0;
+        for (int seed = 0; seed < 1_000; seed++)
+        {
+            Random random = Seeds.Create(0xe7913e + seed);
+            bool isSelf = random.Next(2) == 0;
+            EngineWorld world = new(
+                new EngineDriverOptions { Mode = isSelf ? NodeSyncMode.ExecutionLayer : default }, (ClientKind)random.Next(2))
+            {
+                HasPeers = random.Next(2) == 0,
+                Top = (ulong)random.Next(1, 200),
+            };
+            if (random.Next(4) == 0) world.Engine.Bad.Add(world.Chain[random.Next(1, 460)].Hash);
+            NodeStatusCode[] faults = Enum.GetValues<NodeStatusCode>();
+            world.Fault = () => random.Next(20) == 0 ? faults[random.Next(1, faults.Length)] : null;
+            for (int day = 0; day < 20; day++)
+            {
+                world.RunFor(TimeSpan.FromSeconds(random.Next(1, 60)));
+                world.Top = Math.Min(460, world.Top + (ulong)random.Next(60));
+                if (random.Next(5) == 0) world.Engine.Restart(random.Next(100), isDazed: random.Next(2) == 0);
+                if (random.Next(10) == 0) world.Reorganise(Math.Max(1, (int)world.Top - random.Next(5)));
+            }
+
+            world.Fault = static () => null;
+            world.Top = 460;
+            world.RunFor(TimeSpan.FromMinutes(10));
+            string where = $"{Seeds.Describe(0xe7913e + seed)}: {world.Queue.Status}, head {world.Engine.Head}";
+            Assert.True(world.Engine.Mistakes.Count == 0, $"{where}; {string.Join("; ", world.Engine.Mistakes)}");
+            if (world.Queue.Status.State == NodeState.Stopped) stopped++;
+            else Assert.True(world.IsAtTip, where);
+            Assert.True(world.Queue.Status.State != NodeState.Stopped || world.Queue.Status.Text.Length > 20, where);
+        }
+
+        Assert.InRange(stopped, 1, 350);
+    }
+}

@@ -1,0 +1,125 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes;
+using OpSync.TestKit;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>An op-node that confirms nothing but its head is brought to the tip.</summary>
+public sealed class OpNodeDriverTests
+{
+    private static readonly Instant s_start = (Instant)DateTimeOffset.UnixEpoch;
+
+    [Theory]
+    [InlineData(HeadRelation.Replaced)]
+    [InlineData(HeadRelation.Left)]
+    public void Node_on_a_branch_that_the_chain_has_left_is_not_at_the_tip(HeadRelation place)
+    {
+        List<BlockId> chain = DevnetBlocks.Ids;
+        OpNodeDriver queue = new(s_start);
+        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[400]), place), s_start);
+        Assert.Equal(new NodeStep.Compare(400), queue.Next(new NodeSyncTarget(chain[400]), s_start));
+        Assert.Equal(NodeState.Waiting, queue.Status.State);
+        Assert.Contains("block 400", queue.Status.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>While it finds its heads anew, it may name none. A second reset would end the first.</summary>
+    [Fact]
+    public void Node_on_a_dead_branch_is_reset_once()
+    {
+        List<BlockId> chain = DevnetBlocks.Ids;
+        Instant now = s_start;
+        OpNodeDriver queue = new(now);
+        BlockId dead = new(400, chain[1].Hash);
+        int resets = 0;
+        for (bool isFinding = false; now < s_start + TimeSpan.FromMinutes(5); now += TimeSpan.FromMilliseconds(50))
+        {
+            NodeStep step = queue.Next(new NodeSyncTarget(chain[401]), now);
+            if (step is NodeStep.Reset) (resets, isFinding) = (resets + 1, true);
+            NodeStepResult? reply = step switch
+            {
+                NodeStep.Look when isFinding => new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.NotReady)),
+                NodeStep.Look => new NodeStepResult.Looked(new NodeHeads(dead), HeadRelation.Replaced),
+                NodeStep.Compare c => new NodeStepResult.Compared(
+                    c.Number, c.Number < 400 ? chain[(int)c.Number] : dead, chain[(int)c.Number]),
+                NodeStep.Push p => new NodeStepResult.Pushed(chain[(int)p.Last], (int)(p.Last - p.First) + 1),
+                NodeStep.Reset => new NodeStepResult.WasReset(),
+                _ => null,
+            };
+            if (reply is not null) queue.On(reply, now);
+            if (step is NodeStep.Look) isFinding = false;
+        }
+
+        Assert.Equal(1, resets);
+    }
+
+    [Theory]
+    [InlineData(NodeStatusCode.NoMethod, "--rpc.enable-admin")]
+    [InlineData(NodeStatusCode.TooLarge, "5 MiB")]
+    public void Block_that_it_does_not_take_is_explained(NodeStatusCode status, string words)
+    {
+        List<BlockId> chain = DevnetBlocks.Ids;
+        OpNodeDriver queue = new(s_start);
+        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[400]), HeadRelation.Canonical), s_start);
+        Assert.IsType<NodeStep.Push>(queue.Next(new NodeSyncTarget(chain[460]), s_start));
+        queue.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(status), chain[401]), s_start);
+        Assert.Equal(NodeState.Refusing, queue.Status.State);
+        Assert.Contains(words, queue.Status.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>proxyd does not say which method it means.</summary>
+    [Fact]
+    public void Question_that_a_proxy_does_not_pass_on_is_no_matter_of_the_admin_API()
+    {
+        OpNodeDriver queue = new(s_start);
+        NodeRpcResponse answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
+        queue.On(new NodeStepResult.Failed(answer), s_start);
+        Assert.Contains("a proxy before it", queue.Status.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Payloads are lost, the node restarts with fewer blocks, hears some by gossip, or does not answer: it ends at the
+    /// tip, and never has more than a window of blocks waiting.</summary>
+    [Fact]
+    public void Bad_days_end_at_the_tip()
+    {
+        List<BlockId> chain = DevnetBlocks.Ids;
+        for (int seed = 0; seed < 500; seed++)
+        {
+            Random random = Seeds.Create(0x09de + seed);
+            Instant now = s_start, calm = now + TimeSpan.FromMinutes(5), end = now + TimeSpan.FromMinutes(15);
+            OpNodeDriver queue = new(now);
+            SortedSet<ulong> waiting = [];
+            ulong head = 0, top = (ulong)random.Next(1, 460);
+            while (now < end)
+            {
+                bool isBad = now < calm && random.Next(20) == 0;
+                if (now >= calm) top = 460;
+                if (isBad && random.Next(4) == 0) (head, waiting) = ((ulong)random.Next((int)head + 1), []);
+                if (isBad && random.Next(4) == 0) waiting.Clear();
+                if (isBad && random.Next(4) == 0) head = Math.Min(top, head + 5);
+                NodeStep step = queue.Next(new NodeSyncTarget(chain[(int)top]), now);
+                now += TimeSpan.FromMilliseconds(1);
+                switch (step)
+                {
+                    case NodeStep.Wait wait: now += wait.Timeout; break;
+                    case var _ when isBad: queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now); break;
+                    case NodeStep.Look:
+                        while (waiting.Remove(head + 1)) head++;
+                        waiting.RemoveWhere(n => n <= head);
+                        queue.On(new NodeStepResult.Looked(new NodeHeads(chain[(int)head]), HeadRelation.Canonical), now);
+                        break;
+                    case NodeStep.Push push:
+                        for (ulong n = push.First; n <= push.Last; n++) waiting.Add(n);
+                        Assert.True(
+                            waiting.Count <= OpNodeDriver.WindowMax, $"{Seeds.Describe(0x09de + seed)}: {waiting.Count} wait");
+                        queue.On(new NodeStepResult.Pushed(chain[(int)push.Last], (int)(push.Last - push.First) + 1), now);
+                        break;
+                    default: throw new InvalidOperationException($"{step}");
+                }
+            }
+
+            Assert.True(
+                head == 460 && queue.Status.State == NodeState.AtTip, $"{Seeds.Describe(0x09de + seed)}: {head}, {queue.Status}");
+        }
+    }
+}

@@ -1,0 +1,151 @@
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>Two services for one fleet, with clocks that differ, and a link that is cut now and then.</summary>
+public sealed class PairDecisionReplicaTests
+{
+    private readonly Service _a = new(TimeSpan.Zero), _b = new(TimeSpan.FromHours(-7));
+
+    [Fact]
+    public void What_one_is_told_holds_at_both()
+    {
+        _a.Decide("paused");
+        Meet();
+        Assert.Equal(("paused", "paused"), (_a.State, _b.State));
+        _b.Decide("");
+        Meet();
+        Assert.Equal(("", ""), (_a.State, _b.State));
+    }
+
+    /// <summary>The clock of the one that took it back has been set back since.</summary>
+    [Fact]
+    public void Pause_that_was_taken_back_while_nobody_heard_of_it_stays_taken_back()
+    {
+        _a.Decide("paused");
+        Meet();
+        _b.Decide("");
+        _b.Set(TimeSpan.FromHours(-100));
+        Meet();
+        Assert.Equal(("", ""), (_a.State, _b.State));
+    }
+
+    [Theory]
+    [InlineData(60, "z", "a", "a")]
+    [InlineData(1, "z", "a", "z")]   // ages are not that exact: both have to choose the same
+    [InlineData(1, "", "a", "a")]
+    public void Of_two_decisions_that_were_made_apart_the_later_one_counts(int seconds, string first, string then, string counts)
+    {
+        _a.Decide("b");
+        Meet();
+        _a.Decide(first);
+        _a.Pass(seconds);
+        _b.Pass(seconds);
+        _b.Decide(then);
+        Meet();
+        Assert.Equal((counts, counts), (_a.State, _b.State));
+    }
+
+    /// <summary>One service is away while the work on the fleet takes longer than was planned.</summary>
+    [Fact]
+    public void Pause_that_runs_out_at_one_does_not_end_a_longer_one_at_the_other()
+    {
+        _a.Decide("paused for an hour", seconds: 3_600);
+        Meet();
+        _a.Pass(1_800);
+        _a.Decide("paused");
+        _a.Pass(1_801);
+        _b.Pass(3_601);
+        _b.Decide("");   // as its timer does
+        Meet();
+        Assert.Equal(("paused", "paused"), (_a.State, _b.State));
+    }
+
+    [Fact]
+    public void Pause_that_is_taken_back_before_its_end_ends_at_both()
+    {
+        _a.Decide("paused for an hour", seconds: 3_600);
+        Meet();
+        _b.Decide("");
+        Meet();
+        Assert.Equal(("", ""), (_a.State, _b.State));
+    }
+
+    /// <summary>In any order, and with lost messages, both end with the same.</summary>
+    [Fact]
+    public void Both_end_with_the_same()
+    {
+        Random random = new(7);
+        for (int round = 0; round < 300; round++)
+        {
+            foreach (Service service in (Service[])[_a, _b])
+            {
+                if (random.Next(3) == 0) service.Decide(random.Next(2) == 0 ? "" : $"paused {random.Next(3)}");
+            }
+
+            int pause = random.Next(60);
+            _a.Pass(pause);
+            _b.Pass(pause);
+            if (random.Next(2) == 0) _a.Tell(_b);
+            if (random.Next(2) == 0) _b.Tell(_a);
+        }
+
+        Meet();
+        Meet();
+        Assert.Equal(_a.State, _b.State);
+    }
+
+    [Fact]
+    public void Book_is_bounded()
+    {
+        PairDecisionReplica book = new([]);
+        for (int n = 0; n < PairDecisionReplica.DecisionsMax + 10; n++)
+            book.RecordLocal($"{n}", "1", "paused", null, (Instant)DateTimeOffset.UnixEpoch);
+        Assert.Equal(PairDecisionReplica.DecisionsMax, book.All.Count);
+    }
+
+    private void Meet()
+    {
+        _a.Tell(_b);
+        _b.Tell(_a);
+    }
+
+    private sealed class Service(TimeSpan clock)
+    {
+        private readonly PairDecisionReplica _book = new([]);
+        private DateTimeOffset _now = DateTimeOffset.UnixEpoch.AddYears(57) + clock;
+        private int _mark;
+
+        public string State { get; private set; } = "";
+
+        private Instant Now => (Instant)_now;
+
+        public void Set(TimeSpan by) => _now += by;
+
+        public void Pass(int seconds) => _now += TimeSpan.FromSeconds(seconds);
+
+        public void Decide(string state, int? seconds = null)
+        {
+            (State, _mark) = (state, _mark + 1);
+            Look(seconds is { } length ? Now + TimeSpan.FromSeconds(length) : null);
+        }
+
+        public void Tell(Service other)
+        {
+            other.Look();
+            if (_book.Find("n") is not { } mine) return;
+            PairDecision seen = mine with
+            {
+                Own = mine.Others,
+                Others = mine.Own,
+                At = other.Now + (mine.At - Now),
+                End = other.Now + (mine.End - Now),
+            };
+            if (!other._book.Merge(seen)) return;
+            (other.State, other._mark) = (other._book.Find("n")!.Value, other._mark + 1);
+            other._book.MarkApplied("n", $"{other._mark}");
+        }
+
+        private void Look(Instant? end = null) => _book.RecordLocal("n", $"{_mark}", State, end, Now);
+    }
+}

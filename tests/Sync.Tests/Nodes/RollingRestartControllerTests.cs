@@ -1,0 +1,207 @@
+using OpSync.Codec.Primitives;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>Restarts in turn, and which stuck client may be restarted.</summary>
+public sealed class RollingRestartControllerTests
+{
+    private static readonly Instant s_start = (Instant)new DateTimeOffset(2027, 1, 11, 0, 0, 0, TimeSpan.Zero);
+    private static readonly RollingRestartOptions s_rules = new() { Drain = TimeSpan.Zero };
+
+    private readonly Dictionary<string, FleetNode> _fleet = [];
+    private readonly Dictionary<string, int?> _scripts = [];
+    private RollingRestartController _turn = new(null, s_start);
+    private Instant _now = s_start;
+
+    [Theory]
+    [InlineData(1, 1, 0)]
+    [InlineData(2, 1, 1)]
+    [InlineData(3, 1, 2)]
+    [InlineData(3, 3, 1)]
+    [InlineData(40, 1, 35)]
+    [InlineData(40, 4, 32)]
+    public void Enough_nodes_stay_at_the_tip_unless_told_otherwise(int nodes, int atOnce, int least) =>
+        Assert.Equal(least, new RollingRestartOptions { AtOnce = atOnce }.MinAvailable(nodes));
+
+    [Fact]
+    public void Next_node_goes_once_the_one_before_has_been_at_the_tip_for_a_while()
+    {
+        Fill("a", "b");
+        Assert.Null(Call("one"));
+        Assert.Equal("Away Waiting", Pass(2));
+        _scripts["a"] = null;
+        _fleet["a"] = Behind("a", 5);
+        Assert.Equal("Away Waiting", Pass(300));
+        _scripts["a"] = 0;
+        Assert.Equal("Returning Waiting", Pass(30));
+        _fleet["a"] = AtTip("a");
+        Assert.Equal("Returning Waiting", Pass(50));
+        Assert.Equal(["a"], _turn.Out);
+        Assert.Equal("Done Away", Pass(20));
+    }
+
+    [Fact]
+    public void Nodes_go_in_the_order_in_which_they_are_named()
+    {
+        Fill("a", "b", "c");
+        Assert.Null(_turn.Begin(new RollingRestartSpec("one", ["c", "a", "b", "a"], s_rules), [.. _fleet.Values], _now));
+        Assert.Equal(["c", "a", "b"], _turn.State!.Nodes.Select(static n => n.Name));
+    }
+
+    /// <summary>Two services have begun at the same time.</summary>
+    [Fact]
+    public void Node_that_balancers_still_have_time_to_leave_stays_while_the_other_service_has_one_away()
+    {
+        Fill("a", "b");
+        Assert.Null(_turn.Begin(new RollingRestartSpec("one", null, new RollingRestartOptions()), [.. _fleet.Values], _now));
+        _turn.Reconcile([.. _fleet.Values], isBusy: false, _now);
+        Assert.Equal(["a"], _turn.Out);
+        _turn.Reconcile([.. _fleet.Values], isBusy: true, _now, yieldsToPair: true);
+        Assert.Empty(_turn.Out);
+    }
+
+    /// <summary>Readers are never sent to it: nobody waits for it, and it is back once it has its blocks.</summary>
+    [Fact]
+    public void Client_that_is_kept_behind_goes_too_and_stands_in_for_nobody()
+    {
+        Fill("a", "b");
+        _fleet["late"] = new FleetNode("late", 10) { IsKeptBehind = true, IsAtTarget = true };
+        Assert.Null(Call("one"));
+        _scripts["a"] = 0;
+        Assert.Equal("Done Away Waiting", Pass(70));
+        _scripts["b"] = 0;
+        Assert.Equal("Done Done Away", Pass(70));
+        _scripts["late"] = 0;
+        Assert.Equal("Done Done Done", Pass(70));
+    }
+
+    [Fact]
+    public void Turn_stops_at_a_node_that_stays_away_and_goes_on_there()
+    {
+        Fill("a", "b");
+        Call("one");
+        Pass(2);
+        _scripts["a"] = 0;
+        _fleet["a"] = Behind("a", 500);
+        Assert.Equal("Returning Waiting", Pass(600));
+        _fleet["a"] = Behind("a", 400);   // it gets nearer
+        Assert.Equal("Returning Waiting", Pass(600));
+        Assert.Equal("Absent Waiting", Pass(120));
+        Assert.True(_turn.State!.IsOver);
+        Assert.Empty(_turn.Out);
+
+        _scripts.Clear();
+        Assert.Null(Call("two"));
+        Assert.Equal("Returning Waiting", Pass(2));
+        _fleet["a"] = AtTip("a");
+        Assert.Equal("Done Away", Pass(70));
+        _scripts["b"] = 7;
+        Assert.Equal("Done Failed", Pass(2));
+        Assert.Null(Call("three"));
+        _scripts.Clear();
+        Assert.Equal("Done Away", Pass(4));   // its script runs again
+        Assert.NotNull(Call("four"));         // somebody else is at it
+        Assert.NotNull(_turn.Begin(new RollingRestartSpec("three", ["a"], s_rules), [.. _fleet.Values], _now));
+        Assert.Null(_turn.Begin(new RollingRestartSpec("three", ["a"], s_rules) { IsFromStart = true }, [.. _fleet.Values], _now));
+    }
+
+    /// <summary>On Kubernetes a client has another address after a restart, and may be known by that.</summary>
+    [Fact]
+    public void Node_that_comes_back_under_another_name_is_not_waited_for()
+    {
+        Fill("a", "b");
+        Call("one");
+        Pass(2);
+        _scripts["a"] = 0;
+        _fleet.Remove("a");
+        _fleet["c"] = Behind("c", 10);
+        Assert.Equal("Done Waiting", Pass(62));
+        _fleet["c"] = AtTip("c");
+        Assert.Equal("Done Away", Pass(4));
+    }
+
+    [Fact]
+    public void Killed_command_leaves_no_node_out()
+    {
+        Fill("a", "b");
+        Call("one");
+        Pass(2);
+        Assert.Equal(["a"], _turn.Out);
+        _turn = new RollingRestartController(_turn.State, _now);   // a restart of OpSync changes nothing
+        Assert.Equal(["a"], _turn.Out);
+        _now += TimeSpan.FromMinutes(1);
+        _turn.Reconcile([.. _fleet.Values], false, _now);
+        Assert.Empty(_turn.Out);
+
+        // It was only cut off, and its script still runs.
+        _scripts["a"] = null;
+        Assert.Equal("Away Waiting", Pass(2));
+        Assert.Equal(["a"], _turn.Out);
+    }
+
+    [Fact]
+    public void Node_stays_if_others_leave_the_tip_before_its_script_begins()
+    {
+        Fill("a", "b", "c");
+        Assert.Null(_turn.Begin(new RollingRestartSpec("one", null, new RollingRestartOptions()), [.. _fleet.Values], _now));
+        Assert.Equal("Leaving Waiting Waiting", Pass(2));
+        (_fleet["b"], _fleet["c"]) = (Behind("b", 100), Behind("c", 100));
+        Assert.Equal("Waiting Waiting Waiting", Pass(2));
+        Assert.Equal(("a", 2, 0), (_turn.Wait!.Node, _turn.Wait.Least, _turn.Wait.AtTip));
+        Assert.Equal(["b", "c"], _turn.Wait.Late);
+
+        // One that is not at the tip anyway goes first.
+        _fleet["b"] = AtTip("b");
+        Assert.Equal("Waiting Waiting Leaving", Pass(2));
+    }
+
+    [Fact]
+    public void Stuck_clients_are_restarted_one_at_a_time_if_others_have_passed_them()
+    {
+        Fill("a", "b", "c");
+        StuckClientRestartPolicy stuck = new(new Dictionary<string, Instant>());
+        Instant now = _now;
+        FleetNode[] all = [Stuck("a"), Stuck("b"), Stuck("c")];
+        Assert.DoesNotContain(all, n => stuck.ShouldRestart(n.Name, all, true, now));   // nobody has passed that block
+
+        FleetNode[] some = [Stuck("a"), Stuck("b"), AtTip("c")];
+        Assert.False(stuck.ShouldRestart("a", some, isFree: false, now));
+        Assert.False(stuck.ShouldRestart("c", some, true, now));
+        Assert.True(stuck.ShouldRestart("a", some, true, now));
+        Assert.False(stuck.ShouldRestart("b", some, true, now));
+        Assert.True(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromSeconds(30)));
+        Assert.False(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromSeconds(90)));   // it may start in peace
+
+        FleetNode[] later = [AtTip("a"), Stuck("b"), AtTip("c")];
+        Assert.True(stuck.ShouldRestart("b", later, true, now + TimeSpan.FromSeconds(120)));
+        Assert.False(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromMinutes(40)));   // it did not help a while ago
+        Assert.True(stuck.ShouldRestart("a", some, true, now + TimeSpan.FromMinutes(61)));
+    }
+
+    private static FleetNode AtTip(string name) => Behind(name, 0) with { IsAtTip = true };
+
+    private static FleetNode Behind(string name, ulong blocks) =>
+        new(name, 10) { Behind = blocks, Head = new BlockId(1_000 - blocks, default) };
+
+    private static FleetNode Stuck(string name) => Behind(name, 100) with { IsStuck = true };
+
+    private void Fill(params string[] names)
+    {
+        foreach (string name in names) _fleet[name] = AtTip(name);
+    }
+
+    private string? Call(string holder) => _turn.Begin(new RollingRestartSpec(holder, null, s_rules), [.. _fleet.Values], _now);
+
+    /// <summary>Lets the command ask every other second, and gives how far the nodes are.</summary>
+    private string Pass(int seconds)
+    {
+        for (int i = 0; i <= seconds; i += 2, _now += TimeSpan.FromSeconds(2))
+        {
+            Assert.True(_turn.OnHeartbeat(_turn.State!.Holder, _scripts, _now));
+            _turn.Reconcile([.. _fleet.Values], false, _now);
+        }
+
+        return string.Join(' ', _turn.State!.Nodes.Select(static n => n.Stage));
+    }
+}

@@ -1,0 +1,129 @@
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>What an execution client hears of as safe and finalized.</summary>
+public sealed class SafeFinalizedTrackerTests
+{
+    [Fact]
+    public void Nothing_is_named_before_the_client_has_it()
+    {
+        EngineWorld world = new();
+        world.RunUntilTip();
+        Assert.All(
+            world.Choices.Where(static c => c.Head.Number < 420), static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
+        Assert.Equal((world.At(440), world.At(420)), (world.Choices.Last().Safe, world.Choices.Last().Finalized));
+    }
+
+    [Fact]
+    public void Nothing_is_named_that_nobody_vouches_for()
+    {
+        EngineWorld world = new() { SafeLag = null };
+        world.GiveFork(from: 300, to: 350, finalized: 250);   // what the client itself calls final is not repeated to it
+        world.RunUntilTip();
+        Assert.All(world.Choices, static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
+    }
+
+    /// <summary>The store may be wrong, and the client right.</summary>
+    [Fact]
+    public void Client_gives_up_a_finalized_block_for_nobody_but_the_trusted_source()
+    {
+        EngineWorld world = new() { SafeLag = null };
+        world.GiveFork(from: 300, to: 350, finalized: 320);
+        BlockId head = world.Engine.Head;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal((NodeState.Stopped, head), (world.Queue.Status.State, world.Engine.Head));
+        Assert.Contains("chains[].source", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.SafeLag = 20;
+        world.RunUntilTip();
+    }
+
+    /// <summary>L1 says which of the client's heads it supports, and not which blocks the trusted source has.</summary>
+    [Fact]
+    public void Heads_that_l1_supports_are_where_it_goes_on_and_are_not_named()
+    {
+        EngineWorld world = new(new EngineDriverOptions { ChecksHeads = true }) { SafeLag = null };
+        world.Supported = new NodeHeads(world.At(200), world.At(150), world.At(100));
+        world.GiveFork(from: 460, to: 300);
+        world.RunUntilTip();
+        int asked = world.Steps.FindIndex(static s => s is not NodeStep.Look);
+        Assert.IsType<NodeStep.FindHeads>(world.Steps[asked]);
+        Assert.Equal(new NodeStep.Compare(200), world.Steps[asked + 1]);
+        Assert.All(world.Choices, static c => Assert.Equal((null, null), (c.Safe, c.Finalized)));
+    }
+
+    [Fact]
+    public void Safe_head_that_falls_is_told()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { SafeLag = 2 };
+        world.RunUntilTip();
+        Assert.Equal(world.At(458), world.Engine.Safe);
+        world.Reorganise(450);
+        world.SafeLag = 15;
+        world.RunUntilTip();
+        Assert.Equal((world.At(445), world.At(430)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    /// <summary>A branch that L1 has left, taken for final: nobody has to give the client a new database.</summary>
+    [Theory]
+    [InlineData(ClientKind.Geth)]
+    [InlineData(ClientKind.Reth)]
+    public void Client_that_holds_a_dead_block_as_final_is_healed(ClientKind kind)
+    {
+        EngineWorld world = new(kind: kind);
+        world.GiveFork(from: 300, to: 350, finalized: 320);
+        Assert.NotEqual(world.At(320), world.Engine.Finalized);
+        world.RunUntilTip();
+        Assert.Equal((world.At(440), world.At(420)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Fact]
+    public void Client_of_another_genesis_is_named()
+    {
+        EngineWorld world = new();
+        BlockId genesis = world.Chain[0];
+        world.Chain[0] = new BlockId(0, world.Chain[1].Hash);
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Contains("another genesis", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.Chain[0] = genesis;
+        world.RunUntilTip();
+    }
+
+    /// <summary>The store was re-pointed between two steps, so the silo told the client nothing.</summary>
+    [Fact]
+    public void Heads_that_the_chain_has_left_meanwhile_are_decided_anew()
+    {
+        EngineWorld world = new();
+        int questions = 0;
+        EngineDriver queue = world.Queue;
+        NodeStep step = queue.Next(world.Tip, world.Now);
+        Assert.IsType<NodeStep.Look>(step);
+        queue.On(new NodeStepResult.Looked(new NodeHeads(world.At(460)), HeadRelation.Canonical), world.Now);
+        Instant now = world.Now + TimeSpan.FromSeconds(3);   // nobody else drives it
+        while (queue.Next(world.Tip, now) is not NodeStep.Choose)
+        {
+            NodeStep question = queue.Next(world.Tip, now);
+            if (question is NodeStep.Confirm confirm) queue.On(new NodeStepResult.Confirmed(world.At(confirm.Number)), now);
+            else queue.On(new NodeStepResult.Compared(460, world.At(460), world.At(460)), now);
+            Assert.InRange(++questions, 1, 2);
+        }
+
+        queue.On(new NodeStepResult.Outdated(), now);
+        Assert.IsType<NodeStep.Wait>(queue.Next(world.Tip, now));
+        Assert.IsType<NodeStep.Look>(queue.Next(world.Tip, now + TimeSpan.FromSeconds(1)));
+    }
+
+    [Fact]
+    public void Client_that_does_not_accept_them_gets_its_blocks_all_the_same()
+    {
+        EngineWorld world = new();
+        world.Fault = () => world.Steps[^1] is NodeStep.Choose { Safe: not null } ? NodeStatusCode.BadHeads : null;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(460UL, world.Engine.Head.Number);
+        world.Fault = static () => null;
+        world.RunUntilTip();
+        Assert.Equal(world.At(440), world.Engine.Safe);
+    }
+}

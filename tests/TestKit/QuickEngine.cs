@@ -1,0 +1,113 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using OpSync.Codec.Primitives;
+
+namespace OpSync.TestKit;
+
+/// <summary>An Engine API that says VALID to everything as soon as the last byte is there, and costs next to nothing
+/// itself.</summary>
+internal sealed class QuickEngine : IDisposable
+{
+    private static readonly byte[] s_lengthName = "Content-Length: "u8.ToArray();
+
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly ulong _chainId;
+    private readonly IReadOnlyDictionary<string, BlockId> _blocks;
+    private BlockId _head;
+
+    /// <summary>Starts it.</summary>
+    /// <param name="chainId">Its chain.</param>
+    /// <param name="head">Its newest block at first.</param>
+    /// <param name="blocks">All blocks by hash.</param>
+    public QuickEngine(ulong chainId, BlockId head, IReadOnlyDictionary<string, BlockId> blocks)
+    {
+        (_chainId, _head, _blocks) = (chainId, head, blocks);
+        _listener.Start();
+        _ = ServeAsync();
+    }
+
+    public string Url => $"http://{_listener.LocalEndpoint}/";
+
+    /// <summary>Time that it takes to execute a block.</summary>
+    public TimeSpan Work { get; init; }
+
+    /// <summary>Told the parent hash of each block that it got.</summary>
+    public Action<string> BlockGot { get; set; } = static _ => { };
+
+    /// <summary>Told the hash of each new head.</summary>
+    public Action<string> HeadTold { get; set; } = static _ => { };
+
+    public void Dispose() => _listener.Dispose();
+
+    private async Task ServeAsync()
+    {
+        while (true) _ = TalkAsync(await _listener.AcceptSocketAsync());
+    }
+
+    private async Task TalkAsync(Socket socket)
+    {
+        byte[] buffer = new byte[64 << 10];
+        using (socket)
+        {
+            socket.NoDelay = true;
+            while (true)
+            {
+                int filled = 0, end;
+                do
+                {
+                    int read = await socket.ReceiveAsync(buffer.AsMemory(filled));
+                    if (read == 0) return;
+                    filled += read;
+                    end = buffer.AsSpan(0, filled).IndexOf("\r\n\r\n"u8);
+                }
+                while (end < 0);
+
+                int length = LengthOf(buffer.AsSpan(0, end)), body = end + 4, left = length - (filled - body);
+                while (filled < buffer.Length && left > 0 && filled - body < 512)
+                {
+                    int read = await socket.ReceiveAsync(buffer.AsMemory(filled));
+                    (filled, left) = (filled + read, left - read);
+                }
+
+                string begin = Encoding.ASCII.GetString(buffer, body, Math.Min(512, filled - body));
+                while (left > 0) left -= await socket.ReceiveAsync(buffer.AsMemory(0, Math.Min(buffer.Length, left)));
+                if (Work > TimeSpan.Zero && begin.Contains("newPayload", StringComparison.Ordinal)) await Task.Delay(Work);
+                byte[] answer = Encoding.ASCII.GetBytes($"{{\"jsonrpc\":\"2.0\",\"id\":1,\"result\":{Answer(begin)}}}");
+                byte[] head = Encoding.ASCII.GetBytes(
+                    $"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {answer.Length}\r\n\r\n");
+                await socket.SendAsync((byte[])[.. head, .. answer]);
+            }
+        }
+    }
+
+    private static int LengthOf(ReadOnlySpan<byte> headers)
+    {
+        int at = headers.IndexOf(s_lengthName) + s_lengthName.Length;
+        return Utf8Parser.TryParse(headers[at..], out int length, out _) ? length : 0;
+    }
+
+    private string Answer(string call)
+    {
+        if (call.Contains("newPayload", StringComparison.Ordinal))
+        {
+            BlockGot(HashAfter(call, "\"parentHash\":\""));
+            return "{\"status\":\"VALID\"}";
+        }
+
+        if (call.Contains("chainId", StringComparison.Ordinal)) return $"\"0x{_chainId:x}\"";
+        if (call.Contains("\"safe\"", StringComparison.Ordinal) || call.Contains("\"finalized\"", StringComparison.Ordinal))
+            return "null";
+        if (call.Contains("getBlock", StringComparison.Ordinal))
+            return $"{{\"number\":\"0x{_head.Number:x}\",\"hash\":\"{_head.Hash}\"}}";
+        if (!call.Contains("forkchoice", StringComparison.Ordinal)) return "false";
+        string head = HashAfter(call, "headBlockHash\":\"");
+        _head = _blocks[head];
+        HeadTold(head);
+        return "{\"payloadStatus\":{\"status\":\"VALID\"}}";
+    }
+
+    private static string HashAfter(string call, string name) =>
+        call.Substring(call.IndexOf(name, StringComparison.Ordinal) + name.Length, 66);
+}

@@ -1,0 +1,56 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Text.Json.Nodes;
+
+namespace OpSync.TestKit;
+
+/// <summary>What a released version left: its README says how each file was made.</summary>
+/// <param name="Commit">That version.</param>
+/// <param name="Anchor">The highest recorded block, which is the anchor of everything below it.</param>
+internal sealed record ReleasedFiles(string Commit, string Anchor)
+{
+    /// <summary>The chain of the recorded blocks.</summary>
+    public const string ChainId = "7735701";
+
+    /// <summary>Its stored formats are the oldest that have to open.</summary>
+    public static ReleasedFiles First { get; } =
+        new("70af99e", "64:0xce4f2c2969e60b4f056985f672ca5e3d32647872ccb59ebc63662b8b29c50437");
+
+    /// <summary>All releases whose data directory, database and export are recorded, oldest first.</summary>
+    public static IReadOnlyList<ReleasedFiles> All { get; } =
+    [
+        First,
+        new("b6754b9c", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
+        new("3a1ee15b", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
+    ];
+
+    /// <summary>What names the chain on a command line.</summary>
+    public string[] Names => ["--rollup", PathOf("rollup.json")];
+
+    public static ReleasedFiles Of(string commit) => All.Single(r => r.Commit == commit);
+
+    /// <summary>Returns the paths of a surface file in all releases whose public surface is recorded.</summary>
+    public static string[] SurfaceFiles(string name) => [.. All.Where(r => r != First).Select(r => r.PathOf($"surface/{name}"))];
+
+    public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
+
+    /// <summary>Lays a recorded directory out as it was.</summary>
+    public async Task ExtractAsync(string archive, string directory, CancellationToken cancellationToken)
+    {
+        Directory.CreateDirectory(directory);
+        await using GZipStream unpacked = new(File.OpenRead(PathOf(archive)), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(unpacked, directory, overwriteFiles: false, cancellationToken);
+    }
+
+    /// <summary>Unpacks one recorded file.</summary>
+    public async Task UnpackAsync(string packed, string file, CancellationToken cancellationToken)
+    {
+        await using GZipStream unpacked = new(File.OpenRead(PathOf(packed)), CompressionMode.Decompress);
+        await using FileStream target = File.Create(file);
+        await unpacked.CopyToAsync(target, cancellationToken);
+    }
+
+    /// <summary>What the released version answered over the same data.</summary>
+    public async Task<JsonNode> AnswersAsync(string name, CancellationToken cancellationToken) =>
+        JsonNode.Parse(await File.ReadAllTextAsync(PathOf(name), cancellationToken))!;
+}

@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using Xunit;
+
+namespace OpSync.TestKit;
+
+/// <summary>A small file system in memory, to fill.</summary>
+internal sealed class SmallDisk : IAsyncDisposable
+{
+    private SmallDisk(string path) => Path = path;
+
+    public string Path { get; }
+
+    /// <summary>Mounts it at a new directory. Where that is not possible, the test is skipped.</summary>
+    public static async Task<SmallDisk> MountAsync(string directory, int megabytes)
+    {
+        Skip.UnlessLinux();
+        Skip.Unless(Environment.UserName == "root", "Needs root, to mount a small file system.");
+        Directory.CreateDirectory(directory);
+        Skip.Unless(
+            await RunAsync("mount", "-t", "tmpfs", "-o", $"size={megabytes}m", "tmpfs", directory),
+            "A tmpfs cannot be mounted here.");
+        return new SmallDisk(directory);
+    }
+
+    public async Task ResizeAsync(int megabytes) =>
+        Assert.True(await RunAsync("mount", "-o", $"remount,size={megabytes}m", Path));
+
+    /// <summary>Another program writes until it fails, and leaves it at that.</summary>
+    /// <returns>Its file.</returns>
+    public string Fill()
+    {
+        string other = System.IO.Path.Combine(Path, "other");
+        using FileStream file = new(other, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
+        Assert.Throws<IOException>(() =>
+        {
+            while (file.Length < 1L << 30) file.Write(new byte[1 << 10]);
+        });
+        return other;
+    }
+
+    /// <summary>Another program takes every free byte, also such as become free, until it ends.</summary>
+    public async Task FillAsync(CancellationToken end)
+    {
+        await using FileStream file = new(
+            System.IO.Path.Combine(Path, "other"), FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0,
+            FileOptions.DeleteOnClose);
+        byte[] some = new byte[1 << 20];
+        while (!end.IsCancellationRequested)
+        {
+            for (int size = some.Length; size > 0;)
+            {
+                try
+                {
+                    file.Write(some, 0, size);
+                }
+                catch (IOException)
+                {
+                    size /= 2;
+                }
+            }
+
+            await Task.Delay(50, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public async ValueTask DisposeAsync() => await RunAsync("umount", "--lazy", Path);
+
+    private static async Task<bool> RunAsync(string program, params string[] arguments)
+    {
+        using Process process = Process.Start(program, arguments);
+        await process.WaitForExitAsync(CancellationToken.None);
+        return process.ExitCode == 0;
+    }
+}
