@@ -74,10 +74,13 @@ static int PrintTimes(int count)
 
     const int Listed = 6;
     SeedOutcome[] over = [.. outcomes.Where(o => Over(o) > TimeSpan.Zero).OrderByDescending(Over)];
-    foreach (double factor in new[] { 1.2, 1.3, 1.4 }) Console.WriteLine($"{ratios.Count(r => r > factor)} worlds take more than {factor} times the ideal");
+    foreach (double factor in new[] { 1.2, 1.3, 1.4 })
+        Console.WriteLine($"{ratios.Count(r => r > factor)} worlds take more than {factor} times the ideal");
     Console.WriteLine($"{over.Length} worlds take more than {WorldRun.IdealFactor} times the ideal; the furthest beyond that:");
     foreach (SeedOutcome o in over.Take(Listed))
-        Console.WriteLine($"seed {o.Seed}: {o.Took.TotalSeconds:0.0} s, {o.IdealTime.TotalSeconds:0.0} s are ideal, {Over(o).TotalSeconds:0.0} s over");
+        Console.WriteLine(
+            $"seed {o.Seed}: {o.Took.TotalSeconds:0.0} s, {o.IdealTime.TotalSeconds:0.0} s are ideal, "
+            + $"{Over(o).TotalSeconds:0.0} s over");
     return 0;
 }
 

@@ -5,12 +5,16 @@ using Microsoft.Win32.SafeHandles;
 
 namespace OpSync.Cli;
 
-/// <summary>Loads the native libraries that a single file for Linux carries as resources, out of memory.</summary>
-/// <remarks>The runtime would write them below the home directory before the first line of the program runs. A user of a service
-/// has none, and its file system may be read-only.</remarks>
+/// <summary>Loads from memory the native libraries embedded in the single-file Linux build.</summary>
+/// <remarks>
+/// The runtime would extract them under the home directory before the program starts, but a service user has no home directory
+/// and the file system may be read-only.
+/// </remarks>
 internal static partial class NativeLibraries
 {
-    /// <summary>From now on, loads them when they are called for. What lies beside the program comes first.</summary>
+    /// <summary>
+    /// Registers a resolver that loads the libraries on demand. Libraries next to the executable take precedence.
+    /// </summary>
     public static void Provide() => AssemblyLoadContext.Default.ResolvingUnmanagedDll += static (_, name) => Load(name);
 
     private static nint Load(string name)
@@ -22,7 +26,7 @@ internal static partial class NativeLibraries
         int memory = CreateMemoryFile(file, 0);
         if (memory < 0) throw new IOException($"There is no memory for {file}: {Marshal.GetLastPInvokeErrorMessage()}.");
 
-        // It stays open: the debugger, and whoever loads it once more, find it by this path.
+        // Keep the descriptor open: debuggers and later loads find the library by this path.
         using FileStream target = new(new SafeFileHandle(memory, ownsHandle: false), FileAccess.Write);
         library.CopyTo(target);
         target.Flush();

@@ -22,7 +22,8 @@ public static class Program
 {
     internal static RootCommand CreateRoot()
     {
-        RootCommand root = new("OpSync keeps all your OP Stack nodes at the tip: it fetches each block once, proves it, and hands it to each node.")
+        RootCommand root = new(
+            "OpSync keeps all your OP Stack nodes at the tip: it fetches each block once, proves it, and hands it to each node.")
         {
             RoleCommand.Create(Role.Up),
             RoleCommand.Create(Role.Silo),
@@ -83,7 +84,7 @@ public static class Program
         }
         catch (OperationCanceledException)
         {
-            // By a signal, before the command had anything to show.
+            // Interrupted by a signal before the command had a result.
             return await EndAsync("incomplete", "Interrupted before it began; the same command goes on.", ExitCode.Incomplete);
         }
         catch (Exception e)
@@ -97,7 +98,9 @@ public static class Program
         async Task<int> EndAsync(string result, string reason, int exitCode, bool isReported = false)
         {
             if (!isReported) Terminal.WriteError(reason);
-            if (args.Contains("--json")) await Console.Out.WriteLineAsync(JsonSerializer.Serialize(new ErrorJson { Result = result, Reason = reason }, CliJson.Default.ErrorJson));
+            if (args.Contains("--json"))
+                await Console.Out.WriteLineAsync(
+                    JsonSerializer.Serialize(new ErrorJson { Result = result, Reason = reason }, CliJson.Default.ErrorJson));
             return exitCode;
         }
     }

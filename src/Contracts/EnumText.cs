@@ -3,15 +3,15 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts;
 
-/// <summary>The values of an enum as JSON has them: <c>anchorMismatch</c>.</summary>
+/// <summary>Converts enum values to and from camel-case JSON strings such as <c>anchorMismatch</c>.</summary>
 /// <typeparam name="T">The enum.</typeparam>
 public sealed class EnumText<T> : JsonConverter<T>
     where T : struct, Enum
 {
-    /// <summary>The name of a value.</summary>
+    /// <summary>Returns the JSON name of a value.</summary>
     public static string Of(T value) => JsonNamingPolicy.CamelCase.ConvertName(value.ToString());
 
-    /// <summary>Reads a name. One of a later version becomes a value that has no name here.</summary>
+    /// <summary>Reads a name. An unknown name from a newer version maps to an undefined enum value.</summary>
     public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         Enum.TryParse(reader.GetString(), ignoreCase: true, out T value) ? value : (T)Enum.ToObject(typeof(T), byte.MaxValue);
 

@@ -1,15 +1,15 @@
 namespace OpSync.Contracts;
 
-/// <summary>How long something will take, in seconds.</summary>
+/// <summary>Estimated remaining time, in seconds.</summary>
 public sealed record TimeLeftReport
 {
-    /// <summary>Shortest likely time.</summary>
+    /// <summary>Lower estimate.</summary>
     public required double? LowSeconds { get; init; }
 
-    /// <summary>Longest likely time.</summary>
+    /// <summary>Upper estimate.</summary>
     public required double? HighSeconds { get; init; }
 
-    /// <summary>Why nothing can be said, or null.</summary>
+    /// <summary>Reason why there is no estimate, or null.</summary>
     public required string? Unknown { get; init; }
 
     internal static TimeLeftReport Of(TimeSpan? low, TimeSpan? high, string unknown) => new()

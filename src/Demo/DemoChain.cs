@@ -6,14 +6,14 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
 
-/// <summary>Makes the chain that the demo's peers serve.</summary>
+/// <summary>Generates the chain that the demo peers serve.</summary>
 public static class DemoChain
 {
     private const int GroupBlocks = 256;
     private const long GroupBytes = 8 << 20;
 
-    /// <param name="rollup">Where its configuration is written.</param>
-    /// <returns>Its newest block, and the bytes of all payloads.</returns>
+    /// <param name="rollup">Path to write the rollup config to.</param>
+    /// <returns>The latest block and the total size of all payloads.</returns>
     public static async Task<(BlockId Tip, long SszBytes)> WriteAsync(
         string rollup, string dataDir, int blocks, SampleProfile profile, CancellationToken cancellationToken)
     {

@@ -5,7 +5,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Demo;
 
-/// <summary>Stands in for an execution client: it takes payloads by the Engine API in their order, and runs none.</summary>
+/// <summary>A stub execution client. Accepts payloads in order over the Engine API without executing them.</summary>
 internal sealed class DemoEngine : IAsyncDisposable
 {
     private readonly ulong _chainId;
@@ -16,8 +16,8 @@ internal sealed class DemoEngine : IAsyncDisposable
     private readonly ulong _targetHeight;
     private string _head;
 
-    /// <param name="head">Its newest block, as after a snapshot.</param>
-    /// <param name="targetHeight">The height that ends <see cref="Done"/>.</param>
+    /// <param name="head">The initial head, as if restored from a snapshot.</param>
+    /// <param name="targetHeight">The height at which <see cref="Done"/> completes.</param>
     public DemoEngine(int port, ulong chainId, BlockId head, ulong targetHeight)
     {
         (_chainId, _head, _targetHeight) = (chainId, head.Hash.ToString(), targetHeight);
@@ -30,7 +30,7 @@ internal sealed class DemoEngine : IAsyncDisposable
 
     public string Url { get; }
 
-    /// <summary>Ends when it was told a head of the wanted height.</summary>
+    /// <summary>Completes when a forkchoice update reaches the target height.</summary>
     public Task Done => _done.Task;
 
     public async ValueTask DisposeAsync()

@@ -14,7 +14,7 @@ namespace OpSync.Demo;
 /// <summary>One serving peer of the demo.</summary>
 public static class DemoPeer
 {
-    /// <summary>Others are to find their own limits, not those of the demo.</summary>
+    /// <summary>High rate limits, so that clients reach their own limits before the demo's.</summary>
     private static readonly ServeOptions s_highLimits = new()
     {
         PeerRate = 1e6,
@@ -23,7 +23,7 @@ public static class DemoPeer
         TotalBurst = 1_000_000,
     };
 
-    /// <summary>Serves a chain until stdin ends: whoever started this process holds the other end.</summary>
+    /// <summary>Serves a chain until the parent process closes stdin.</summary>
     public static async Task RunAsync(ChainSpec chain, string dataDir, DemoRole role, CancellationToken cancellationToken)
     {
         await using DataDirectory store = DataDirectory.OpenReader(dataDir, ChainIdentity.Of(chain));

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace OpSync.Demo;
 
-/// <summary>Another process of this program. Killed with the demo.</summary>
+/// <summary>A child process of this program. Killed when the demo ends.</summary>
 public sealed class DemoProcess : IDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
@@ -14,13 +14,14 @@ public sealed class DemoProcess : IDisposable
 
     private DemoProcess(Process process) => _process = process;
 
-    /// <summary>Starts one. What somebody has set up for a service of his own is none of the demo's business.</summary>
-    /// <param name="directory">The demo's own directory. No configuration lies there, and it is where the process works.</param>
+    /// <summary>Starts a child process, isolated from the user's own OpSync configuration and environment variables.</summary>
+    /// <param name="directory">The demo directory, used as the working directory. It contains no configuration file.</param>
     public static DemoProcess Start(string directory, params string[] arguments)
     {
         string program = Environment.ProcessPath!;
         bool throughHost = Path.GetFileNameWithoutExtension(program) == "dotnet";
-        ProcessStartInfo start = new(program, throughHost ? ["exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll"), .. arguments] : arguments)
+        ProcessStartInfo start = new(
+            program, throughHost ? ["exec", Path.Combine(AppContext.BaseDirectory, "opsync.dll"), .. arguments] : arguments)
         {
             WorkingDirectory = directory,
             RedirectStandardInput = true,
@@ -39,10 +40,11 @@ public sealed class DemoProcess : IDisposable
         return JsonElement.Parse((await process.FinishAsync(cancellationToken)).Output.TrimEnd().Split('\n')[^1]);
     }
 
-    /// <exception cref="IOException">It ended, or says nothing.</exception>
+    /// <exception cref="IOException">The process exited without printing a line.</exception>
     public async Task<string> ReadLineAsync(CancellationToken cancellationToken)
     {
-        string? line = await _process.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(StartTimeout, cancellationToken);
+        string? line = await _process.StandardOutput.ReadLineAsync(cancellationToken)
+            .AsTask().WaitAsync(StartTimeout, cancellationToken);
         return line ?? throw new IOException("A process of the demo ended before it was ready.");
     }
 

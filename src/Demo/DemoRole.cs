@@ -1,6 +1,6 @@
 namespace OpSync.Demo;
 
-/// <summary>What a serving peer of the demo does.</summary>
+/// <summary>Behavior of a demo peer.</summary>
 public enum DemoRole
 {
     /// <summary>Serves what it has.</summary>
@@ -12,6 +12,6 @@ public enum DemoRole
     /// <summary>Serves what it has over payload_by_number alone, as an op-node does.</summary>
     OpNode,
 
-    /// <summary>Serves well-formed blocks that hash to what they say and belong to another chain.</summary>
+    /// <summary>Serves well-formed blocks with correct hashes that belong to a different chain.</summary>
     Lying,
 }

@@ -8,9 +8,9 @@ namespace OpSync.Demo;
 /// <summary>An act of <see cref="DemoTour"/>: a service without any peer gets the chain from an RPC endpoint.</summary>
 internal static class DemoRpcAct
 {
-    /// <param name="directory">Where the data of the first act lies, in <c>service</c>.</param>
-    /// <param name="synced">How the first service stood at its end.</param>
-    /// <returns>False if it took too long.</returns>
+    /// <param name="directory">Directory whose <c>service</c> subdirectory holds the data of the first act.</param>
+    /// <param name="synced">The heads of the first service when it stopped.</param>
+    /// <returns>False on timeout.</returns>
     public static async Task<bool> PlayAsync(
         string directory, string rollup, ChainSpec chain, HeadsReport synced, CancellationToken cancellationToken)
     {

@@ -9,21 +9,22 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
 
-/// <summary>Makes blocks in their time, serves them, and gossips them with its signature.</summary>
+/// <summary>Produces blocks at the block time, serves them, and gossips them signed.</summary>
 public static class DemoSequencer
 {
-    /// <summary>Blocks that are gossiped before some are kept back.</summary>
+    /// <summary>Number of blocks gossiped before withholding starts.</summary>
     private const ulong GossipedFirst = 8;
 
     private const int BatchMax = 512;
 
-    /// <summary>Runs until stdin ends: whoever started this process holds the other end.</summary>
-    /// <param name="rollup">Where the configuration of the chain is written.</param>
-    /// <param name="past">Blocks that are there at the start.</param>
-    /// <param name="withhold">Blocks that are not gossiped, after the first eight.</param>
-    /// <param name="milliseconds">From one block to the next.</param>
-    /// <param name="splitAt">It goes on with the chain of an earlier sequencer, whose configuration is there, and has left it at
-    /// this height; null for a chain of its own.</param>
+    /// <summary>Runs until the parent process closes stdin.</summary>
+    /// <param name="rollup">Path to write the rollup config to.</param>
+    /// <param name="past">Number of blocks that exist at startup.</param>
+    /// <param name="withhold">Number of blocks not gossiped after the first 8.</param>
+    /// <param name="milliseconds">Block time.</param>
+    /// <param name="splitAt">
+    /// Height at which to fork from the chain of an earlier sequencer, whose rollup config already exists; null for a new chain.
+    /// </param>
     public static async Task RunAsync(
         string rollup, string dataDir, SampleProfile profile, ulong past, ulong withhold, ulong milliseconds, ulong? splitAt,
         CancellationToken cancellationToken)
@@ -65,7 +66,7 @@ public static class DemoSequencer
         _ = Task.Run(Console.In.ReadToEnd, CancellationToken.None).ContinueWith(_ => ended.Cancel(), TaskScheduler.Default);
         try
         {
-            ulong sinceSubscribed = 0;   // blocks made since somebody listens
+            ulong sinceSubscribed = 0;   // blocks produced since the first subscriber
             while (blocks.MoveNext())
             {
                 SampleBlock block = blocks.Current;
@@ -82,7 +83,7 @@ public static class DemoSequencer
         }
         catch (OperationCanceledException)
         {
-            // It was told to stop.
+            // Shutdown was requested.
         }
     }
 
@@ -94,7 +95,7 @@ public static class DemoSequencer
         return new AppendItem(stored, TrustRank.Signed);
     }
 
-    /// <summary>Takes every message for good: the sequencer knows best.</summary>
+    /// <summary>Accepts every gossip message without validation.</summary>
     internal sealed class AcceptAllGossipHandler(ChainSpec chain) : IGossipHandler
     {
         public GossipId IdOf(string topic, ReadOnlySpan<byte> data)

@@ -10,13 +10,14 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
 
-/// <summary>An act of <see cref="DemoTour"/>: a service gets the state of a block from another one, and answers from
-/// it.</summary>
+/// <summary>
+/// An act of <see cref="DemoTour"/>: a service syncs the state of a block from another service and serves queries from it.
+/// </summary>
 internal static class DemoStateAct
 {
     private const int Leaves = 10_000, AppendMax = 4_096;
 
-    /// <returns>False if it took too long.</returns>
+    /// <returns>False on timeout.</returns>
     public static async Task<bool> PlayAsync(string directory, CancellationToken cancellationToken)
     {
         Print($"Act 4: a state fetched by its root");
@@ -37,7 +38,7 @@ internal static class DemoStateAct
         string clientDir = Path.Combine(directory, "taking");
         await using (await CreateStoreAsync(clientDir, chain, block, cancellationToken))
         {
-            // The block is stored: the command that follows opens the directory for itself.
+            // Only stores the block. The next command opens the directory itself.
         }
 
         JsonElement report = await DemoProcess.RunAsync(
@@ -78,7 +79,10 @@ internal static class DemoStateAct
         foreach ((StateItemKey Key, byte[] Bytes)[] part in items.Chunk(AppendMax))
         {
             await store.AppendAsync(
-                [.. part.Select(i => new TrieItem(i.Key.StoreKey, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
+                [
+                    .. part.Select(
+                        i => new TrieItem(i.Key.StoreKey, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))
+                ],
                 cancellationToken);
         }
 

@@ -5,7 +5,9 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Demo;
 
-/// <summary>A store that misbehaves on reads by number, for the demo's serving peers. Everything else is the inner store's.</summary>
+/// <summary>
+/// A store that misbehaves on reads by number, for the demo's serving peers. Everything else is the inner store's.
+/// </summary>
 internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chain) : IBlockStore
 {
     private static readonly TimeSpan SlowBy = TimeSpan.FromMilliseconds(250);
@@ -28,30 +30,34 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
         return role == DemoRole.Lying && block is not null ? Forge(block) : block;
     }
 
-    public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) => inner.GetAsync(hash, cancellationToken);
+    public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) =>
+        inner.GetAsync(hash, cancellationToken);
 
     public ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken) =>
         inner.GetCanonicalAsync(number, cancellationToken);
 
-    public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken) => inner.GetHeadAsync(rankMin, cancellationToken);
+    public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken) =>
+        inner.GetHeadAsync(rankMin, cancellationToken);
 
     public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
         BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken) =>
         ReadAsync(range, rankMin, countMax, bytesMax, room: null, cancellationToken);
 
     public async ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? room, CancellationToken cancellationToken)
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax,
+        BlockBufferScope? room, CancellationToken cancellationToken)
     {
         IReadOnlyList<StoredBlock> blocks = await inner.ReadAsync(range, rankMin, countMax, bytesMax, room, cancellationToken);
         return role == DemoRole.Lying ? [.. blocks.Select(Forge)] : blocks;
     }
 
-    /// <summary>Slow and lying peers make each header from its block.</summary>
+    /// <summary>Slow and malicious peers derive each header from its block.</summary>
     public ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         IsGood ? inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken) : new([]);
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         inner.GetIslandsAsync(range, rankMin, cancellationToken);
 
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => inner.GetUsageAsync(cancellationToken);
@@ -61,13 +67,15 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) => inner.CountAsync(cancellationToken);
 
-    public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) =>
+    public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
+        IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) =>
         inner.AppendAsync(items, cancellationToken);
 
     public ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
         inner.ReadChangesAsync(after, cancellationToken);
 
-    public ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
+    public ValueTask<bool> SetCanonicalAsync(
+        IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
         inner.SetCanonicalAsync(blocks, rank, cancellationToken);
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken) =>
@@ -76,21 +84,29 @@ internal sealed class DemoStore(IBlockStore inner, DemoRole role, ChainSpec chai
     public ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken) =>
         inner.RaiseRankAsync(anchor, first, cancellationToken);
 
-    public ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken) => inner.PruneBelowAsync(number, cancellationToken);
+    public ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken) =>
+        inner.PruneBelowAsync(number, cancellationToken);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>The same block with another state root, and the hash that belongs to it: nothing but the chain above gives it away.</summary>
+    /// <summary>
+    /// Returns the block with a different state root and a matching hash. Only its child's parent hash reveals the forgery.
+    /// </summary>
     private StoredBlock Forge(StoredBlock block)
     {
         PayloadResponseReader reader = new(chain);
         if (reader.Read(block.Wire.Span, block.Number, out BlockInfo facts) != PayloadFault.None) return block;
-        if (ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView view) != PayloadFault.None) return block;
+        if (ExecutionPayloadView.Read(reader.Ssz, facts.Version, out ExecutionPayloadView view) != PayloadFault.None)
+            return block;
         ExecutionPayload payload = ExecutionPayload.From(view);
         byte[] root = payload.StateRoot.ToArray();
         root[0] ^= 0xff;
         payload.StateRoot = new Hash32(root);
         payload.BlockHash = payload.ComputeBlockHash(facts.Version);
-        return block with { Hash = payload.BlockHash, Wire = PayloadResponse.Encode(payload.ToSsz(facts.Version), facts.Version) };
+        return block with
+        {
+            Hash = payload.BlockHash,
+            Wire = PayloadResponse.Encode(payload.ToSsz(facts.Version), facts.Version)
+        };
     }
 }

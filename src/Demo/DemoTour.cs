@@ -15,7 +15,7 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Demo;
 
-/// <summary>Shows what the service does by itself, one act after the other.</summary>
+/// <summary>Demonstrates what the service does automatically, in a sequence of acts.</summary>
 public static class DemoTour
 {
     private const int BlocksBefore = 60, BlocksWithheld = 12, BlockMilliseconds = 500;
@@ -23,8 +23,8 @@ public static class DemoTour
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <param name="logTo">Says where the service of the first act logs to.</param>
-    /// <returns>False if one took too long.</returns>
+    /// <param name="logTo">Configures logging for the service of the first act.</param>
+    /// <returns>False if an act timed out.</returns>
     public static async Task<bool> RunAsync(string directory, Action<ILoggingBuilder> logTo, CancellationToken cancellationToken)
     {
         string rollup = Path.Combine(directory, "rollup.json");

@@ -3,8 +3,9 @@ using OpSync.Storage;
 
 namespace OpSync.Demo;
 
-/// <summary>What the disk itself gives: sequential writes, each flushed. Disks differ so much that a figure of ours means little
-/// without it.</summary>
+/// <summary>
+/// Measures raw disk throughput with sequential, flushed writes. Disks vary widely, so benchmark results need this baseline.
+/// </summary>
 public static class RawDisk
 {
     private const int WriteBytes = 2 << 20;

@@ -3,26 +3,30 @@ using OpSync.Gateway.Rpc;
 
 namespace OpSync.Gateway;
 
-/// <summary>A chain as the gateway serves it.</summary>
-/// <param name="Name">Name in paths and for people, besides the chain id: letters, digits and dashes.</param>
+/// <summary>A chain as served by the gateway.</summary>
+/// <param name="Name">Display name, also usable in paths instead of the chain ID: letters, digits and dashes.</param>
 public sealed record GatewayChain(string Name, ChainSpec Spec)
 {
-    private volatile GatewayChain? _current;   // what was taken since
+    private volatile GatewayChain? _current;   // the latest hot-reloaded settings
 
-    /// <summary>The rollup configuration as <c>optimism_rollupConfig</c> answers it, one JSON object; null for that of a
-    /// known network, or else what OpSync knows of the chain, which lacks the keys that say nothing about blocks.</summary>
+    /// <summary>
+    /// The JSON object returned by <c>optimism_rollupConfig</c>. If null, the known network's config is used, or one is generated
+    /// from the chain spec, without the keys that do not affect blocks.
+    /// </summary>
     public ReadOnlyMemory<byte>? RollupConfigJson { get => _current is { } current ? current.RollupConfigJson : field; init; }
 
-    /// <summary>Who is asked for safe, finalized and L1 references; nobody, and they are an error.</summary>
+    /// <summary>Trusted sources of safe, finalized and L1 references. If empty, requests for those references fail.</summary>
     public IReadOnlyList<TrustedSourceSettings> Sources { get => _current?.Sources ?? field; init; } = [];
 
-    /// <summary>Whether an administrator who posts a block vouches for it: then it is stored under rank "configured". Else it is
-    /// stored only where an anchor or a stored block names it, and waits in quarantine otherwise.</summary>
+    /// <summary>
+    /// Whether blocks posted by an administrator are trusted and stored with rank "configured". Otherwise a block is stored only
+    /// if an anchor or a stored block references it, and is quarantined until then.
+    /// </summary>
     public bool TrustPostedBlocks { get => _current?.TrustPostedBlocks ?? field; init; }
 
     public ulong ChainId => Spec.ChainId;
 
-    /// <summary>Goes on with other fork times, and another setting of its sources and of blocks that are posted.</summary>
+    /// <summary>Applies reloaded hardfork times, trusted sources and the trust setting for posted blocks.</summary>
     internal void Update(GatewayChain current)
     {
         Spec.AdoptForkTimes(current.Spec);

@@ -8,7 +8,7 @@ public sealed class GatewayChains
     private readonly Dictionary<ulong, GatewayChain> _byId;
     private readonly Dictionary<string, GatewayChain> _byName;
 
-    /// <exception cref="ArgumentException">An id or a name stands there twice.</exception>
+    /// <exception cref="ArgumentException">An ID or name is duplicated.</exception>
     public GatewayChains(GatewaySettings settings)
     {
         All = settings.Chains;

@@ -1,9 +1,11 @@
 namespace OpSync.Gateway;
 
-/// <summary>Limits of the gateway towards its callers. A caller is a token, or else an address (IPv6: its /64 network).</summary>
+/// <summary>
+/// The gateway's limits for callers. A caller is identified by token, or else by IP address (/64 network for IPv6).
+/// </summary>
 public sealed record GatewayLimits
 {
-    /// <summary>Requests per second of a caller without a token, 1 or more; the excess is answered 429 at once.</summary>
+    /// <summary>Requests per second for a caller without a token, at least 1. Excess requests get 429 immediately.</summary>
     public int AnonymousRate { get; init; } = 200;
 
     /// <summary>Requests per second of a caller with a token, 1 or more. Also the limit of local callers while no token is
@@ -13,59 +15,66 @@ public sealed record GatewayLimits
     /// <summary>Open connections, 16 or more.</summary>
     public int ConnectionsMax { get; init; } = 4_096;
 
-    /// <summary>Bytes of a request's body, 1 KiB or more. Posts of this API are small; payloads that come in by JSON-RPC have a
-    /// limit of their own.</summary>
+    /// <summary>
+    /// Maximum request body size in bytes, at least 1 KiB. REST bodies are small; JSON-RPC payloads have a separate limit.
+    /// </summary>
     public int BodyBytesMax { get; init; } = 64 << 10;
 
-    /// <summary>Time for a request's body.</summary>
+    /// <summary>Timeout for receiving a request body.</summary>
     public TimeSpan BodyTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Bytes of bodies in memory, as far as they have come; one that finds no room is refused. The first 8 KiB of each are not
-    /// counted.</summary>
+    /// <summary>
+    /// Total bytes of request bodies in memory, counted as they arrive. A body that exceeds the budget is rejected. The first 8
+    /// KiB of each body are exempt.
+    /// </summary>
     public long BodiesBytesMax { get; init; } = 16L << 20;
 
     /// <summary>The part of <see cref="BodiesBytesMax"/> that one caller can hold.</summary>
     public long CallerBodiesBytesMax { get; init; } = 8L << 20;
 
-    /// <summary>Bytes of a request's headers.</summary>
+    /// <summary>Maximum size of a request's headers in bytes.</summary>
     public int HeaderBytesMax { get; init; } = 16 << 10;
 
-    /// <summary>Time for a request's headers.</summary>
+    /// <summary>Timeout for receiving a request's headers.</summary>
     public TimeSpan HeaderTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for a request that is no stream, its body included.</summary>
+    /// <summary>Timeout for a non-streaming request, including its body.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Bytes of blocks that streams and single reads hold at a time, 16 MiB or more. A stream that finds no room waits;
-    /// a single read waits up to <see cref="RequestTimeout"/>.</summary>
+    /// <summary>
+    /// Memory budget for blocks held by streams and single reads, at least 16 MiB. When it is exhausted, streams wait, and single
+    /// reads wait up to <see cref="RequestTimeout"/>.
+    /// </summary>
     public long BlockBytesMax { get; init; } = 64L << 20;
 
     /// <summary>The part of <see cref="BlockBytesMax"/> that one caller can hold: a caller that reads slowly delays its own
     /// streams only.</summary>
     public long CallerBlockBytesMax { get; init; } = 16L << 20;
 
-    /// <summary>Single blocks that are read from the store at a time, 1 or more; callers take turns. With a block of the largest kind
-    /// each of them holds up to 10 MiB until room for it is found.</summary>
+    /// <summary>
+    /// Maximum concurrent single-block reads, at least 1, shared fairly among callers. Each read may hold up to 10 MiB before
+    /// that is reserved from the budget.
+    /// </summary>
     public int BlockLoadsMax { get; init; } = 8;
 
-    /// <summary>Single blocks that are read at a time for one caller.</summary>
+    /// <summary>Maximum concurrent single-block reads per caller.</summary>
     public int CallerBlockLoadsMax { get; init; } = 6;
 
-    /// <summary>Block streams of one caller; one more is answered 429.</summary>
+    /// <summary>Maximum block streams per caller. Further requests get 429.</summary>
     public int CallerStreamsMax { get; init; } = 64;
 
-    /// <summary>Block streams in all; one more is answered 503.</summary>
+    /// <summary>Maximum block streams in total. Further requests get 503.</summary>
     public int StreamsMax { get; init; } = 512;
 
-    /// <summary>Subscribers of live events in all; one more is answered 503.</summary>
+    /// <summary>Maximum live event subscribers in total. Further requests get 503.</summary>
     public int SubscribersMax { get; init; } = 2_560;
 
-    /// <summary>Subscribers of one caller; one more is answered 429.</summary>
+    /// <summary>Maximum live event subscribers per caller. Further requests get 429.</summary>
     public int CallerSubscribersMax { get; init; } = 1_024;
 
-    /// <summary>Idempotency keys remembered; the oldest is forgotten first.</summary>
+    /// <summary>Maximum number of cached idempotency keys. The oldest is evicted first.</summary>
     public int IdempotencyKeysMax { get; init; } = 4_096;
 
-    /// <summary>Time an idempotency key is remembered.</summary>
+    /// <summary>How long an idempotency key is cached.</summary>
     public TimeSpan IdempotencyAge { get; init; } = TimeSpan.FromHours(24);
 }

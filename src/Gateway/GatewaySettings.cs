@@ -6,15 +6,16 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway;
 
-/// <summary>Everything the gateway needs to know. The composition root of the process fills it; nothing below reads
-/// configuration.</summary>
+/// <summary>
+/// All gateway settings. The process's composition root supplies them; the gateway reads no configuration itself.
+/// </summary>
 public sealed record GatewaySettings
 {
-    private volatile GatewaySettings? _current;   // what was taken since
+    private volatile GatewaySettings? _current;   // the latest hot-reloaded settings
 
     public required IReadOnlyList<GatewayChain> Chains { get; init; }
 
-    /// <summary>The cluster whose grains it asks; null where a silo is in the same host.</summary>
+    /// <summary>The cluster to connect to, or null if a silo runs in the same host.</summary>
     public GatewayCluster? Cluster { get; init; }
 
     /// <summary>Addresses to listen on; port 0 takes a free one. Without a token only loopback addresses are allowed.</summary>
@@ -23,31 +24,34 @@ public sealed record GatewaySettings
     /// <summary>The port of <c>opsync up</c>: 8545 and 8551 belong to execution clients, 9545 to op-node.</summary>
     public const int DefaultPort = 8645;
 
-    /// <summary>Access tokens. None, and no <see cref="JwtSecret"/>: callers on this machine may do everything.</summary>
+    /// <summary>Access tokens. With no tokens and no <see cref="JwtSecret"/>, local callers have full access.</summary>
     public IReadOnlyList<GatewayToken> Tokens { get => _current?.Tokens ?? field; init; } = [];
 
-    /// <summary>Secret of HS256 tokens as engine APIs use them, 32 bytes; null for none. Who holds it has every scope.</summary>
+    /// <summary>32-byte secret for HS256 JWTs as used by the Engine API, or null. Such JWTs grant every scope.</summary>
     public JwtSecret? JwtSecret { get => _current is { } current ? current.JwtSecret : field; init; }
 
     /// <summary>Reads need no token.</summary>
     public bool OpenRead { get => _current?.OpenRead ?? field; init; }
 
-    /// <summary>Host names that requests may be sent to, besides addresses and localhost; none for every name. A page of another site
-    /// whose name is made to resolve to this machine shows by its name.</summary>
+    /// <summary>
+    /// Allowed host names, in addition to IP addresses and localhost. Empty allows any name. Protects against DNS rebinding.
+    /// </summary>
     public IReadOnlyList<string> Hosts { get => _current?.Hosts ?? field; init; } = [];
 
-    /// <summary>Stands for every origin in <see cref="CorsOrigins"/>.</summary>
+    /// <summary>Wildcard for <see cref="CorsOrigins"/>.</summary>
     public const string EveryOrigin = "*";
 
-    /// <summary>Origins of web pages that may call from a browser; none for the gateway's own page only. Where no token is configured they
-    /// may read.</summary>
+    /// <summary>
+    /// Origins allowed to call from a browser. Empty allows only the dashboard. If no token is configured, these origins have
+    /// read access.
+    /// </summary>
     public IReadOnlyList<string> CorsOrigins { get; init; } = [];
 
     public GatewayLimits Limits { get => _current?.Limits ?? field; init; } = new();
 
     public RpcLimits RpcLimits { get => _current?.RpcLimits ?? field; init; } = new();
 
-    /// <summary>Where metrics and traces are sent with OTLP; null for nowhere.</summary>
+    /// <summary>OTLP endpoint for metrics and traces, or null to disable export.</summary>
     public Uri? OtlpEndpoint { get; init; }
 
     public string Version { get; init; } = "0";
@@ -55,11 +59,12 @@ public sealed record GatewaySettings
     /// <summary>Peer id of the silo in the same process; null where there is none.</summary>
     public string? Identity { get; init; }
 
-    /// <summary>True if some way to prove a scope is configured.</summary>
+    /// <summary>True if any token or a JWT secret is configured.</summary>
     public bool HasCredentials => Tokens.Count > 0 || JwtSecret is not null;
 
-    /// <summary>Goes on with newer settings, as far as they can change while the gateway runs: who gets in, the limits, and
-    /// the sources and fork times of the chains.</summary>
+    /// <summary>
+    /// Applies the settings that support hot reload: credentials, limits, and the chains' trusted sources and hardfork times.
+    /// </summary>
     public void Update(GatewaySettings current)
     {
         _current = current;
@@ -70,7 +75,7 @@ public sealed record GatewaySettings
     }
 }
 
-/// <summary>An access token as the configuration knows it: never the token itself.</summary>
-/// <param name="Name">For logs and limits.</param>
+/// <summary>A configured access token. Holds only the hash, never the token itself.</summary>
+/// <param name="Name">Identifies the token in logs and limits.</param>
 /// <param name="Hash">SHA-256 of the token's UTF-8 bytes, 32 bytes.</param>
 public sealed record GatewayToken(string Name, byte[] Hash, GatewayScopes Scopes);

@@ -11,7 +11,10 @@ internal static partial class Log
     [LoggerMessage(6002, LogLevel.Warning, "The request for {Path} could not be answered in time")]
     public static partial void Unavailable(ILogger logger, string path, Exception exception);
 
-    [LoggerMessage(6003, LogLevel.Warning, "No token is configured: only this machine is answered, and every program on it may do everything. Make a token with 'opsync token new'")]
+    [LoggerMessage(
+        6003, LogLevel.Warning,
+        "No token is configured: only this machine is answered, and every program on it may do everything. "
+            + "Make a token with 'opsync token new'")]
     public static partial void NoToken(ILogger logger);
 
     [LoggerMessage(6004, LogLevel.Information, "HTTP on {Address}")]
@@ -40,6 +43,7 @@ internal static partial class Log
     [LoggerMessage(6012, LogLevel.Warning, "{Connections} callers are connected, and further ones are refused")]
     public static partial void ConnectionsFull(ILogger logger, int connections);
 
-    [LoggerMessage(6009, LogLevel.Warning, "The {Subject} cannot be asked how it stands; lists show it so until it answers again")]
+    [LoggerMessage(
+        6009, LogLevel.Warning, "The {Subject} cannot be asked how it stands; lists show it so until it answers again")]
     public static partial void Unreadable(ILogger logger, string subject, Exception exception);
 }

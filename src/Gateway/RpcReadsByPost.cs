@@ -1,9 +1,8 @@
 namespace OpSync.Gateway;
 
-/// <summary>Metadata of an endpoint whose posts change nothing, except where the item <see cref="Changed"/> is set.</summary>
+/// <summary>Marks an endpoint whose POSTs are not audited unless the <see cref="Changed"/> item is set.</summary>
 internal sealed class RpcReadsByPost
 {
-    /// <summary>Key of the request's item that names the administrator's methods that were called, in the order of their first
-    /// calls.</summary>
+    /// <summary>Key of the request item that lists the admin methods called, in order of first call.</summary>
     public static readonly object Changed = new();
 }

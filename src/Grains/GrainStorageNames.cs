@@ -1,8 +1,8 @@
 namespace OpSync.Grains;
 
-/// <summary>Names of the grain storage providers that the grains ask for.</summary>
+/// <summary>Names of the grain storage providers that the grains use.</summary>
 public static class GrainStorageNames
 {
-    /// <summary>The one provider of all grains here.</summary>
+    /// <summary>The single provider used by all grains.</summary>
     public const string OpSync = "opsync";
 }

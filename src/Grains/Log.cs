@@ -51,9 +51,13 @@ internal static partial class Log
         ILogger logger, LogLevel level, string rangeId, ulong chainId, int unlinked, int inFlight);
 
     [LoggerMessage(3012, LogLevel.Warning, "Range {RangeId}: height {Number} should be {Expected}, but {Source} has {Found}")]
-    public static partial void HashConflictFound(ILogger logger, string rangeId, ulong number, Hash32 expected, string source, Hash32 found);
+    public static partial void HashConflictFound(
+        ILogger logger, string rangeId, ulong number, Hash32 expected, string source, Hash32 found);
 
-    /// <summary>While a store is full, all calls that need it fail again and again. Its writer says so once.</summary>
+    /// <summary>
+    /// While a store is full, every call that needs it fails repeatedly. The store writer logs that once, so these failures are
+    /// logged at debug level.
+    /// </summary>
     public static void CallFailed(ILogger logger, string grain, Exception exception) => CallFailed(
         logger, exception.GetBaseException() is StoreFullException ? LogLevel.Debug : LogLevel.Warning, grain, exception);
 

@@ -4,12 +4,14 @@ using Microsoft.Extensions.Hosting;
 
 namespace OpSync.Hosting;
 
-/// <summary>The parts of a process that run in the background. Each goes on until the process stops. If one ends before, the
-/// process would live on half: so it ends, and whoever watches over it starts it anew.</summary>
+/// <summary>
+/// Supervises the background services, which must run until the process stops. If one ends early, the process exits so that its
+/// supervisor restarts it, instead of running partially.
+/// </summary>
 internal static class BackgroundServiceSupervisor
 {
-    /// <summary>Waits until the process stops by its own doing.</summary>
-    /// <returns>Why, for people.</returns>
+    /// <summary>Waits until the process initiates its own shutdown.</summary>
+    /// <returns>A human-readable reason.</returns>
     public static async Task<string> WaitForExitAsync(WebApplication app, CancellationToken cancellationToken)
     {
         BackgroundService[] services =
@@ -18,7 +20,8 @@ internal static class BackgroundServiceSupervisor
                 .Where(static p => p.GetType().FullName!.StartsWith("OpSync.", StringComparison.Ordinal)),
         ];
         TaskCompletionSource stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using CancellationTokenRegistration registration = app.Lifetime.ApplicationStopping.Register(stopRequested.SetResult);
+        await using CancellationTokenRegistration registration =
+            app.Lifetime.ApplicationStopping.Register(stopRequested.SetResult);
         Task[] running = [.. services.Select(static p => p.ExecuteTask).OfType<Task>()];
         await Task.WhenAny([stopRequested.Task, .. running]).WaitAsync(cancellationToken);
         return Array.Find(services, static p => p.ExecuteTask is { IsCompleted: true }) is not { } ended

@@ -2,8 +2,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace OpSync.Hosting;
 
-/// <summary>Leaves signals to the command, which starts and stops the host. The usual lifetime hears them too, and ends a
-/// start as if it had failed.</summary>
+/// <summary>
+/// Leaves signal handling to the command, which starts and stops the host. The default lifetime also handles signals, and makes
+/// an interrupted startup appear to have failed.
+/// </summary>
 internal sealed class CommandLifetime : IHostLifetime
 {
     public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

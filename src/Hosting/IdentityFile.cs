@@ -6,14 +6,17 @@ using OpSync.Storage;
 
 namespace OpSync.Hosting;
 
-/// <summary>The libp2p identity of a process: the key file named, or one in the data directory that is made on first use.</summary>
+/// <summary>
+/// Loads a process's libp2p identity from the specified key file, or from one generated in the data directory on first use.
+/// </summary>
 internal static class IdentityFile
 {
     public const string DefaultName = DataPaths.KeyName;
 
     public static PeerIdentity Load(string path) => PeerIdentity.TryLoad(path, out PeerIdentity? identity, out KeyFileFault fault)
         ? identity
-        : throw new UsageException($"The key file '{path}' cannot be used: {Explain(path, fault)}. Make one with 'opsync key new --out FILE'.");
+        : throw new UsageException(
+            $"The key file '{path}' cannot be used: {Explain(path, fault)}. Make one with 'opsync key new --out FILE'.");
 
     public static PeerIdentity LoadOrCreate(string path)
     {
@@ -23,8 +26,10 @@ internal static class IdentityFile
         return identity;
     }
 
-    /// <summary>Keys to seal stored secrets with. Silos of a cluster have the same ones if all identities lie in one
-    /// directory, or if they are given a text.</summary>
+    /// <summary>
+    /// Derives the keys that encrypt stored secrets. Silos of a cluster derive the same keys if they share a key directory or a
+    /// cluster secret.
+    /// </summary>
     public static IReadOnlyList<byte[]> SecretKeys(Role role, string? keyDir, string? clusterSecret, PeerIdentity own)
     {
         const string purpose = "opsync stored secrets";

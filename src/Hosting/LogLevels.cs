@@ -2,33 +2,35 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Hosting;
 
-/// <summary>Who writes what to the log of a process: OpSync from the level that was chosen on, libraries only what is a fault.</summary>
+/// <summary>Configures log filters: OpSync logs at the chosen level, libraries log only failures.</summary>
 internal static class LogLevels
 {
-    /// <param name="isStopping">Says whether the process stops. Its parts miss each other then, which only tells who looks for
-    /// faults of the program; null where nobody says it.</param>
+    /// <param name="isStopping">
+    /// Returns whether the process is shutting down. Calls between components then fail, which is of interest only when
+    /// debugging. May be null.
+    /// </param>
     public static ILoggingBuilder SetLevels(this ILoggingBuilder logging, LogLevel chosen, Func<bool>? isStopping = null)
     {
         logging.SetMinimumLevel(chosen);
         foreach (string library in (string[])["Microsoft", "System", "Orleans"]) Filter(library, LogLevel.Warning);
 
-        // At each start it recommends a garbage collector that takes much more memory.
+        // At each start it recommends a garbage collector that uses much more memory.
         Filter("Orleans.Runtime.Silo", LogLevel.Error);
 
-        // At each start it takes the time since the machine was started for a stall.
+        // At each start it misreports the machine's uptime as a stall.
         Filter("Orleans.Runtime.Watchdog", LogLevel.Error);
 
-        // On a busy machine it names each turn that took longer than usual.
+        // On a busy machine it logs every slow grain turn.
         Filter("Orleans.Runtime.Scheduler", LogLevel.Error);
 
         // They log each attempt. The caller logs the final failure.
         logging.AddFilter("Orleans.Storage.AdoNetGrainStorage", LogLevel.None);
         logging.AddFilter("OpSync.Storage.GrainStorage", LogLevel.None);
 
-        // It writes a line for each attempt of Orleans. If all fail, the caller gets the exception.
+        // It logs each Orleans retry. If all retries fail, the caller gets the exception.
         Filter("Polly", LogLevel.Error);
 
-        // They warn of calls that failed, also of those to grains that have stopped before them.
+        // They warn about failed calls, including calls to grains that stopped earlier in the shutdown.
         foreach (string caller in (string[])["OpSync.Grains", "OpSync.Silo.Hosting"])
             logging.AddFilter(caller, level => level >= chosen && !(level == LogLevel.Warning && IsQuiet()));
         return logging;

@@ -6,10 +6,13 @@ namespace OpSync.Hosting;
 /// <summary>Every log message of the command line; event ids 7000 to 7999.</summary>
 internal static partial class LogMessages
 {
-    [LoggerMessage(7001, LogLevel.Error, "The configured anchor {Number} {Hash} of {Chain} is refused: {Other} of equal or higher rank stands there")]
+    [LoggerMessage(
+        7001, LogLevel.Error,
+        "The configured anchor {Number} {Hash} of {Chain} is refused: {Other} of equal or higher rank stands there")]
     public static partial void AnchorRefused(ILogger logger, ulong number, Hash32 hash, string chain, Hash32 other);
 
-    [LoggerMessage(7002, LogLevel.Error, "The configured peer {Peer} of {Chain} is left out: what is stored of it cannot be read")]
+    [LoggerMessage(
+        7002, LogLevel.Error, "The configured peer {Peer} of {Chain} is left out: what is stored of it cannot be read")]
     public static partial void PeerSkipped(ILogger logger, string peer, string chain, Exception reason);
 
     [LoggerMessage(7003, LogLevel.Error, "The configured node {Node} is left out: what is stored of it cannot be read")]

@@ -7,11 +7,14 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting;
 
-/// <summary>Binds each configured address once before anything starts, so that one that cannot be had is one line with its setting.</summary>
+/// <summary>
+/// Test-binds each configured address before startup, so that a failure yields a one-line error naming the setting.
+/// </summary>
 internal static class PortCheck
 {
-    /// <exception cref="IOException">Names the first that cannot be had, and what to do; or says that the service runs
-    /// already.</exception>
+    /// <exception cref="IOException">
+    /// An address is unavailable, or the service is already running. The message suggests a fix.
+    /// </exception>
     public static async Task CheckAsync(ServiceConfig plan, CancellationToken cancellationToken)
     {
         try
@@ -20,7 +23,7 @@ internal static class PortCheck
         }
         catch (IOException) when (plan is { Role: Role.Up, Postgres: { } database })
         {
-            // Only now: the lock of a process that was just killed lasts longer than its ports.
+            // Check the lock only after a port conflict: the lock of a just-killed process outlives its ports.
             if (await PostgresSchemaLock.IsTakenAsync(database, cancellationToken)) throw RunsAlready("this database");
             throw;
         }
@@ -30,7 +33,7 @@ internal static class PortCheck
         $"OpSync runs already with {store}. 'opsync status' shows how it stands. It takes a change of its configuration over "
             + "by itself.");
 
-    /// <summary>The same without a question to the database.</summary>
+    /// <summary>Checks the addresses without querying the database.</summary>
     public static void Check(ServiceConfig plan)
     {
         if (plan is { Role: Role.Up, Postgres: null } && StateDirectory.IsInUse(plan.DataDir)) throw RunsAlready(plan.DataDir);
@@ -59,7 +62,8 @@ internal static class PortCheck
                 SocketError.AccessDenied => "this port needs more rights",
                 _ => e.Message,
             };
-            throw new IOException($"Cannot listen on {endpoint}: {reason}. Set {setting} ({SettingTable.Find(setting)!.Flag}) to another one.", e);
+            throw new IOException(
+                $"Cannot listen on {endpoint}: {reason}. Set {setting} ({SettingTable.Find(setting)!.Flag}) to another one.", e);
         }
     }
 }

@@ -18,16 +18,20 @@ namespace OpSync.Hosting;
 /// <summary>The process of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>.</summary>
 internal static class ServerHost
 {
-    /// <summary>From the signal to the end of the process there are 10 s: what is under way ends, what was fetched is stored.</summary>
+    /// <summary>
+    /// Graceful shutdown timeout. The process has 10 s after a signal to finish in-flight work and store fetched blocks.
+    /// </summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>A service that ends by its own doing has this long. Then it ends all the same: a disk that hangs must not keep
-    /// half of it alive.</summary>
+    /// <summary>
+    /// Timeout for a self-initiated shutdown, after which the process exits regardless. A hung disk must not keep it partially
+    /// alive.
+    /// </summary>
     private static readonly TimeSpan EndTimeout = StopTimeout + TimeSpan.FromSeconds(4);
 
-    /// <summary>Runs until <paramref name="cancellationToken"/> says stop.</summary>
-    /// <param name="onStarted">Gets the application once it runs.</param>
-    /// <exception cref="IOException">A part of it has failed, so that the whole had to end.</exception>
+    /// <summary>Runs until <paramref name="cancellationToken"/> is canceled.</summary>
+    /// <param name="onStarted">Called with the application once it has started.</param>
+    /// <exception cref="IOException">A component failed and forced a shutdown.</exception>
     public static async Task RunAsync(
         ServiceConfig plan, IHostConsole console, CancellationToken cancellationToken, Action<WebApplication>? onStarted = null)
     {
@@ -42,14 +46,16 @@ internal static class ServerHost
         await run;
     }
 
-    /// <param name="failed">Gets why the service ends by its own doing.</param>
+    /// <param name="failed">Receives the reason for a self-initiated shutdown.</param>
     private static async Task RunAsync(
-        ServiceConfig plan, IHostConsole console, Action<WebApplication>? onStarted, TaskCompletionSource<string> failed, CancellationToken cancellationToken)
+        ServiceConfig plan, IHostConsole console, Action<WebApplication>? onStarted,
+        TaskCompletionSource<string> failed, CancellationToken cancellationToken)
     {
-        cancellationToken.ThrowIfCancellationRequested();   // told to stop before it began
+        cancellationToken.ThrowIfCancellationRequested();   // a stop was requested before startup
         await PortCheck.CheckAsync(plan, cancellationToken);
         if (plan.Silo.Cluster is not null) await ClusterPreflight.CheckAsync(plan, console.WriteNotice, cancellationToken);
-        await using ServerStores? stores = plan.Role == Role.Gateway ? null : await ServerStores.OpenAsync(plan, cancellationToken);
+        await using ServerStores? stores =
+            plan.Role == Role.Gateway ? null : await ServerStores.OpenAsync(plan, cancellationToken);
         using FileStream? identityLock = plan.Role == Role.Silo && !plan.HasKeyDir ? LockIdentity(plan) : null;
         using PeerIdentity? identity = stores is null ? null : LoadIdentity(plan);
         await using WebApplication app = Build(plan, console, stores, identity, cancellationToken);
@@ -70,13 +76,14 @@ internal static class ServerHost
         }
         catch when (cancellationToken.IsCancellationRequested)
         {
-            // What has started ends as it would later. What has not may complain that it cannot be stopped.
+            // Stop the started services normally. Those that did not start may throw when stopped.
             await StopAsync(app).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return;
         }
         catch (Exception e)
         {
-            // A silo that is a member already must leave. Otherwise the others call it until they notice that it is gone.
+            // A silo that has already joined must leave the cluster, or other silos keep calling it until they detect its
+            // failure.
             bool hasEnded = e is OperationCanceledException && app.Lifetime.ApplicationStopping.IsCancellationRequested;
             if (hasEnded) failed.SetResult(await BackgroundServiceSupervisor.WaitForExitAsync(app, CancellationToken.None));
             await StopAsync(app).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -84,9 +91,10 @@ internal static class ServerHost
         }
 
         await AnnounceAsync(app, console);
-        new SystemdNotifier().Notify(ServiceState.Ready);   // says nothing where nobody asked to be told
+        new SystemdNotifier().Notify(ServiceState.Ready);   // a no-op unless systemd expects a notification
         onStarted?.Invoke(app);
-        Task<string> end = BackgroundServiceSupervisor.WaitForExitAsync(app, cancellationToken), lost = LostAsync(stores, cancellationToken);
+        Task<string> end = BackgroundServiceSupervisor.WaitForExitAsync(app, cancellationToken),
+            lost = LostAsync(stores, cancellationToken);
         Task<string> first = await Task.WhenAny(end, lost);
         if (first.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested) failed.SetResult(await first);
         await StopAsync(app);
@@ -104,7 +112,10 @@ internal static class ServerHost
         await app.StopAsync(stop.Token);
     }
 
-    /// <summary>Two silos with one identity would take each other's connections. Nothing else keeps them apart on one machine.</summary>
+    /// <summary>
+    /// Locks the identity file. Two silos with one identity would displace each other's connections, and nothing else prevents
+    /// this on one machine.
+    /// </summary>
     private static FileStream LockIdentity(ServiceConfig plan)
     {
         string path = plan.KeyFile + ".lock";
@@ -114,22 +125,31 @@ internal static class ServerHost
         }
         catch (IOException e) when (File.Exists(path))
         {
-            throw new IOException($"The identity {plan.KeyFile} is in use by another silo. Give each silo a key of its own: --p2p-key, --p2p-key-dir or --data-dir.", e);
+            throw new IOException(
+                $"The identity {plan.KeyFile} is in use by another silo. Give each silo a key of its own: "
+                    + $"--p2p-key, --p2p-key-dir or --data-dir.",
+                e);
         }
     }
 
-    /// <summary>A key of the cluster's is made with care and kept; only a process that looks after itself makes one.</summary>
-    private static PeerIdentity LoadIdentity(ServiceConfig plan) => plan.HasKeyDir ? IdentityFile.Load(plan.KeyFile) : IdentityFile.LoadOrCreate(plan.KeyFile);
+    /// <summary>
+    /// Loads the identity. Keys in a cluster's key directory are provisioned by the operator; any other key is generated if
+    /// missing.
+    /// </summary>
+    private static PeerIdentity LoadIdentity(ServiceConfig plan) =>
+        plan.HasKeyDir ? IdentityFile.Load(plan.KeyFile) : IdentityFile.LoadOrCreate(plan.KeyFile);
 
-    /// <summary>The host of a plan, over what it keeps; a gateway keeps nothing and has no identity.</summary>
-    /// <param name="stop">Says that the process stops, perhaps before it has started.</param>
+    /// <summary>Builds the host for a configuration. A gateway has no stores and no identity.</summary>
+    /// <param name="stop">Signals shutdown, possibly before startup completes.</param>
     internal static WebApplication Build(
         ServiceConfig plan, IHostConsole console, ServerStores? stores, PeerIdentity? identity, CancellationToken stop = default)
     {
         stop.ThrowIfCancellationRequested();
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "opsync" });
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = "opsync" });
         bool isStopping = false;
-        console.AddLogging(builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
+        console.AddLogging(
+            builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (stores is not null)
@@ -185,7 +205,7 @@ internal static class ServerHost
         Tls = cluster.Tls,
     };
 
-    /// <summary>Where it can be reached, for whoever started it.</summary>
+    /// <summary>Prints the addresses at which the service is reachable.</summary>
     private static async Task AnnounceAsync(WebApplication app, IHostConsole console)
     {
         List<(string, string)> addresses = [];
@@ -193,7 +213,8 @@ internal static class ServerHost
             addresses.Add(("browser", address));
         if (app.Services.GetService<SiloAddresses>() is { } silo)
         {
-            foreach (OpSync.Libp2p.Multiaddrs.Multiaddr address in silo.Listen) addresses.Add(("op-node, OpSync", address.ToString()));
+            foreach (OpSync.Libp2p.Multiaddrs.Multiaddr address in silo.Listen)
+                addresses.Add(("op-node, OpSync", address.ToString()));
             if (silo.Record is { } record) addresses.Add(("discovery", record));
             if (silo.Enode is { } enode) addresses.Add(("execution clients", enode));
         }

@@ -9,10 +9,10 @@ namespace OpSync.Libp2p;
 /// <param name="Max">What may be used.</param>
 internal readonly record struct LimitUse(string Limit, long Used, long Max);
 
-/// <summary>What can tell how far its limits are used.</summary>
+/// <summary>Reports the current usage of its limits.</summary>
 internal interface ILimitSource
 {
-    /// <summary>The uses as they are now.</summary>
+    /// <summary>Returns the current usage.</summary>
     IEnumerable<LimitUse> Measure();
 }
 
@@ -22,14 +22,17 @@ internal static class LimitMetrics
     private static readonly Meter s_meter = new("OpSync.Libp2p");
 
     private static readonly Counter<long> s_refusals =
-        s_meter.CreateCounter<long>("opsync.libp2p.limit.refusals", "{refusal}", "What was refused, reset or closed at a limit, by limit.");
+        s_meter.CreateCounter<long>(
+            "opsync.libp2p.limit.refusals", "{refusal}", "What was refused, reset or closed at a limit, by limit.");
 
     private static readonly ConcurrentDictionary<ILimitSource, bool> s_sources = [];
 
     static LimitMetrics()
     {
-        s_meter.CreateObservableGauge("opsync.libp2p.limit.used", () => Observe(static use => use.Used), null, "Present use, by limit.");
-        s_meter.CreateObservableGauge("opsync.libp2p.limit.max", () => Observe(static use => use.Max), null, "Configured value, by limit.");
+        s_meter.CreateObservableGauge(
+            "opsync.libp2p.limit.used", () => Observe(static use => use.Used), null, "Present use, by limit.");
+        s_meter.CreateObservableGauge(
+            "opsync.libp2p.limit.max", () => Observe(static use => use.Max), null, "Configured value, by limit.");
     }
 
     public static void Refused(string limit) => s_refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));

@@ -3,7 +3,7 @@ namespace OpSync.Model;
 /// <summary>A span of heights, both ends inclusive, never empty.</summary>
 public readonly record struct BlockRange : IComparable<BlockRange>
 {
-    /// <summary>Makes the span <c>[first, last]</c>.</summary>
+    /// <summary>Creates the span <c>[first, last]</c>.</summary>
     /// <exception cref="ArgumentOutOfRangeException"><paramref name="first"/> is above <paramref name="last"/>.</exception>
     public BlockRange(ulong first, ulong last)
     {
@@ -21,7 +21,7 @@ public readonly record struct BlockRange : IComparable<BlockRange>
     /// <summary>Number of heights; saturates for the one span of 2^64 heights.</summary>
     public ulong Count => Last - First == ulong.MaxValue ? ulong.MaxValue : Last - First + 1;
 
-    /// <summary>True if <paramref name="number"/> lies in the span.</summary>
+    /// <summary>Returns true if the span contains <paramref name="number"/>.</summary>
     public bool Contains(ulong number) => number >= First && number <= Last;
 
     /// <summary>True if the spans share a height.</summary>

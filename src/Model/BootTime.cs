@@ -2,8 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace OpSync.Model;
 
-/// <summary>The machine's time, whose timestamps go on while it sleeps. Those of <see cref="TimeProvider.System"/> stand still
-/// then, on Linux.</summary>
+/// <summary>
+/// A system clock whose timestamps keep advancing while the machine is suspended. On Linux, those of
+/// <see cref="TimeProvider.System"/> do not.
+/// </summary>
 public sealed class BootTime : TimeProvider
 {
     private const int SinceBoot = 7;   // CLOCK_BOOTTIME
@@ -16,14 +18,16 @@ public sealed class BootTime : TimeProvider
     /// <inheritdoc/>
     public override long TimestampFrequency => Second;
 
-    /// <summary>This clock in place of the system's, where the system has it; any other clock as it is.</summary>
+    /// <summary>
+    /// Returns this clock in place of the system clock if the platform supports it. Any other clock is returned unchanged.
+    /// </summary>
     public static TimeProvider Of(TimeProvider time) =>
         time == System && OperatingSystem.IsLinux() && GetTime(SinceBoot, out _) == 0 ? new BootTime() : time;
 
     /// <inheritdoc/>
     public override long GetTimestamp()
     {
-        _ = GetTime(SinceBoot, out TimeSpec now);   // it has worked before
+        _ = GetTime(SinceBoot, out TimeSpec now);   // cannot fail: the call succeeded before this instance was created
         return (now.Seconds * Second) + now.Nanoseconds;
     }
 

@@ -3,9 +3,11 @@ using System.Text;
 
 namespace OpSync.Model;
 
-/// <summary>The names of RPC endpoints among the peers: <c>rpc:HOST</c>, with a port where it is not the usual one.</summary>
-/// <remarks>A path or a user in the URL is often a secret. So the name has a few digits of its hash in its place:
-/// <c>rpc:node.example~1f0c2a9b</c>.</remarks>
+/// <summary>Peer keys of RPC endpoints: <c>rpc:HOST</c>, followed by the port if it is not the default.</summary>
+/// <remarks>
+/// The path or user info of a URL is often a secret, so the key contains only a few digits of its hash:
+/// <c>rpc:node.example~1f0c2a9b</c>.
+/// </remarks>
 public static class EndpointKey
 {
     private const string Prefix = "rpc:";
@@ -24,7 +26,7 @@ public static class EndpointKey
             $"{Prefix}{host.ToLowerInvariant()}{port}{(isPlain ? "" : "~" + Convert.ToHexStringLower(rest[..4]))}");
     }
 
-    /// <summary>True for the name of an endpoint. All other peers have a base58 id.</summary>
+    /// <summary>Returns true for the key of an RPC endpoint. A libp2p peer has a base58 ID instead.</summary>
     public static bool Is(string peer)
     {
         ArgumentNullException.ThrowIfNull(peer);

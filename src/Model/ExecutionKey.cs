@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Model;
 
-/// <summary>The names of execution clients among the peers: <c>eth:</c> and the node id, 64 hex digits.</summary>
+/// <summary>Peer keys of execution clients: <c>eth:</c> followed by the node ID as 64 hex digits.</summary>
 public static class ExecutionKey
 {
     private const string Prefix = "eth:";
@@ -13,8 +13,8 @@ public static class ExecutionKey
     /// <param name="nodeId">Keccak-256 of its public key.</param>
     public static PeerKey Of(Hash32 nodeId) => new(Prefix + nodeId.ToString()[2..]);
 
-    /// <summary>The key of the node that a URL names: <c>enode://KEY@HOST:PORT</c>.</summary>
-    /// <returns>Null for any other text.</returns>
+    /// <summary>Returns the key of the node in a URL of the form <c>enode://KEY@HOST:PORT</c>.</summary>
+    /// <returns>Null for any other string.</returns>
     public static PeerKey? OfUrl(string url)
     {
         Span<byte> point = stackalloc byte[PointSize];
@@ -24,7 +24,7 @@ public static class ExecutionKey
             ? Of(Keccak256.Hash(point)) : null;
     }
 
-    /// <summary>True for the name of an execution client.</summary>
+    /// <summary>Returns true for the key of an execution client.</summary>
     public static bool Is(string peer)
     {
         ArgumentNullException.ThrowIfNull(peer);

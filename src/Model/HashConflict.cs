@@ -2,8 +2,8 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Model;
 
-/// <summary>Two trusted sources name different blocks of one height: an event with its evidence.</summary>
-/// <param name="Expected">Hash that descends from this range's anchor.</param>
-/// <param name="Found">Hash of the other.</param>
-/// <param name="Source">Who named the other: "store", or a peer.</param>
+/// <summary>Records that two trusted inputs report different hashes at the same height.</summary>
+/// <param name="Expected">The hash that is linked to this range's anchor.</param>
+/// <param name="Found">The conflicting hash.</param>
+/// <param name="Source">Origin of the conflicting hash: "store", or a peer.</param>
 public readonly record struct HashConflict(ulong Number, Hash32 Expected, Hash32 Found, string Source);

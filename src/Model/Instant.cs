@@ -4,9 +4,10 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Model;
 
-/// <summary>A time on a clock that only goes forward: <see cref="SteadyTime.Now"/>. The time of day is another clock, which is
-/// set now and then. Neither type becomes the other unasked, so the compiler refuses to compare the two, or to pass one for the
-/// other. <see cref="SteadyTime"/> translates.</summary>
+/// <summary>
+/// A point in time on the monotonic clock: <see cref="SteadyTime.Now"/>. Wall-clock time can be adjusted, so there is no implicit
+/// conversion between the two types, and the compiler rejects code that mixes them. Use <see cref="SteadyTime"/> to convert.
+/// </summary>
 [JsonConverter(typeof(InstantJsonConverter))]
 public readonly record struct Instant : IComparable<Instant>
 {
@@ -14,8 +15,10 @@ public readonly record struct Instant : IComparable<Instant>
 
     private Instant(DateTimeOffset value) => _value = value;
 
-    /// <summary>The time of day of this instant.</summary>
-    /// <param name="adjustment">How far the time of day was set since this clock began: <see cref="SteadyTime.ClockAdjustment"/>.</param>
+    /// <summary>Converts this instant to wall-clock time.</summary>
+    /// <param name="adjustment">
+    /// Total adjustment of the wall clock since the monotonic clock started: <see cref="SteadyTime.ClockAdjustment"/>.
+    /// </param>
     public DateTimeOffset TimeOfDay(TimeSpan adjustment) => _value + adjustment;
 
     /// <inheritdoc/>
@@ -24,10 +27,10 @@ public readonly record struct Instant : IComparable<Instant>
     /// <inheritdoc/>
     public override string ToString() => _value.ToString("O", CultureInfo.InvariantCulture);
 
-    /// <summary>What a clock shows that was never set. For those who are a clock, such as tests.</summary>
+    /// <summary>Converts the reading of a clock that is never adjusted. Intended for clock implementations and tests.</summary>
     public static explicit operator Instant(DateTimeOffset steady) => new(steady);
 
-#pragma warning disable CS1591   // each does what its sign says
+#pragma warning disable CS1591   // the operators are self-explanatory
 
     public static Instant operator +(Instant from, TimeSpan time) => new(from._value + time);
 
@@ -46,8 +49,9 @@ public readonly record struct Instant : IComparable<Instant>
 #pragma warning restore CS1591
 }
 
-/// <summary>Writes an instant as a date. The next process has another clock: it must expect a time that has yet
-/// to come.</summary>
+/// <summary>
+/// Serializes an instant as a date. The next process has a different monotonic clock, so it must handle values in the future.
+/// </summary>
 public sealed class InstantJsonConverter : JsonConverter<Instant>
 {
     /// <inheritdoc/>

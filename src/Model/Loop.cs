@@ -1,16 +1,19 @@
 namespace OpSync.Model;
 
-/// <summary>Work that must go on for as long as its part is there: what fails is told, and it goes on after a pause.</summary>
-/// <remarks>An exception that nobody thought of would end a loop of one's own for good, and everything else would look
-/// well.</remarks>
+/// <summary>
+/// Runs periodic work for the lifetime of a component. Failures are reported, and the work resumes on the next tick.
+/// </summary>
+/// <remarks>
+/// In a hand-written loop, an unexpected exception would end the loop permanently while the process still appears healthy.
+/// </remarks>
 public static class Loop
 {
-    /// <summary>Does something at once, and again and again.</summary>
-    /// <param name="period">The time from one to the next. Where one takes longer, the next follows at once.</param>
+    /// <summary>Runs the work immediately and then periodically.</summary>
+    /// <param name="period">Interval between runs. If a run takes longer, the next one starts immediately.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="work">What is done. It may go on by itself: then it only comes back when it has failed.</param>
-    /// <param name="onError">Takes what went wrong.</param>
-    /// <param name="stop">Ends it.</param>
+    /// <param name="work">The work to run. It may be long-running and return only on failure.</param>
+    /// <param name="onError">Receives each exception.</param>
+    /// <param name="stop">Stops the loop.</param>
     public static async Task RunPeriodicAsync(
         TimeSpan period, TimeProvider time, Func<CancellationToken, Task> work, Action<Exception> onError, CancellationToken stop)
     {

@@ -2,16 +2,19 @@ using System.Globalization;
 
 namespace OpSync.Model;
 
-/// <summary>How far a client is kept behind the newest block.</summary>
-/// <param name="Rank">Its newest block is the newest one of this rank; <see cref="TrustRank.Signed"/> if only the age
-/// counts.</param>
-/// <param name="Age">It is older than the newest one by this.</param>
+/// <summary>How far a client is deliberately held behind the latest block.</summary>
+/// <param name="Rank">
+/// The client's head is the latest block of this rank; <see cref="TrustRank.Signed"/> if only the age applies.
+/// </param>
+/// <param name="Age">How much older the client's head is than the latest block.</param>
 public readonly record struct NodeFollowDistance(TrustRank Rank, TimeSpan Age)
 {
     private static readonly TimeSpan AgeMax = TimeSpan.FromDays(30);
 
-    /// <summary>Reads <c>safe</c>, <c>finalized</c>, or a time such as <c>90m</c>, <c>1h</c> or <c>2d</c>; false for anything
-    /// else.</summary>
+    /// <summary>
+    /// Parses <c>safe</c>, <c>finalized</c>, or a duration such as <c>90m</c>, <c>1h</c> or <c>2d</c>. Returns false for anything
+    /// else.
+    /// </summary>
     public static bool TryParse(string text, out NodeFollowDistance trail)
     {
         trail = default;
@@ -30,7 +33,7 @@ public readonly record struct NodeFollowDistance(TrustRank Rank, TimeSpan Age)
         return true;
     }
 
-    /// <summary>For people, after "it is kept".</summary>
+    /// <summary>Returns a human-readable phrase that describes where the client is held, such as "at the safe head".</summary>
     public override string ToString() => Rank switch
     {
         TrustRank.Finalized => "at the finalized head",

@@ -1,6 +1,6 @@
 namespace OpSync.Model;
 
-/// <summary>How a node takes blocks.</summary>
+/// <summary>The API through which a node receives blocks.</summary>
 public enum NodeKind : byte
 {
     /// <summary>An execution client, by the Engine API.</summary>
@@ -10,12 +10,15 @@ public enum NodeKind : byte
     OpNode = 1,
 }
 
-/// <summary>Who fetches the blocks of an execution client that is far behind. The names are op-node's.</summary>
+/// <summary>How an execution client that is far behind obtains its blocks. The names match op-node's.</summary>
 public enum NodeSyncMode : byte
 {
-    /// <summary>OpSync hands over every block.</summary>
+    /// <summary>OpSync sends every block.</summary>
     ConsensusLayer = 0,
 
-    /// <summary>The client, from its own peers; OpSync tells it the tip. If that moves nothing, blocks are handed over.</summary>
+    /// <summary>
+    /// The client syncs from its own peers, and OpSync sends only the tip. If the client makes no progress, OpSync sends the
+    /// blocks.
+    /// </summary>
     ExecutionLayer = 1,
 }

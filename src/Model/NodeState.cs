@@ -1,35 +1,35 @@
 namespace OpSync.Model;
 
-/// <summary>How a node stands that is kept at the tip.</summary>
+/// <summary>Status of a node that OpSync keeps at the tip.</summary>
 public enum NodeState : byte
 {
-    /// <summary>It is asked where it stands.</summary>
+    /// <summary>OpSync is querying the node's heads.</summary>
     Starting = 0,
 
-    /// <summary>Blocks are handed to it, or it fetches them by itself.</summary>
+    /// <summary>The node is receiving blocks from OpSync or is in execution-layer sync.</summary>
     Syncing = 1,
 
-    /// <summary>It has all that the chain has here.</summary>
+    /// <summary>The node has every block that OpSync has.</summary>
     AtTip = 2,
 
-    /// <summary>It has blocks that the chain lacks here.</summary>
+    /// <summary>The node has blocks that OpSync does not have.</summary>
     Ahead = 3,
 
-    /// <summary>The next block for it is not stored here yet.</summary>
+    /// <summary>OpSync has not yet stored the next block that the node needs.</summary>
     Waiting = 4,
 
-    /// <summary>It does not answer.</summary>
+    /// <summary>The endpoint does not respond.</summary>
     Unreachable = 5,
 
-    /// <summary>It answers, but takes no blocks. It is tried again.</summary>
+    /// <summary>The node responds but does not accept blocks. OpSync keeps retrying.</summary>
     Refusing = 6,
 
-    /// <summary>A person has to look at it: it called a block invalid, or it is of another chain.</summary>
+    /// <summary>Operator action is required: the node reported a block as invalid, or is on a different chain.</summary>
     Stopped = 7,
 
-    /// <summary>Somebody paused it.</summary>
+    /// <summary>An operator paused the node.</summary>
     Paused = 8,
 
-    /// <summary>Somebody else brings it on, and OpSync looks on.</summary>
+    /// <summary>Another driver advances the node, and OpSync only monitors it.</summary>
     Standby = 9,
 }

@@ -2,8 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Model;
 
-/// <summary>What one peer gave to a range since its activation.</summary>
-/// <param name="Peer">Its id or name.</param>
-/// <param name="Blocks">Blocks received, whatever became of them.</param>
-/// <param name="Bytes">Bytes of those blocks.</param>
+/// <summary>One peer's contribution to a range since the range's activation.</summary>
+/// <param name="Peer">The peer's ID or name.</param>
+/// <param name="Blocks">Blocks received, whether or not they were stored.</param>
+/// <param name="Bytes">Total size of those blocks.</param>
 public readonly record struct PeerContribution([property: JsonPropertyName("peerId")] PeerKey Peer, long Blocks, long Bytes);

@@ -3,19 +3,19 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Model;
 
-/// <summary>A peer as the decisions know it: the canonical base58 text of its peer id, or an <see cref="EndpointKey"/>.</summary>
-/// <param name="Value">The text. Opaque to the decisions.</param>
+/// <summary>Identifies a peer in the sync logic: its canonical base58 peer ID, or an <see cref="EndpointKey"/>.</summary>
+/// <param name="Value">The key string, which the sync logic treats as opaque.</param>
 [JsonConverter(typeof(PeerKeyJsonConverter))]
 public readonly record struct PeerKey(string Value) : IComparable<PeerKey>
 {
-    /// <summary>Ordinal order of the text.</summary>
+    /// <summary>Compares the key strings ordinally.</summary>
     public int CompareTo(PeerKey other) => string.CompareOrdinal(Value, other.Value);
 
-    /// <summary>The text.</summary>
+    /// <summary>Returns the key string.</summary>
     public override string ToString() => Value;
 }
 
-/// <summary>A peer in JSON: its text.</summary>
+/// <summary>Serializes a peer key as a JSON string.</summary>
 public sealed class PeerKeyJsonConverter : JsonConverter<PeerKey>
 {
     /// <inheritdoc/>

@@ -1,14 +1,14 @@
 namespace OpSync.Model;
 
-/// <summary>When a peer is asked, compared with the others. The operator decides.</summary>
+/// <summary>A peer's precedence in peer selection, set by the operator.</summary>
 public enum PeerPreference : byte
 {
-    /// <summary>By its speed, like any other.</summary>
+    /// <summary>Selected by speed, like any other peer.</summary>
     Usual = 0,
 
-    /// <summary>Before the others, as long as it has room and is fast enough.</summary>
+    /// <summary>Selected before other peers, as long as it has a free slot and is fast enough.</summary>
     First = 1,
 
-    /// <summary>Only for blocks that no other peer gives.</summary>
+    /// <summary>Used only for blocks that no other peer serves.</summary>
     Last = 2,
 }

@@ -1,6 +1,6 @@
 namespace OpSync.Model;
 
-/// <summary>A range of a chain and its generation; what comes for an earlier generation is ignored.</summary>
-/// <param name="RangeId">Range within the chain.</param>
-/// <param name="Generation">Raised, by conditional write, at each activation of the range.</param>
+/// <summary>Identifies a range of a chain and its generation. Messages for an earlier generation are ignored.</summary>
+/// <param name="RangeId">ID of the range within the chain.</param>
+/// <param name="Generation">Incremented by a conditional write on each activation of the range.</param>
 public readonly record struct RangeKey(ulong ChainId, string RangeId, long Generation);

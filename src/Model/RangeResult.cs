@@ -9,15 +9,15 @@ public enum RangeResult
     /// <summary>Every height is durable and linked to the anchor.</summary>
     Complete,
 
-    /// <summary>Peers agree on another hash at the anchor's height. Nobody is charged.</summary>
+    /// <summary>Peers agree on a different hash at the anchor's height. No peer is penalized.</summary>
     AnchorMismatch,
 
-    /// <summary>The lowest block's parent is not the lower link the caller gave.</summary>
+    /// <summary>The lowest block's parent does not match the lower link that the caller specified.</summary>
     DoesNotAttach,
 
-    /// <summary>The deadline passed first; what is durable stays.</summary>
+    /// <summary>The deadline passed. Blocks that are already durable are kept.</summary>
     DeadlinePassed,
 
-    /// <summary>Cancelled by its owner.</summary>
+    /// <summary>Canceled by its owner.</summary>
     Cancelled,
 }

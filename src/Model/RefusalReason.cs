@@ -1,9 +1,9 @@
 namespace OpSync.Model;
 
-/// <summary>Why a peer's policy did not take a request.</summary>
+/// <summary>The reason why a peer's policy did not accept a request.</summary>
 public enum RefusalReason : byte
 {
-    /// <summary>It took all.</summary>
+    /// <summary>All requests were accepted.</summary>
     None = 0,
 
     /// <summary>Its token bucket is empty.</summary>
@@ -12,16 +12,16 @@ public enum RefusalReason : byte
     /// <summary>As many requests as allowed are in flight.</summary>
     InFlightFull = 2,
 
-    /// <summary>It rests after a lie, a timeout or a failed dial.</summary>
+    /// <summary>The peer is in cooldown after misbehavior, a timeout or a failed dial.</summary>
     Resting = 3,
 
     /// <summary>It is banned, or blocked by an operator.</summary>
     Banned = 4,
 
-    /// <summary>There is no connection and none can be had now.</summary>
+    /// <summary>There is no connection, and none can be established at the moment.</summary>
     NotConnected = 5,
 
-    /// <summary>It does not speak the protocol.</summary>
+    /// <summary>The peer does not support the protocol.</summary>
     Unsupported = 6,
 
     /// <summary>The grain call failed or took too long.</summary>

@@ -1,26 +1,26 @@
 namespace OpSync.Model;
 
-/// <summary>How far a node is while a fleet is restarted, one node after the other.</summary>
+/// <summary>A node's stage in a rolling restart.</summary>
 public enum RollingRestartStage : byte
 {
-    /// <summary>Its turn has yet to come.</summary>
+    /// <summary>The node is waiting to be restarted.</summary>
     Waiting = 0,
 
-    /// <summary>Balancers are told to leave it. Its script has not begun.</summary>
+    /// <summary>Draining: load balancers are signaled to remove the node. Its script has not started.</summary>
     Leaving = 1,
 
-    /// <summary>Its script may run.</summary>
+    /// <summary>Restarting: the node's script may run.</summary>
     Away = 2,
 
-    /// <summary>Its script ended well. It has to be at the tip for a while.</summary>
+    /// <summary>Catching up: the script succeeded, and the node must stay at the tip for the minimum ready time.</summary>
     Returning = 3,
 
-    /// <summary>It is back.</summary>
+    /// <summary>The node is back in service.</summary>
     Done = 4,
 
     /// <summary>Its script failed.</summary>
     Failed = 5,
 
-    /// <summary>Its script ended well, and it did not come back to the tip.</summary>
+    /// <summary>The script succeeded, but the node did not return to the tip.</summary>
     Absent = 6,
 }

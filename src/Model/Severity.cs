@@ -1,14 +1,14 @@
 namespace OpSync.Model;
 
-/// <summary>How bad something is that is not well.</summary>
+/// <summary>Severity of a problem.</summary>
 public enum Severity : byte
 {
-    /// <summary>Worth knowing, and nothing has to be done.</summary>
+    /// <summary>Informational; no action is required.</summary>
     Notice = 0,
 
-    /// <summary>Somebody should look at it today.</summary>
+    /// <summary>An operator should investigate the same day.</summary>
     Warning = 1,
 
-    /// <summary>Blocks do not reach somebody who needs them now.</summary>
+    /// <summary>Blocks are not reaching a consumer that needs them immediately.</summary>
     Critical = 2,
 }

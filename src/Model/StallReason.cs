@@ -1,24 +1,24 @@
 namespace OpSync.Model;
 
-/// <summary>Why a range does not move right now. Codes are part of the public interface.</summary>
+/// <summary>The reason why a range is stalled. Codes are part of the public interface.</summary>
 public enum StallReason
 {
-    /// <summary>It moves.</summary>
+    /// <summary>The range is making progress.</summary>
     None = 0,
 
-    /// <summary>No peer is known that could be asked.</summary>
+    /// <summary>No usable peer is known.</summary>
     NoPeers,
 
-    /// <summary>Every usable peer was asked for a height and none has it.</summary>
+    /// <summary>A height was requested from every usable peer, and none has it.</summary>
     NobodyHasHeight,
 
-    /// <summary>Every peer that could be asked is at its rate limit.</summary>
+    /// <summary>Every usable peer is at its rate limit.</summary>
     RateLimited,
 
     /// <summary>Peers disagree with the trusted hash at a height.</summary>
     HashMismatch,
 
-    /// <summary>The store does not accept blocks: see the text (for instance: disk full).</summary>
+    /// <summary>The store does not accept blocks. The message gives the cause, for example a full disk.</summary>
     StoreStalled,
 
     /// <summary>Another range fetches the heights in question.</summary>
@@ -27,7 +27,7 @@ public enum StallReason
     /// <summary>Paused by its owner.</summary>
     Paused,
 
-    /// <summary>The store takes blocks, but slower than they come: as many as allowed wait for it.</summary>
+    /// <summary>The store writes blocks more slowly than they arrive, and the backlog is at its limit.</summary>
     StoreSlow,
 
     /// <summary>This process has no memory left for more blocks.</summary>
@@ -36,7 +36,8 @@ public enum StallReason
     /// <summary>It ended because its deadline passed.</summary>
     DeadlinePassed,
 
-    /// <summary>What peers send does not fit the rules of the chain as they are configured here: the text names the height and the likely
-    /// setting.</summary>
+    /// <summary>
+    /// Blocks from peers do not match the configured chain rules. The message gives the height and the likely setting.
+    /// </summary>
     RulesMismatch,
 }

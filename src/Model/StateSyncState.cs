@@ -1,20 +1,20 @@
 namespace OpSync.Model;
 
-/// <summary>Where the fetch of a state stands. Codes are part of the public interface.</summary>
+/// <summary>Status of a state sync. Codes are part of the public interface.</summary>
 public enum StateSyncState : byte
 {
     /// <summary>It is being fetched.</summary>
     Running = 1,
 
-    /// <summary>It is kept, whole.</summary>
+    /// <summary>The complete state is stored.</summary>
     Complete = 2,
 
-    /// <summary>It cannot be had. What came is kept for a newer one.</summary>
+    /// <summary>The state is unavailable. The data received so far is kept for a newer state.</summary>
     Failed = 3,
 
-    /// <summary>A newer state took its place.</summary>
+    /// <summary>A newer state replaced it.</summary>
     Superseded = 4,
 
-    /// <summary>It was given up.</summary>
+    /// <summary>It was canceled.</summary>
     Cancelled = 5,
 }

@@ -1,36 +1,43 @@
 namespace OpSync.Model;
 
-/// <summary>A clock that only goes forward, at its own pace: the time of day at the start, and what has passed since.</summary>
-/// <remarks>The time of day is for people, for rules of a chain, and for what outlives the process. It may be set back by an
-/// hour, or forward by months. So pauses and ages are measured by this clock, or by timestamps. What was written down is
-/// translated: how far the time of day was set since the start is the difference of the two clocks.</remarks>
+/// <summary>A monotonic clock: the wall-clock time at startup plus the time elapsed since.</summary>
+/// <remarks>
+/// Wall-clock time is used for display, chain rules and persisted data. It may be set back by an hour or forward by months, so
+/// delays and ages are measured with this clock or with timestamps. Persisted times are converted: the difference between the two
+/// clocks is the total wall-clock adjustment since startup.
+/// </remarks>
 public sealed class SteadyTime(TimeProvider time)
 {
-    /// <summary>Longer than anything lasts, and far from the end of all dates.</summary>
+    /// <summary>Longer than any real duration, and short enough not to overflow a date.</summary>
     private static readonly TimeSpan LengthMax = TimeSpan.FromDays(36_500);
 
     private readonly SteadyTimeProvider _steady = new(time);
 
-    /// <summary>The time of this clock.</summary>
+    /// <summary>The current monotonic time.</summary>
     public Instant Now => (Instant)_steady.GetUtcNow();
 
-    /// <summary>How far the time of day was set since the start. In whole seconds: people see the sum, which must not
-    /// waver.</summary>
+    /// <summary>
+    /// Total adjustment of the wall clock since startup. Rounded to seconds so that displayed times do not jitter.
+    /// </summary>
     public TimeSpan ClockAdjustment => TimeSpan.FromSeconds(Math.Round((time.GetUtcNow() - _steady.GetUtcNow()).TotalSeconds));
 
-    /// <summary>The time of day of an instant, as the machine's clock is set now.</summary>
+    /// <summary>Converts an instant to wall-clock time, using the current setting of the system clock.</summary>
     public DateTimeOffset TimeOfDay(Instant at) => at.TimeOfDay(ClockAdjustment);
 
-    /// <summary>When something began that was written down. A time that has yet to come was written by a clock that was ahead,
-    /// and counts as now.</summary>
+    /// <summary>
+    /// Converts a persisted start time to an instant. A time in the future was written by a clock that was ahead, and is treated
+    /// as the current time.
+    /// </summary>
     public Instant RestoreStart(DateTimeOffset timeOfDay)
     {
         TimeSpan age = time.GetUtcNow() - timeOfDay;
         return age > TimeSpan.Zero ? Now - age : Now;
     }
 
-    /// <summary>When something ends that was written down with its begin. It never lasts longer than it was meant to, however the
-    /// machine's clock was set while this process was not there.</summary>
+    /// <summary>
+    /// Converts a persisted end time to an instant. The remaining time never exceeds the original duration, even if the system
+    /// clock was adjusted while the process was not running.
+    /// </summary>
     public Instant RestoreEnd(DateTimeOffset start, DateTimeOffset until)
     {
         TimeSpan left = until - time.GetUtcNow(), length = until - start;

@@ -1,7 +1,9 @@
 namespace OpSync.Model;
 
-/// <summary>A clock that only goes forward, for libraries that measure pauses by <see cref="TimeProvider.GetUtcNow"/>. Its dates
-/// are no times of day, and no type tells them apart. So everybody else takes <see cref="SteadyTime"/>.</summary>
+/// <summary>
+/// A monotonic clock for libraries that measure intervals with <see cref="TimeProvider.GetUtcNow"/>. Its values are not
+/// wall-clock times but have the same type, so all other code uses <see cref="SteadyTime"/>.
+/// </summary>
 public sealed class SteadyTimeProvider(TimeProvider time) : TimeProvider
 {
     private readonly DateTimeOffset _start = time.GetUtcNow();

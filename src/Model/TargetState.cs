@@ -1,21 +1,23 @@
 namespace OpSync.Model;
 
-/// <summary>Where the sync to a certified block stands. Codes are part of the public interface and persisted.</summary>
+/// <summary>Status of the sync to a certified block. Codes are part of the public interface and are persisted.</summary>
 public enum TargetState : byte
 {
-    /// <summary>Runs.</summary>
+    /// <summary>The sync is running.</summary>
     Running = 1,
 
     /// <summary>The block and all its ancestors down to a stored block are durable.</summary>
     Complete = 2,
 
-    /// <summary>Every source was asked, and none gave the blocks.</summary>
+    /// <summary>Every data source was tried, and none served the blocks.</summary>
     SourcesFailed = 3,
 
     /// <summary>The deadline passed.</summary>
     DeadlinePassed = 4,
 
-    /// <summary>The blocks are stored, but the chain has others at their heights: somebody of a higher rank vouches for those, or
-    /// a higher block hangs on them.</summary>
+    /// <summary>
+    /// The blocks are stored, but other blocks are canonical at their heights: those have a higher trust rank, or a higher block
+    /// descends from them.
+    /// </summary>
     Contradicted = 5,
 }

@@ -1,7 +1,7 @@
 namespace OpSync.Model;
 
-/// <summary>When a range will probably be done, as a range of times.</summary>
-/// <param name="Low">At the fastest pace that the recent past makes likely; null if nothing can be said.</param>
-/// <param name="High">At the slowest; null if nothing can be said.</param>
-/// <param name="Unknown">Why nothing can be said, in words; empty if something can.</param>
+/// <summary>Estimated time until a range completes, as an interval.</summary>
+/// <param name="Low">Estimate at the fastest likely rate, based on recent progress; null if unknown.</param>
+/// <param name="High">Estimate at the slowest likely rate; null if unknown.</param>
+/// <param name="Unknown">Human-readable reason why there is no estimate; empty if there is one.</param>
 public readonly record struct TimeLeft(TimeSpan? Low, TimeSpan? High, string Unknown);

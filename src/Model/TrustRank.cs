@@ -4,14 +4,16 @@ namespace OpSync.Model;
 /// <remarks>The order is that of docs/adr/0003. Values are persisted: never renumber them.</remarks>
 public enum TrustRank : byte
 {
-    /// <summary>Nothing vouches for the block.</summary>
+    /// <summary>The block is not trusted.</summary>
     None = 0,
 
     /// <summary>Given by a caller of a range; makes blocks visible to that caller's range only.</summary>
     Caller = 10,
 
-    /// <summary>Somebody vouches for the block, but it does not link to what readers have. Nobody gets it until the chain was
-    /// followed down to where it belongs.</summary>
+    /// <summary>
+    /// The block is trusted but does not link to the canonical chain. It is not served until its branch has been traced back to
+    /// that chain.
+    /// </summary>
     Doubted = 15,
 
     /// <summary>Signed by the unsafe block signer.</summary>
@@ -20,9 +22,9 @@ public enum TrustRank : byte
     /// <summary>Configured, or posted by an administrator.</summary>
     Configured = 30,
 
-    /// <summary>Safe by derivation, as told by a configured trusted source.</summary>
+    /// <summary>Safe by derivation, as reported by a configured trusted source.</summary>
     Safe = 40,
 
-    /// <summary>Finalized, as told by a configured trusted source. Never re-pointed.</summary>
+    /// <summary>Finalized, as reported by a configured trusted source. Never reorged out.</summary>
     Finalized = 50,
 }

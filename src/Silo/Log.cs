@@ -40,7 +40,8 @@ internal static partial class Log
     [LoggerMessage(5006, LogLevel.Information, "The store takes blocks again")]
     public static partial void StoreResumed(ILogger logger);
 
-    [LoggerMessage(5007, LogLevel.Warning, "Height {Number} is re-pointed from {Replaced} to {Hash}: the new block has the higher rank")]
+    [LoggerMessage(
+        5007, LogLevel.Warning, "Height {Number} is re-pointed from {Replaced} to {Hash}: the new block has the higher rank")]
     public static partial void Repointed(ILogger logger, ulong number, Hash32 replaced, Hash32 hash);
 
     [LoggerMessage(5008, LogLevel.Error, "Handling a block failed unexpectedly")]

@@ -3,12 +3,12 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage;
 
-/// <summary>What a data directory is bound to for its whole life.</summary>
-/// <param name="ChainId">Chain id of the rollup.</param>
-/// <param name="GenesisHash">Hash of the L2 genesis block: two devnets may share an id, never this.</param>
+/// <summary>Identifies the chain that a data directory is permanently bound to.</summary>
+/// <param name="ChainId">Chain ID of the rollup.</param>
+/// <param name="GenesisHash">Hash of the L2 genesis block, which distinguishes devnets that share a chain ID.</param>
 public readonly record struct ChainIdentity(ulong ChainId, Hash32 GenesisHash)
 {
-    /// <summary>That of a chain.</summary>
+    /// <summary>Returns a chain's identity.</summary>
     public static ChainIdentity Of(ChainSpec chain) => new(chain.ChainId, chain.Genesis.Hash);
 
     /// <summary><c>chain id (genesis 0x...)</c>.</summary>

@@ -5,16 +5,20 @@ using SQLitePCL;
 
 namespace OpSync.Storage;
 
-/// <summary>A directory with everything OpSync keeps of one chain: blocks.db, state.db, trie.db and receipts.db once there was
-/// something for them, and the writer's lock.</summary>
-/// <remarks>One writer at a time; any number of readers beside it, or without one. It stays bound to the chain it was made for.
-/// A refusal changes nothing in it. A damaged receipts.db is put aside as receipts.db.damaged, and made anew. Owns the stores it
-/// opens.</remarks>
+/// <summary>
+/// The data directory of one chain: blocks.db, state.db, the writer lock, and trie.db and receipts.db, which are created on
+/// demand.
+/// </summary>
+/// <remarks>
+/// Allows one writer and any number of readers, with or without a writer. The directory stays bound to the chain that it was
+/// created for. A rejected open changes nothing. A corrupt receipts.db is renamed to receipts.db.damaged and recreated. Owns the
+/// stores that it opens.
+/// </remarks>
 public sealed class DataDirectory : IAsyncDisposable
 {
     internal const string StateFile = "state.db", BlocksFile = "blocks.db", TrieFile = "trie.db", ReceiptsFile = "receipts.db";
 
-    /// <summary>How the name of a file ends that was damaged and is not needed.</summary>
+    /// <summary>Suffix for a corrupt file that is no longer used.</summary>
     private const string DamagedSuffix = ".damaged";
 
     private readonly StorageOptions _options;
@@ -39,10 +43,10 @@ public sealed class DataDirectory : IAsyncDisposable
     /// <summary>The chain it is bound to.</summary>
     public ChainIdentity Chain => new(Blocks.ChainId, Blocks.GenesisHash);
 
-    /// <summary>What an operator should hear of its opening; null if all was well.</summary>
+    /// <summary>A warning for the operator from opening the directory, or null.</summary>
     public string? Notice { get; private init; }
 
-    /// <summary>True if it was opened beside a possible writer.</summary>
+    /// <summary>True if opened read-only. A writer may be running concurrently.</summary>
     public bool IsReadOnly => _lock is null;
 
     public SqliteBlockStore Blocks { get; }
@@ -51,17 +55,22 @@ public sealed class DataDirectory : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The directory was opened read-only.</exception>
     public SqliteStateStore State => _state ?? throw new InvalidOperationException("The data directory was opened read-only.");
 
-    /// <summary>True if a state was ever wanted here.</summary>
+    /// <summary>True if a state sync was ever requested here.</summary>
     public bool HasTrie => File.Exists(TriePath);
 
     private string TriePath => System.IO.Path.Combine(Path, TrieFile);
 
-    /// <summary>Opens the state tries. A writer makes their file if it is missing, so call this when the first root is wanted.
-    /// Later calls give the same store.</summary>
-    /// <param name="childrenOf">The hashes that a trie node names: its children, and of an account its storage root and code. It may
-    /// name what is not stored, and throws for what is no node.</param>
-    /// <exception cref="DataDirectoryException">The file is refused, or missing and the directory was opened
-    /// read-only.</exception>
+    /// <summary>
+    /// Opens the state trie store. A writer creates the file if it is missing, so call this when the first root is requested.
+    /// Later calls return the same store.
+    /// </summary>
+    /// <param name="childrenOf">
+    /// Returns the hashes that a trie node references: its children and, for an account, its storage root and code. It may return
+    /// hashes that are not stored, and throws if the input is not a node.
+    /// </param>
+    /// <exception cref="DataDirectoryException">
+    /// The file is rejected, or it is missing and the directory is read-only.
+    /// </exception>
     public SqliteTrieStore OpenTrie(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
     {
         lock (_trieGate)
@@ -80,11 +89,13 @@ public sealed class DataDirectory : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens a directory for writing and keeps other writers out until disposal.</summary>
-    /// <param name="chain">The chain it must belong to; if it holds no data yet, it is created for that chain. Null: it must exist,
-    /// for any chain.</param>
+    /// <summary>Opens a directory for writing and holds the writer lock until disposal.</summary>
+    /// <param name="chain">
+    /// The required chain. An empty directory is initialized for it. If null, the directory must exist and may belong to any
+    /// chain.
+    /// </param>
     /// <param name="options">Limits; null for the defaults.</param>
-    /// <exception cref="DataDirectoryException">It is refused; nothing was changed.</exception>
+    /// <exception cref="DataDirectoryException">The directory is rejected; nothing was changed.</exception>
     public static DataDirectory OpenWriter(string path, ChainIdentity? chain, StorageOptions? options = null)
     {
         (path, options) = Prepare(path, options);
@@ -99,8 +110,8 @@ public sealed class DataDirectory : IAsyncDisposable
                 CreateDirectory(path);
             }
 
-            // A lock that already has its file is taken first: with no writer about, the files stand still while they are looked at.
-            // A first lock is taken second, since its file would be a change.
+            // If the lock file exists, lock before inspecting, so that no writer changes the files. Otherwise inspect first,
+            // because creating the lock file would modify a directory that may be rejected.
             DirectoryLock? held = DirectoryLock.Take(path, create: false);
             StateConnection? connection = null;
             try
@@ -142,10 +153,10 @@ public sealed class DataDirectory : IAsyncDisposable
         });
     }
 
-    /// <summary>Opens the blocks of a directory for reading, beside its writer or without one.</summary>
-    /// <param name="chain">The chain it must belong to; null for any.</param>
+    /// <summary>Opens a directory's blocks for reading, with or without a concurrent writer.</summary>
+    /// <param name="chain">The required chain; null for any.</param>
     /// <param name="options">Limits; null for the defaults.</param>
-    /// <exception cref="DataDirectoryException">It is refused; nothing was changed.</exception>
+    /// <exception cref="DataDirectoryException">The directory is rejected; nothing was changed.</exception>
     public static DataDirectory OpenReader(string path, ChainIdentity? chain = null, StorageOptions? options = null)
     {
         (path, options) = Prepare(path, options);
@@ -163,9 +174,11 @@ public sealed class DataDirectory : IAsyncDisposable
     /// <summary>The chain that a directory is bound to; null if it holds no blocks.</summary>
     /// <exception cref="DataDirectoryException">It cannot be read; nothing was changed.</exception>
     public static ChainIdentity? Identify(string path) =>
-        HasBlocks(path) ? Guard<ChainIdentity?>(path, () => Inspect(System.IO.Path.Combine(path, BlocksFile), BlockSchema.Definition, null)) : null;
+        HasBlocks(path)
+            ? Guard<ChainIdentity?>(path, () => Inspect(System.IO.Path.Combine(path, BlocksFile), BlockSchema.Definition, null))
+            : null;
 
-    /// <summary>Finishes what the stores accepted, closes them and lets other writers in.</summary>
+    /// <summary>Completes pending work, closes the stores and releases the writer lock.</summary>
     public async ValueTask DisposeAsync()
     {
         lock (_trieGate) _disposed = true;
@@ -177,7 +190,7 @@ public sealed class DataDirectory : IAsyncDisposable
 
     internal static (string, StorageOptions) Prepare(string path, StorageOptions? options)
     {
-        _ = SqliteNative.Version;   // before anything is made
+        _ = SqliteNative.Version;   // load SQLite before creating any file
         path = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
         if (StagingMarkers.IsPartlyRestored(path))
         {
@@ -188,11 +201,12 @@ public sealed class DataDirectory : IAsyncDisposable
         return (path, options ?? new StorageOptions());
     }
 
-    /// <summary>Refuses a file of another chain or a newer version without changing anything.</summary>
-    /// <returns>The chain it is bound to.</returns>
+    /// <summary>Rejects a file that belongs to another chain or a newer version, without modifying anything.</summary>
+    /// <returns>The chain that the file is bound to.</returns>
     internal static ChainIdentity Inspect(string file, SchemaDefinition schema, ChainIdentity? expected)
     {
-        // With a log beside it the file alone may be half of a checkpoint. Without one, SQLite would make log and lock files.
+        // If a WAL exists, the main file alone may hold a partial checkpoint. If not, a normal open would create WAL and lock
+        // files.
         TimeSpan busyTimeout = TimeSpan.FromSeconds(5);
         using Database database = Database.HasLog(file)
             ? Database.OpenReader(file, busyTimeout)
@@ -204,7 +218,9 @@ public sealed class DataDirectory : IAsyncDisposable
             $"{file} belongs to {bound}, not to {expected}. Name the other network, or choose another data directory.");
     }
 
-    /// <summary>As <see cref="Inspect"/>. The blocks do not need this file, so nobody has to give them up for its sake.</summary>
+    /// <summary>
+    /// Like <see cref="Inspect"/>, but the error advises discarding only this file, because the blocks do not depend on it.
+    /// </summary>
     private static void InspectTrie(string file, ChainIdentity chain)
     {
         try
@@ -219,8 +235,8 @@ public sealed class DataDirectory : IAsyncDisposable
         }
     }
 
-    /// <summary>As <see cref="Inspect"/>, for what is fetched again by itself.</summary>
-    /// <returns>False if the file is damaged.</returns>
+    /// <summary>Like <see cref="Inspect"/>, for data that is fetched again automatically.</summary>
+    /// <returns>False if the file is corrupt.</returns>
     private static bool TryInspect(string file, SchemaDefinition schema, ChainIdentity chain)
     {
         try
@@ -238,7 +254,7 @@ public sealed class DataDirectory : IAsyncDisposable
     private static DataDirectoryException NotFound(string path) => new(
         DataDirectoryReason.NotFound, $"{path} holds no OpSync data. Check the path; 'opsync sync' creates a data directory.");
 
-    /// <summary>Creates what is missing of a path, durably.</summary>
+    /// <summary>Durably creates a directory and any missing parents.</summary>
     internal static void CreateDirectory(string path)
     {
         if (Directory.Exists(path)) return;
@@ -266,7 +282,7 @@ public sealed class DataDirectory : IAsyncDisposable
         }
         catch (Exception e) when (e is UnauthorizedAccessException || e.GetType() == typeof(IOException))
         {
-            throw Denied(path, e);   // the bare type: what the operating system said, and none of the stores' own exceptions
+            throw Denied(path, e);   // exactly IOException: an OS error, not one of the stores' own exceptions
         }
     }
 

@@ -1,6 +1,6 @@
 namespace OpSync.Storage;
 
-/// <summary>A data directory was refused; nothing in it was changed. The message says what to do.</summary>
+/// <summary>A data directory was rejected without being modified. The message explains the fix.</summary>
 public sealed class DataDirectoryException(DataDirectoryReason reason, string message, Exception? inner = null)
     : IOException(message, inner)
 {

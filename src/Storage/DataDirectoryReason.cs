@@ -1,6 +1,6 @@
 namespace OpSync.Storage;
 
-/// <summary>Why a data directory was refused.</summary>
+/// <summary>Why a data directory was rejected.</summary>
 public enum DataDirectoryReason
 {
     /// <summary>It does not exist, or holds no data, and the caller did not ask to create it.</summary>
@@ -15,9 +15,9 @@ public enum DataDirectoryReason
     /// <summary>Another process writes to it.</summary>
     InUse = 4,
 
-    /// <summary>A file in it is not what its name says, or is damaged.</summary>
+    /// <summary>A file in it is corrupt or of the wrong type.</summary>
     Damaged = 5,
 
-    /// <summary>The operating system refuses to open or create it.</summary>
+    /// <summary>The operating system denied opening or creating it.</summary>
     AccessDenied = 6,
 }

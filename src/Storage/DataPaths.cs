@@ -2,15 +2,17 @@ using System.Globalization;
 
 namespace OpSync.Storage;
 
-/// <summary>All places that a service writes to, and the file that it is configured by: its data directory, and those of chains
-/// and of an identity that lie elsewhere.
-/// Whoever copies, checks or watches what it keeps takes them from here.</summary>
-/// <remarks>The service notes them in its data directory as it starts, so that they are known where its configuration is not.
-/// In a copy, and wherever nobody says otherwise, a chain has a directory in there, named by its id, and the identity is
-/// <see cref="KeyName"/>.</remarks>
+/// <summary>
+/// All paths that an instance writes to, and its configuration file: the data directory, and any chain directories or identity
+/// key outside it. Backup, checks and monitoring get their paths from here.
+/// </summary>
+/// <remarks>
+/// The service records the paths in its data directory at startup, so that they are known without the configuration. By default,
+/// and in a backup, each chain has a subdirectory named after its ID, and the identity is in <see cref="KeyName"/>.
+/// </remarks>
 public sealed class DataPaths
 {
-    /// <summary>The identity in a data directory.</summary>
+    /// <summary>File name of the identity key in a data directory.</summary>
     public const string KeyName = "identity.key";
 
     internal const string FileName = "places", DiskMarkerSuffix = ".on-disk";
@@ -18,10 +20,11 @@ public sealed class DataPaths
     private const string KeyEntry = "key", ConfigEntry = "config";
 
     /// <param name="root">The data directory.</param>
-    /// <param name="chains">Chains with their directories; the last one counts. Those within the data directory are found
-    /// there.</param>
-    /// <param name="keyFile">The identity; null if it lies in the data directory.</param>
-    /// <param name="configFile">The configuration; null if it is in no file.</param>
+    /// <param name="chains">
+    /// Chain directories by chain ID; the last entry for an ID wins. Directories inside the data directory are not recorded.
+    /// </param>
+    /// <param name="keyFile">The identity key file; null if it is in the data directory.</param>
+    /// <param name="configFile">The configuration file, or null if there is none.</param>
     public DataPaths(
         string root, IEnumerable<KeyValuePair<ulong, string>> chains, string? keyFile = null, string? configFile = null)
     {
@@ -42,22 +45,26 @@ public sealed class DataPaths
     /// <summary>The data directory.</summary>
     public string Root { get; }
 
-    /// <summary>Directories of chains outside of it, by chain id.</summary>
+    /// <summary>Chain directories outside the data directory, by chain ID.</summary>
     public IReadOnlyDictionary<ulong, string> ExternalChains { get; }
 
-    /// <summary>The file with the identity, if it lies outside of it.</summary>
+    /// <summary>The identity key file, if it is outside the data directory.</summary>
     public string? KeyFile { get; }
 
-    /// <summary>The file with the configuration, wherever it lies; null if nobody knows one.</summary>
+    /// <summary>The configuration file, or null if unknown.</summary>
     public string? ConfigFile { get; }
 
     /// <summary>All directories.</summary>
     public IEnumerable<string> All => [Root, .. ExternalChains.Values];
 
-    /// <summary>The file that says on which disk the blocks of a chain lay.</summary>
-    public string DiskMarkerOf(ulong chainId) => Path.Combine(Root, chainId.ToString(CultureInfo.InvariantCulture) + DiskMarkerSuffix);
+    /// <summary>Returns the marker file that records which disk held a chain's blocks.</summary>
+    public string DiskMarkerOf(ulong chainId) =>
+        Path.Combine(Root, chainId.ToString(CultureInfo.InvariantCulture) + DiskMarkerSuffix);
 
-    /// <summary>As the service has noted them. A directory without a note, as of an older version, stands for itself.</summary>
+    /// <summary>
+    /// Reads the paths that the service recorded. A directory without the record, such as one from an older version, has no
+    /// external paths.
+    /// </summary>
     public static DataPaths Read(string root)
     {
         string file = Path.Combine(root, FileName);
@@ -70,7 +77,7 @@ public sealed class DataPaths
             Array.Find(entries, static p => p[0] == KeyEntry)?[1], Array.Find(entries, static p => p[0] == ConfigEntry)?[1]);
     }
 
-    /// <summary>Notes them. On a full disk the former note stays: a prune has to begin there.</summary>
+    /// <summary>Records the paths. On a full disk the previous record is kept, so that a prune can still start.</summary>
     public void Save()
     {
         string file = Path.Combine(Root, FileName);

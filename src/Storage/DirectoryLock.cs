@@ -2,12 +2,14 @@ using System.Globalization;
 
 namespace OpSync.Storage;
 
-/// <summary>The writer's exclusive hold on a data directory: an advisory lock that ends with its process.</summary>
-/// <remarks>.NET takes <c>flock</c> for <see cref="FileShare.None"/> on Unix, which binds other processes too. The process id
-/// stands in a file of its own, since nobody can read a file locked on Windows.</remarks>
+/// <summary>The writer's exclusive lock on a data directory: an advisory lock that is released when the process exits.</summary>
+/// <remarks>
+/// On Unix, .NET uses <c>flock</c> for <see cref="FileShare.None"/>, which also excludes other processes. The process ID is in a
+/// separate file, because a locked file cannot be read on Windows.
+/// </remarks>
 internal sealed class DirectoryLock : IDisposable
 {
-    /// <summary>Every directory that was ever written to has it, and no copy.</summary>
+    /// <summary>Present in every directory that was ever opened for writing, but never in a backup.</summary>
     internal const string LockFile = "opsync.lock";
 
     private const string HolderFile = "opsync.pid";
@@ -16,9 +18,9 @@ internal sealed class DirectoryLock : IDisposable
 
     private DirectoryLock(FileStream file) => _file = file;
 
-    /// <summary>Takes the lock.</summary>
-    /// <param name="create">False: a directory never locked before gives null and is not touched.</param>
-    /// <exception cref="DataDirectoryException">Another writer holds it.</exception>
+    /// <summary>Acquires the lock.</summary>
+    /// <param name="create">If false, returns null for a directory without a lock file and leaves it untouched.</param>
+    /// <exception cref="DataDirectoryException">Another writer holds the lock.</exception>
     public static DirectoryLock? Take(string directory, bool create)
     {
         string path = Path.Combine(directory, LockFile);
@@ -30,12 +32,13 @@ internal sealed class DirectoryLock : IDisposable
         catch (IOException e) when (IsHeld(e))
         {
             throw new DataDirectoryException(DataDirectoryReason.InUse,
-                $"Data directory {directory} is in use by another writer{Holder(directory)}. Stop it, or choose another directory; "
+                $"Data directory {directory} is in use by another writer{Holder(directory)}. "
+                + $"Stop it, or choose another directory; "
                 + "read-only commands work beside it.", e);
         }
     }
 
-    /// <summary>Notes this process as the holder. On a full disk nobody is noted: a prune has to begin there.</summary>
+    /// <summary>Records this process as the lock holder. Skipped on a full disk, so that a prune can still start.</summary>
     public void WriteHolder(string directory)
     {
         try
@@ -50,7 +53,9 @@ internal sealed class DirectoryLock : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>The operating system's code for "somebody has it": a sharing violation, or EWOULDBLOCK of <c>flock</c>.</summary>
+    /// <summary>
+    /// True for the OS error that means "already locked": a sharing violation, or EWOULDBLOCK from <c>flock</c>.
+    /// </summary>
     private static bool IsHeld(IOException e)
     {
         const int sharingViolation = unchecked((int)0x8007_0020), linuxWouldBlock = 11, bsdWouldBlock = 35;
@@ -60,7 +65,7 @@ internal sealed class DirectoryLock : IDisposable
 
     private static string Holder(string directory)
     {
-        const int lengthMax = 20;   // a note, not a promise: whatever else the file may hold is left out
+        const int lengthMax = 20;   // the file is only a hint; ignore unexpected content
         try
         {
             string text = File.ReadAllText(Path.Combine(directory, HolderFile)).Trim();

@@ -5,18 +5,19 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage;
 
-/// <summary>All files of a service as they belong together, while it goes on writing them.</summary>
-/// <remarks>Databases are copied by SQLite into a scratch directory. Payload files only grow, so each is read up to the length
-/// that the copy of its index knows; they are opened before that copy is made, since a file that is given up meanwhile can still
-/// be read.</remarks>
+/// <summary>A consistent snapshot of all files of a running instance.</summary>
+/// <remarks>
+/// SQLite copies the databases into a scratch directory. Payload files are append-only, so each is read up to the length recorded
+/// in the copied index. They are opened before the index is copied, because an open file stays readable if it is deleted.
+/// </remarks>
 public sealed class DirectorySnapshot : IDisposable
 {
-    /// <summary>Looks at a chain before it is given up: each may lose a file that came and went within it.</summary>
+    /// <summary>Maximum attempts per chain. An attempt fails if a payload file is created and deleted during it.</summary>
     private const int AttemptsMax = 5;
 
     public const string SumsFile = "SHA256SUMS";
 
-    /// <summary>What belongs to the running process alone, or to a backup that became its data.</summary>
+    /// <summary>Files that belong only to the running process, or to the backup that it was restored from.</summary>
     private static readonly string[] Excluded =
             [DirectoryLock.LockFile, "opsync.pid", DiskBallast.FileName, DataPaths.FileName, SumsFile, StagingMarkers.Running],
         ExcludedSuffixes = ["-wal", "-shm", "-journal", StagingMarkers.Partial, ".new", DataPaths.DiskMarkerSuffix];
@@ -30,9 +31,9 @@ public sealed class DirectorySnapshot : IDisposable
     public IReadOnlyList<SnapshotFile> Files => _files;
 
     /// <summary>Takes a snapshot.</summary>
-    /// <param name="paths">The directories of a service, or that of one chain.</param>
-    /// <param name="scratch">An empty directory with room for the databases. Whoever gave it deletes it.</param>
-    /// <exception cref="IOException">Something cannot be read, or there is no room for the databases.</exception>
+    /// <param name="paths">The directories of an instance, or the directory of one chain.</param>
+    /// <param name="scratch">An empty directory with enough space for the databases. The caller deletes it.</param>
+    /// <exception cref="IOException">A file cannot be read, or there is not enough space for the databases.</exception>
     public static DirectorySnapshot Take(DataPaths paths, string scratch)
     {
         DirectorySnapshot snapshot = new(scratch);
@@ -67,19 +68,20 @@ public sealed class DirectorySnapshot : IDisposable
         }
     }
 
-    /// <summary>A directory that belongs to no backup: what a file system keeps in the root of a disk, and copies that were never
-    /// finished.</summary>
+    /// <summary>True for a directory that backups exclude: a file system's lost+found, or an unfinished copy.</summary>
     public static bool IsForeign(string directory) =>
         Path.GetFileName(directory) == "lost+found" || directory.EndsWith(StagingMarkers.Partial, StringComparison.Ordinal);
 
-    /// <summary>True for a file of a snapshot that a store wrote. People may keep anything beside those.</summary>
+    /// <summary>True for a snapshot file that a store wrote, as opposed to a user's own file.</summary>
     public static bool IsStored(string name) =>
         Path.GetFileName(name)
             is DataDirectory.BlocksFile or DataDirectory.StateFile or DataDirectory.TrieFile or DataDirectory.ReceiptsFile
         || Path.GetFileName(Path.GetDirectoryName(name)) == PayloadFiles.DirectoryName;
 
-    /// <summary>Directories below another that hold data of its service. A backup that lies there and that nobody has worked with
-    /// is none: each copy would have all former ones.</summary>
+    /// <summary>
+    /// Returns the subdirectories that hold the instance's data. Skips backups that were never used as a data directory;
+    /// otherwise each backup would contain all previous ones.
+    /// </summary>
     internal static IEnumerable<string> Below(string directory) => Directory.EnumerateDirectories(directory).Where(static d =>
         !IsForeign(d) && (!File.Exists(Path.Combine(d, SumsFile)) || File.Exists(Path.Combine(d, DirectoryLock.LockFile))));
 
@@ -89,8 +91,8 @@ public sealed class DirectorySnapshot : IDisposable
         _files.Clear();
     }
 
-    /// <param name="at">Where it lies in the snapshot: nothing, or a path with a slash behind it.</param>
-    /// <param name="unused">Directories in it that others have taken the place of.</param>
+    /// <param name="at">Path prefix in the snapshot: empty, or ending with a slash.</param>
+    /// <param name="unused">Subdirectories that external directories have superseded.</param>
     private void Add(string directory, string at, string[] unused)
     {
         bool isChain = DataDirectory.HasBlocks(directory);
@@ -101,7 +103,7 @@ public sealed class DirectorySnapshot : IDisposable
             _files.Add(Path.GetExtension(file) == ".db" ? OpenCopy(name, CopyDatabase(file)) : SnapshotFile.Open(name, file));
         }
 
-        // What grains wrote down may rely on blocks that are stored, so the blocks come last.
+        // Persisted grain state may refer to stored blocks, so copy the blocks last.
         if (isChain) AddChain(directory, at);
         foreach (string below in Below(directory))
         {
@@ -122,7 +124,7 @@ public sealed class DirectorySnapshot : IDisposable
                 string copy = CopyDatabase(Path.Combine(directory, DataDirectory.BlocksFile));
                 List<(int File, long End)> known;
                 using (Database index = Database.OpenUntouched(copy)) known = FileTable.ListIfAny(index);
-                known.RemoveAll(k => k.End == 0 && !File.Exists(payloads.PathOf(k.File)));   // never made: there was no room
+                known.RemoveAll(k => k.End == 0 && !File.Exists(payloads.PathOf(k.File)));   // never created: the disk was full
                 foreach ((int file, long end) in known)
                 {
                     if (!open.ContainsKey(file)) TryOpen(file);
@@ -160,7 +162,7 @@ public sealed class DirectorySnapshot : IDisposable
         }
     }
 
-    /// <summary>Opens the copy of a database, which goes once it is closed, whatever ends this process.</summary>
+    /// <summary>Opens a database copy and unlinks it, so that it disappears when closed, however the process ends.</summary>
     private static SnapshotFile OpenCopy(string name, string copy)
     {
         SnapshotFile file = SnapshotFile.Open(name, copy);
@@ -178,7 +180,7 @@ public sealed class DirectorySnapshot : IDisposable
         }
         catch (StoreFullException e)
         {
-            // The database knows only its own name, and that one is not to blame.
+            // SQLite's error reports the source database, but it is the scratch disk that is full.
             throw new IOException(
                 $"No space is left in {_scratch} for the copy of {file}, which has {new FileInfo(file).Length / 1_000_000} MB. "
                 + "Free some there, or choose another disk.", e);

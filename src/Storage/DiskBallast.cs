@@ -1,13 +1,14 @@
 namespace OpSync.Storage;
 
-/// <summary>A file without content that holds some room on the disk. When other programs have filled the disk, it is deleted:
-/// then the newest blocks and what the service notes of itself find room for a while, and so does a prune, which writes before it
-/// frees anything.</summary>
+/// <summary>
+/// An empty file that reserves disk space. It is deleted when other programs fill the disk, which leaves space for a while for
+/// tip blocks, the service's own state, and a prune, which must write before it frees anything.
+/// </summary>
 public sealed class DiskBallast : IAsyncDisposable
 {
     public const string FileName = "ballast";
 
-    /// <summary>About an hour of a chain with a block of 30 kB every other second. On a small disk it takes less.</summary>
+    /// <summary>About one hour of 30 kB blocks at a 2 s block time. Smaller on a small disk.</summary>
     private const long SizeMax = 64L << 20, DiskShare = 20;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(3);
@@ -16,16 +17,18 @@ public sealed class DiskBallast : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _watching;
 
-    /// <summary>Looks after the disk of a directory until it is disposed. The file stays.</summary>
+    /// <summary>Monitors the directory's disk until disposed. Disposal does not delete the file.</summary>
     public DiskBallast(string directory, TimeProvider? time = null)
     {
         _file = Path.Combine(directory, FileName);
         _watching = Loop.RunPeriodicAsync(s_period, time ?? TimeProvider.System, CheckAsync, static _ => { }, _stop.Token);
     }
 
-    /// <summary>Gives the room of a stopped service to whoever writes now, if there is no other.</summary>
-    /// <param name="directory">Its data directory, or that of one of its chains. In any other, the name may be somebody's
-    /// own.</param>
+    /// <summary>Deletes the ballast of a stopped service if the disk is nearly full, so that the caller can write.</summary>
+    /// <param name="directory">
+    /// The service's data directory, or one of its chain directories. In any other directory, a file with this name may belong to
+    /// the user.
+    /// </param>
     public static void ReleaseIfDiskFull(string directory)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
@@ -65,11 +68,11 @@ public sealed class DiskBallast : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The disk is gone, or takes no files: whoever writes there says so.
+            // The disk is unavailable or not writable. The stores report that.
         }
     }
 
-    /// <summary>True if a file holds nothing but zeros, so that nobody misses it.</summary>
+    /// <summary>True if the file contains only zeros, so that deleting it loses nothing.</summary>
     private static bool IsOurs(string path)
     {
         using FileStream file = File.OpenRead(path);

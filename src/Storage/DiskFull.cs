@@ -2,32 +2,34 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage;
 
-/// <summary>Tells a full disk from other faults, and says what to do.</summary>
+/// <summary>Distinguishes a full disk from other I/O errors, and computes free space limits.</summary>
 internal static class DiskFull
 {
-    /// <summary>Below this much free space a failed write is taken for a full disk, whatever code the file system gave.</summary>
+    /// <summary>Below this much free space, any failed write is treated as a full disk, whatever its error code.</summary>
     private const long FreeBytesLow = 1L << 20;
 
     private const int NoSpace = 28, QuotaExceeded = 122, WindowsDiskFull = unchecked((int)0x8007_0070);
 
-    /// <summary>True if an operation in a directory failed since there is no room.</summary>
+    /// <summary>True if an operation in a directory failed because the disk is full.</summary>
     public static bool Is(IOException e, string directory) =>
         e is StoreFullException || e.HResult is NoSpace or QuotaExceeded or WindowsDiskFull || IsOutOfSpace(directory);
 
-    /// <summary>True if the disk of a directory has no free space worth the name.</summary>
+    /// <summary>True if the directory's disk has almost no free space.</summary>
     public static bool IsOutOfSpace(string directory) => Drive(directory)?.Free < FreeBytesLow;
 
-    /// <summary>Bytes that blocks may still take on the disk of a directory; null if it cannot be asked.</summary>
-    /// <param name="reserve">What they leave; less on a small disk.</param>
-    /// <param name="part">Above 1, they leave only this part of it.</param>
+    /// <summary>Returns the bytes available for blocks on a directory's disk, or null if unknown.</summary>
+    /// <param name="reserve">Bytes that must stay free; reduced on a small disk.</param>
+    /// <param name="part">Divisor of the reserve. Above 1, only that fraction must stay free.</param>
     public static long? AvailableBytes(string directory, long reserve, int part = 1)
     {
         const int share = 20;
         return Drive(directory) is { } drive ? Math.Max(0, drive.Free - (Math.Min(reserve, drive.Size / share) / part)) : null;
     }
 
-    /// <summary>A disk with less room counts as full: a large group of blocks would not fit. It is less on a small disk, which
-    /// would be full for ever otherwise.</summary>
+    /// <summary>
+    /// Returns the free space below which a disk counts as full, because a large group of blocks would not fit. It is lower for a
+    /// small disk, which would otherwise always be full.
+    /// </summary>
     public static long AvailableBytesMin(string directory)
     {
         const long most = 16 << 20;
@@ -35,7 +37,7 @@ internal static class DiskFull
         return Drive(directory) is { } drive ? Math.Min(most, drive.Size / share) : most;
     }
 
-    /// <summary>Where the file system of a directory begins.</summary>
+    /// <summary>Returns the mount point of a directory's file system.</summary>
     public static string RootOf(string directory)
     {
         string path = Slashed(directory);
@@ -45,7 +47,10 @@ internal static class DiskFull
         static string Slashed(string path) => Path.EndsInDirectorySeparator(path) ? path : path + Path.DirectorySeparatorChar;
     }
 
-    /// <summary>Length at which a payload file ends: less on a small disk, since only whole files give space back.</summary>
+    /// <summary>
+    /// Returns the size at which a new payload file is started. It is lower for a small disk, because space is freed only by
+    /// deleting whole files.
+    /// </summary>
     public static long FileLength(string directory, long most)
     {
         const long least = 8 << 20;
@@ -60,7 +65,7 @@ internal static class DiskFull
         + "old blocks with 'opsync blocks prune --below N'; blocks that wait are written as soon as there is room.",
         inner);
 
-    /// <summary>Null if the drive cannot be asked.</summary>
+    /// <summary>Returns the drive's free and total bytes, or null if unknown.</summary>
     private static (long Free, long Size)? Drive(string directory)
     {
         try

@@ -3,16 +3,19 @@ using Microsoft.Win32.SafeHandles;
 
 namespace OpSync.Storage;
 
-/// <summary>Makes what was written to a file durable. Durable means that the system said so: .NET passes over some of its errors,
-/// such as that of a disk which takes no changes any more since it has a fault.</summary>
+/// <summary>
+/// Flushes files to disk and checks the OS result. .NET ignores some fsync errors, such as that of a disk that became read-only
+/// after a fault.
+/// </summary>
 public static class DiskSync
 {
     private const int Interrupted = 4;   // EINTR
 
-    /// <summary>Returns when everything written to a file is on the disk.</summary>
-    /// <param name="path">Its name, for the message.</param>
-    /// <exception cref="IOException">The system cannot say that it is. What was written since the last success may be lost, also
-    /// if a later call succeeds.</exception>
+    /// <summary>Returns once everything written to the file is durable.</summary>
+    /// <param name="path">The file's name, for error messages.</param>
+    /// <exception cref="IOException">
+    /// The flush failed. Data written since the last successful flush may be lost, even if a later call succeeds.
+    /// </exception>
     public static void Flush(SafeFileHandle file, string path)
     {
         if (!OperatingSystem.IsLinux())
@@ -31,14 +34,14 @@ public static class DiskSync
         }
     }
 
-    /// <summary>The same, with what the stream still holds.</summary>
+    /// <summary>Flushes the stream's buffer, then the file.</summary>
     public static void Flush(FileStream file)
     {
         file.Flush();
         Flush(file.SafeFileHandle, file.Name);
     }
 
-    /// <summary>The same, of what another process has written.</summary>
+    /// <summary>Flushes a file that another process wrote.</summary>
     public static void Flush(string path)
     {
         using SafeFileHandle file = File.OpenHandle(

@@ -1,7 +1,8 @@
 namespace OpSync.Storage;
 
-/// <summary>Knows disks of other machines. SQLite's log relies on memory that all its users share and on locks that hold, and
-/// such disks promise neither.</summary>
+/// <summary>
+/// Detects network file systems. SQLite's WAL needs shared memory and reliable locks, and these guarantee neither.
+/// </summary>
 public static class NetworkDisk
 {
     private static readonly HashSet<string> Formats = new(StringComparer.Ordinal)
@@ -10,18 +11,18 @@ public static class NetworkDisk
         "gpfs", "lustre", "nfs", "nfs4", "smb3", "smbfs", "webdav",
     };
 
-    /// <summary>What may go wrong with a directory that is, or will be, on such a disk; null on any other.</summary>
-    /// <param name="format">Its file system, if that is known: then the disk is not asked.</param>
+    /// <summary>Returns a warning if the directory is, or will be, on a network file system; otherwise null.</summary>
+    /// <param name="format">The file system type, if known; null to detect it.</param>
     public static string? Warning(string directory, string? format = null) =>
         (format ?? FormatOf(directory)) is { } kind && IsRemote(kind)
         ? $"{directory} is on a network file system ({kind}), where SQLite may damage its files. "
             + "Choose a local disk, or PostgreSQL."
         : null;
 
-    /// <summary>True for the name of a file system that another machine keeps.</summary>
+    /// <summary>True for the name of a network file system type.</summary>
     internal static bool IsRemote(string format) => Formats.Contains(format);
 
-    /// <summary>Name of the file system that a directory is or will be on; null if it cannot be asked.</summary>
+    /// <summary>Returns the type of the file system that a directory is or will be on, or null if unknown.</summary>
     internal static string? FormatOf(string directory)
     {
         string? path = Path.GetFullPath(directory);

@@ -2,11 +2,11 @@ using System.IO.Compression;
 
 namespace OpSync.Storage;
 
-/// <summary>Receipts as they lie in a store: with Brotli, one list by itself.</summary>
+/// <summary>Compresses receipts for storage, each list separately, with Brotli.</summary>
 /// <remarks>Logs are mostly zeros and the same few addresses and topics.</remarks>
 internal static class ReceiptPacking
 {
-    /// <summary>Beyond this it takes far longer and saves little.</summary>
+    /// <summary>Higher levels are much slower and save little.</summary>
     private const int Quality = 4;
 
     /// <summary>Window of 2^18 bytes: more than the receipts of nearly every block.</summary>
@@ -19,8 +19,8 @@ internal static class ReceiptPacking
             ? packed[..length] : throw new InvalidOperationException($"{list.Length} bytes of receipts cannot be packed.");
     }
 
-    /// <param name="size">Bytes of the list.</param>
-    /// <returns>Null if they are damaged: then they are fetched again, and those of other blocks are still there.</returns>
+    /// <param name="size">Uncompressed size of the list.</param>
+    /// <returns>Null if the data is corrupt. The receipts are then fetched again; other blocks are unaffected.</returns>
     public static byte[]? Unpack(ReadOnlySpan<byte> packed, int size)
     {
         byte[] list = new byte[Math.Max(0, size)];

@@ -3,19 +3,21 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage;
 
-/// <summary>What the stores of receipts have in common.</summary>
+/// <summary>Constants and helpers shared by the receipt stores.</summary>
 internal static class ReceiptRules
 {
-    /// <summary>Heights are summed up by sections of 2^14.</summary>
+    /// <summary>Totals are kept per section of 2^14 heights.</summary>
     public const int SectionShift = 14;
 
     /// <summary>Receipts deleted in one commit.</summary>
     public const int StepLength = 1_024;
 
-    /// <summary>Blocks that a search for a transaction gives. Two with the same beginning are rare.</summary>
+    /// <summary>Maximum number of candidate blocks for a transaction lookup. Prefix collisions are rare.</summary>
     public const int FoundMax = 8;
 
-    /// <summary>The first four bytes of a transaction's hash, by which its block is found. The block itself tells whether it has
-    /// it.</summary>
+    /// <summary>
+    /// Returns the first 4 bytes of a transaction hash, the key for finding its block. Callers confirm the match against the
+    /// block.
+    /// </summary>
     public static int Prefix(Hash32 transaction) => BinaryPrimitives.ReadInt32BigEndian(transaction.Bytes);
 }

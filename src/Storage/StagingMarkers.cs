@@ -1,19 +1,21 @@
 namespace OpSync.Storage;
 
-/// <summary>Names within the directory in which a backup or a restore grows. They tell it from one that somebody else keeps under
-/// the same name.</summary>
+/// <summary>
+/// Marker names in the staging directory of a backup or restore. They distinguish it from an unrelated directory with the same
+/// name.
+/// </summary>
 public static class StagingMarkers
 {
-    /// <summary>The directory's own name, or the end of it.</summary>
+    /// <summary>The staging directory's name or suffix.</summary>
     public const string Partial = ".partial";
 
-    /// <summary>A file that is there from the start, and locked while somebody writes.</summary>
+    /// <summary>A file that is created first and stays locked while the copy is written.</summary>
     public const string Running = ".running";
 
-    /// <summary>The names that are being moved to their place.</summary>
+    /// <summary>A file that lists the entries being moved to their destination.</summary>
     public const string Moved = ".moved";
 
-    /// <summary>True if a restore to a directory was stopped while its files moved there: some are still missing.</summary>
+    /// <summary>True if a restore was interrupted while moving its files into the directory, so that some are missing.</summary>
     public static bool IsPartlyRestored(string directory)
     {
         string from = Path.Combine(directory, Partial), list = Path.Combine(from, Moved);

@@ -3,12 +3,14 @@ using OpSync.Storage.Sqlite;
 
 namespace OpSync.Storage;
 
-/// <summary>The grain state and reminders of a process that serves several chains: a state.db of no chain, and the writer's lock.
-/// Blocks of each chain have a <see cref="DataDirectory"/> of their own.</summary>
-/// <remarks>One process at a time. A refusal changes nothing in it. Owns the store it opens.</remarks>
+/// <summary>
+/// The grain state and reminders of a process that serves several chains: a state.db that is not bound to a chain, and the writer
+/// lock. Each chain's blocks have their own <see cref="DataDirectory"/>.
+/// </summary>
+/// <remarks>One process at a time. A rejected open changes nothing. Owns the store that it opens.</remarks>
 public sealed class StateDirectory : IAsyncDisposable
 {
-    /// <summary>What a state of no chain is bound to.</summary>
+    /// <summary>Placeholder identity for state that is not bound to a chain.</summary>
     private static readonly ChainIdentity NoChain = new(0, default);
 
     private readonly DirectoryLock _lock;
@@ -24,9 +26,9 @@ public sealed class StateDirectory : IAsyncDisposable
 
     public SqliteStateStore State { get; }
 
-    /// <summary>Opens a directory, creates what is missing, and keeps other processes out until disposal.</summary>
+    /// <summary>Opens a directory, creates any missing files, and holds the writer lock until disposal.</summary>
     /// <param name="options">Limits; null for the defaults.</param>
-    /// <exception cref="DataDirectoryException">It is refused; nothing was changed.</exception>
+    /// <exception cref="DataDirectoryException">The directory is rejected; nothing was changed.</exception>
     public static StateDirectory Open(string path, StorageOptions? options = null)
     {
         (path, options) = DataDirectory.Prepare(path, options);
@@ -54,9 +56,10 @@ public sealed class StateDirectory : IAsyncDisposable
     }
 
     /// <summary>True if a directory holds the state of such a process, and no blocks of its own.</summary>
-    public static bool Exists(string path) => File.Exists(System.IO.Path.Combine(path, DataDirectory.StateFile)) && !DataDirectory.HasBlocks(path);
+    public static bool Exists(string path) =>
+        File.Exists(System.IO.Path.Combine(path, DataDirectory.StateFile)) && !DataDirectory.HasBlocks(path);
 
-    /// <summary>True while a process works with it.</summary>
+    /// <summary>True while a process holds the directory's lock.</summary>
     public static bool IsInUse(string path)
     {
         try
@@ -70,11 +73,11 @@ public sealed class StateDirectory : IAsyncDisposable
         }
         catch (UnauthorizedAccessException)
         {
-            return false;   // whoever opens it says so better
+            return false;   // opening the directory reports a better error
         }
     }
 
-    /// <summary>Finishes what the store accepted, closes it and lets other processes in.</summary>
+    /// <summary>Completes pending work, closes the store and releases the lock.</summary>
     public async ValueTask DisposeAsync()
     {
         await State.DisposeAsync().ConfigureAwait(false);

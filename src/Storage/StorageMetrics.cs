@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace OpSync.Storage;
 
-/// <summary>Measures of the block stores, under the meter <c>OpSync.Storage</c>.</summary>
+/// <summary>Metrics of the block stores, under the meter <c>OpSync.Storage</c>.</summary>
 internal static class StorageMetrics
 {
     private static readonly Meter Meter = new("OpSync.Storage");

@@ -10,27 +10,34 @@ public sealed record StorageOptions
     /// <summary>Reads or writes waiting for their thread, 1 to 4,096; beyond it callers wait without a thread.</summary>
     public int QueueMax { get; init; } = 256;
 
-    /// <summary>Bytes of write-ahead log after which a commit moves it into the database, 1 MiB to 1 GiB. 64 MiB is about 2,000
-    /// default blocks: large enough that pages written often are moved once, small enough to reopen quickly.</summary>
+    /// <summary>
+    /// WAL size at which a commit runs a checkpoint, 1 MiB to 1 GiB. 64 MiB is about 2,000 typical blocks: large enough that
+    /// frequently written pages are copied once, and small enough to reopen quickly.
+    /// </summary>
     public long CheckpointBytes { get; init; } = 64L << 20;
 
-    /// <summary>Bytes of write-ahead log at which the writer waits for readers to let go of it (at most
-    /// <see cref="BusyTimeout"/> per commit). Readers that overlap without a pause would otherwise let it grow for ever.</summary>
+    /// <summary>
+    /// WAL size at which the writer waits for readers to finish, for at most <see cref="BusyTimeout"/> per commit. Continuously
+    /// overlapping readers would otherwise let the WAL grow without limit.
+    /// </summary>
     public long LogBytesMax { get; init; } = 512L << 20;
 
     /// <summary>Time a connection waits for a lock of another process, up to 60 s.</summary>
     public TimeSpan BusyTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>A payload file with this many bytes takes no further group; on a small disk it ends sooner. Small enough that on
-    /// a full disk, half of one can still be moved out of it, which gives its space back; large enough that a hundred million
-    /// blocks lie in some ten thousand files.</summary>
+    /// <summary>
+    /// Size at which a new payload file is started; lower on a small disk. Small enough that a half-live file can still be
+    /// compacted on a full disk, and large enough that 100 million blocks need only tens of thousands of files.
+    /// </summary>
     public long PayloadFileBytes { get; init; } = 64L << 20;
 
-    /// <summary>Free space that blocks leave on the disk, or a twentieth of a small disk: what the service notes of itself, and
-    /// what pruning writes before it frees anything, must find room when no more blocks do.</summary>
+    /// <summary>
+    /// Disk space that blocks leave free, at most 1/20 of the disk. The service's own state, and the writes that pruning makes
+    /// before it frees anything, must still fit when blocks do not.
+    /// </summary>
     public long ReserveBytes { get; init; } = 150_000_000;
 
-    /// <summary>Size of a disk for payload files alone, for tests of a full one; 0 for the real disk.</summary>
+    /// <summary>Simulated disk size for payload files, for disk-full tests; 0 for the real disk.</summary>
     internal long PayloadBytesMax { get; set; }
 
     /// <summary>Called before each step, with its payload file, for tests that crash there. An <see cref="IOException"/> makes
@@ -43,8 +50,7 @@ public sealed record StorageOptions
     /// <summary>Size limit of blocks.db and trie.db, each in its own pages, for tests of a full disk; 0 is none.</summary>
     internal long PageCountMax { get; init; }
 
-    /// <summary>Whether the log is copied beside the writer. Tests of a power cut copy it themselves, at moments they know.
-    /// </summary>
+    /// <summary>Whether WAL checkpoints run in the background. Power loss tests run them explicitly, at known points.</summary>
     internal bool MovesLog { get; init; } = true;
 
     /// <summary>Entries of the first level of a hash index; see <c>TrieSchema</c>.</summary>

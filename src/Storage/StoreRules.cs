@@ -4,11 +4,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage;
 
-/// <summary>What all stores have in common.</summary>
+/// <summary>Constants and validation shared by all stores.</summary>
 internal static class StoreRules
 {
-    /// <summary>Most items of one append, and hashes of one read: a bound on the memory and time of one call, far above a
-    /// sensible group.</summary>
+    /// <summary>
+    /// Maximum items per append, and hashes per read. Limits the memory and time of one call, and is far above a sensible group
+    /// size.
+    /// </summary>
     public const int CountMax = 4_096;
 
     /// <summary>Highest number a signed key can hold; no chain comes near it.</summary>
@@ -28,7 +30,7 @@ internal static class StoreRules
     }
 
     /// <summary>Throws if an item is malformed or there are too many.</summary>
-    /// <exception cref="ArgumentException">Says what is wrong.</exception>
+    /// <exception cref="ArgumentException">The message describes the problem.</exception>
     public static void Validate(IReadOnlyList<AppendItem> items)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(items.Count, CountMax);

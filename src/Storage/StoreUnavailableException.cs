@@ -1,4 +1,4 @@
 namespace OpSync.Storage;
 
-/// <summary>The database cannot be reached, or does not answer. Nothing that was acknowledged is lost; whoever asked tries again.</summary>
+/// <summary>The database is unreachable or unresponsive. No acknowledged data is lost; the caller should retry.</summary>
 public sealed class StoreUnavailableException(string message, Exception? inner = null) : IOException(message, inner);

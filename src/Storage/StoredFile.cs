@@ -3,10 +3,12 @@ using OpSync.Storage.Sqlite;
 
 namespace OpSync.Storage;
 
-/// <summary>A database file of a data directory, and what this version would do with it.</summary>
-/// <param name="Name">Its path below the data directory, or all of it where it lies elsewhere.</param>
-/// <param name="Schema">The version of its tables. The first start of this version makes <paramref name="Newest"/> of it.</param>
-/// <param name="Blocks">Blocks that are read once for that; 0 if none are.</param>
+/// <summary>A database file of a data directory, and the migration that this version would apply to it.</summary>
+/// <param name="Name">Path relative to the data directory, or the full path if the file is outside it.</param>
+/// <param name="Schema">
+/// The current schema version. This version migrates it to <paramref name="Newest"/> at its first start.
+/// </param>
+/// <param name="Blocks">Number of blocks that the migration must read; 0 if none.</param>
 public sealed record StoredFile(string Name, int Schema, int Newest, long Blocks)
 {
     private static readonly Dictionary<string, SchemaDefinition> Known = new()
@@ -17,9 +19,9 @@ public sealed record StoredFile(string Name, int Schema, int Newest, long Blocks
         [DataDirectory.ReceiptsFile] = ReceiptSchema.Definition,
     };
 
-    /// <summary>Looks at all of them, also while a service writes there. Changes nothing.</summary>
-    /// <exception cref="DataDirectoryException">A newer version wrote one, or it is none of ours.</exception>
-    /// <exception cref="IOException">One cannot be read.</exception>
+    /// <summary>Inspects all database files without modifying them. Safe while a service is writing.</summary>
+    /// <exception cref="DataDirectoryException">A file was written by a newer version, or is not an OpSync file.</exception>
+    /// <exception cref="IOException">A file cannot be read.</exception>
     public static IReadOnlyList<StoredFile> List(DataPaths paths) =>
     [
         .. FilesOf(paths.Root).Select(f => Inspect(Path.GetRelativePath(paths.Root, f), f)),

@@ -3,17 +3,18 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage;
 
-/// <summary>What every store of tries has in common.</summary>
+/// <summary>Limits and validation shared by the trie stores.</summary>
 internal static class TrieRules
 {
-    /// <summary>Most bytes of a piece of code: twice the 24 KiB that a contract may have on Ethereum, as some chains
-    /// allow.</summary>
+    /// <summary>Maximum code size: twice Ethereum's 24 KiB contract limit, as some chains allow.</summary>
     public const int CodeLengthMax = 48 << 10;
 
-    /// <summary>Most bytes of a node. A branch with all its children has 532.</summary>
+    /// <summary>Maximum node size. A full branch node is 532 bytes.</summary>
     public const int NodeLengthMax = 1_024;
 
-    /// <summary>Most roots, kept and wanted together: as many states as execution clients keep at hand.</summary>
+    /// <summary>
+    /// Maximum number of roots, complete and syncing combined. Execution clients retain the same number of recent states.
+    /// </summary>
     public const int RootsMax = 128;
 
     private const int AddressLength = 20;
@@ -23,7 +24,7 @@ internal static class TrieRules
         ArgumentOutOfRangeException.ThrowIfGreaterThan(hashes.Count, StoreRules.CountMax);
 
     /// <summary>Throws if an item is malformed or there are too many.</summary>
-    /// <exception cref="ArgumentException">Says what is wrong.</exception>
+    /// <exception cref="ArgumentException">The message describes the problem.</exception>
     public static void Validate(IReadOnlyList<TrieItem> items)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(items.Count, StoreRules.CountMax);
@@ -42,7 +43,7 @@ internal static class TrieRules
         }
     }
 
-    /// <summary>Throws if its block cannot be noted.</summary>
+    /// <summary>Throws if the root's block number is too large to store.</summary>
     public static void Validate(StateRoot root) =>
         ArgumentOutOfRangeException.ThrowIfGreaterThan(root.Block.Number, StoreRules.NumberMax, nameof(root));
 

@@ -3,18 +3,21 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage;
 
-/// <summary>One step of deleting what no root needs: decides on a run of items, the newest first.</summary>
+/// <summary>
+/// One step of trie garbage collection: determines which of a batch of items, newest first, no root references.
+/// </summary>
 /// <remarks>
-/// <para>Ids grow, and everything below a node is stored before it. So when a sweep goes down the ids, it meets each item after
-/// all nodes that may need it, and can decide at once: mark and sweep are one pass, which reads the store in its own order. What
-/// waits between steps is only the set of hashes that were named and not met yet.</para>
-/// <para>Parents go before their children. Whenever a sweep stops, each node that is left still has everything below it.</para>
+/// <para>IDs increase, and a node's descendants are stored before it. A sweep in descending ID order therefore visits each item
+/// after all nodes that could reference it, and can decide immediately. Mark and sweep are a single pass that reads the store
+/// sequentially. The only state between steps is the set of hashes that are referenced but not yet visited.</para>
+/// <para>Parents are deleted before their children, so wherever a sweep stops, every remaining node still has all its
+/// descendants.</para>
 /// </remarks>
-/// <param name="childrenOf">The hashes that a node names.</param>
-/// <param name="hasRoots">Whether any root is kept; without one preimages go too.</param>
+/// <param name="childrenOf">Returns the hashes that a node references.</param>
+/// <param name="hasRoots">Whether any root is retained. If not, preimages are deleted too.</param>
 internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf, bool hasRoots)
 {
-    /// <summary>Items looked at in one commit, so that other writers get their turn between.</summary>
+    /// <summary>Items visited per commit, so that other writers can run in between.</summary>
     public const int StepLength = 2_048;
 
     /// <summary>A stored item.</summary>
@@ -24,19 +27,21 @@ internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>
     /// <param name="Bytes">Of a node; empty for others.</param>
     public readonly record struct Item(long Id, long Prefix, TrieItemKind Kind, bool IsTwin, ReadOnlyMemory<byte> Bytes);
 
-    /// <summary>Items that nobody needs.</summary>
+    /// <summary>Unreferenced items.</summary>
     public List<Item> Dead { get; } = [];
 
-    /// <summary>Prefixes that were needed and whose last item was met.</summary>
+    /// <summary>Referenced prefixes whose last item has been visited.</summary>
     public HashSet<long> Visited { get; } = [];
 
-    /// <summary>Prefixes that this step found to be needed and did not meet.</summary>
+    /// <summary>Prefixes that this step found to be referenced but has not visited.</summary>
     public HashSet<long> Referenced { get; } = [];
 
-    /// <summary>Does all steps.</summary>
-    /// <param name="step">Does one. Gives the items deleted, and the highest id that is left to look at; 0 at the end.</param>
-    /// <param name="progress">Is told after each step which part is done, 0 to 1.</param>
-    /// <returns>Items deleted.</returns>
+    /// <summary>Runs all steps of a sweep.</summary>
+    /// <param name="step">
+    /// Runs one step. Returns the number of items deleted, and the highest ID still to visit; 0 at the end.
+    /// </param>
+    /// <param name="progress">Called after each step with the completed fraction, 0 to 1.</param>
+    /// <returns>The number of items deleted.</returns>
     public static async Task<long> RunAsync(Func<ValueTask<(int Deleted, long Left)>> step, Action<double> progress)
     {
         long deleted = 0, first = 0, left;
@@ -51,8 +56,8 @@ internal sealed class TrieSweep(Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>
         return deleted;
     }
 
-    /// <summary>Looks at the next older item.</summary>
-    /// <param name="isNeeded">Whether an earlier step, or a root, named its prefix.</param>
+    /// <summary>Visits the next older item.</summary>
+    /// <param name="isNeeded">Whether an earlier step or a root references its prefix.</param>
     public void Visit(Item item, bool isNeeded)
     {
         isNeeded = (isNeeded && !Visited.Contains(item.Prefix)) || Referenced.Contains(item.Prefix);

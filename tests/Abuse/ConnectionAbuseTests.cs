@@ -36,7 +36,8 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         Random random = Seeds.Create(1);
         byte[][] junk =
         [
-            "GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), random.NextBytes(5_000), new byte[70_000], [0xff, 0xff, 0xff, 0xff, 0x0f],
+            "GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), random.NextBytes(5_000),
+            new byte[70_000], [0xff, 0xff, 0xff, 0xff, 0x0f],
             [0x16, 0x03, 0x01, 0x02, 0x00, 0x01], [.. "\x13/multistream/1.0.0\n"u8, .. random.NextBytes(2_000)],
             [.. "\x13/multistream/1.0.0\n\x07/noise\n"u8, 0xff, 0xff, .. random.NextBytes(2_000)],
             [.. "\x13/multistream/1.0.0\n\x07/noise\n"u8, 0x00, 0x20, .. random.NextBytes(32)],
@@ -64,14 +65,17 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
         List<RawLibp2pPeer> crowd = [];
         for (int i = 0; i < Rounds.Of(400, 2_000); i++)
         {
-            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } stranger) crowd.Add(stranger);
+            if (await RawLibp2pPeer.ConnectAsync(target.EndPoint, Source(i % 200, 1 + (i / 200)), Ct) is { } stranger)
+                crowd.Add(stranger);
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
-        ProcessStats during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);   // what is refused is closed a moment later
+        // what is refused is closed a moment later
+        ProcessStats during = await target.WhenAsync(static f => f.Sockets <= 16 + 64);
         Assert.True(during.Sockets <= 16 + 64, $"{during.Sockets} sockets while {crowd.Count} half-open connections wait");
         crowd.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"While {crowd.Count} were half open: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
+        await target.AssertUnharmedAsync(
+            $"While {crowd.Count} were half open: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
     }
 
     [Theory]
@@ -99,7 +103,8 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
 
         for (int i = 0; i < 5; i++)
         {
-            foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);   // whose time is up is cut off
+            // whose time is up is cut off
+            foreach (RawLibp2pPeer stranger in slow) await stranger.TrySendAsync(new byte[] { (byte)"/mult"[i] }, Ct);
             await target.AskAsConnectedAsync();
         }
 
@@ -134,14 +139,17 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
 
         Assert.True(ofAddress >= 16 && ofSubnet >= 32 && inAll >= 100, $"only {ofAddress}, {ofSubnet} and {inAll} were let in");
         made.ForEach(static m => m.Stranger.Dispose());
-        await target.AssertUnharmedAsync($"let in so far: {ofAddress} of one address, {ofSubnet} of one subnet, {inAll} in all: {connected:0.000} s (connected), {during}");
+        await target.AssertUnharmedAsync(
+            $"let in so far: {ofAddress} of one address, {ofSubnet} of one subnet, {inAll} in all: "
+            + $"{connected:0.000} s (connected), {during}");
 
         // Gives how many were ever let in. Fewer are connected: whoever was idle for a second gives way to others.
         async Task<int> AddAsync(int count, Func<int, IPAddress> source, int max)
         {
             for (int i = 0; i < count; i++)
             {
-                if (await RawLibp2pPeer.SecureAsync(target.EndPoint, source(i), Ct) is { } stranger) made.Add((stranger, stranger.DrainAsync(Ct)));
+                if (await RawLibp2pPeer.SecureAsync(target.EndPoint, source(i), Ct) is { } stranger)
+                    made.Add((stranger, stranger.DrainAsync(Ct)));
             }
 
             await target.WhenAsync(_ => Connected() <= max);
@@ -167,5 +175,6 @@ public sealed class ConnectionAbuseTests(Target target) : IAsyncLifetime
     private IPAddress Source(int subnet, int host = 1) => RawLibp2pPeer.Source(_firstSubnet + subnet, host);
 
     private static Task ForEachAsync(int count, int width, Func<int, Task> body) => Parallel.ForEachAsync(
-        Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = width, CancellationToken = Ct }, (i, _) => new ValueTask(body(i)));
+        Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = width, CancellationToken = Ct },
+        (i, _) => new ValueTask(body(i)));
 }

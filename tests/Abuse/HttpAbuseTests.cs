@@ -9,7 +9,9 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What callers over HTTP can do to a running service: each ends with a clear error, and the next caller is served.</summary>
+/// <summary>
+/// What callers over HTTP can do to a running service: each ends with a clear error, and the next caller is served.
+/// </summary>
 [Collection(TargetCollection.Name)]
 public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<GatewayTarget>
 {
@@ -20,20 +22,24 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     {
         string[] wrong =
         [
-            "", "Bearer", "Bearer opsync_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA", $"Bearer {target.Admin}x", $"Bearer {target.Admin[..^1]}", $"Basic {target.Admin}",
+            "", "Bearer", "Bearer opsync_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
+            $"Bearer {target.Admin}x", $"Bearer {target.Admin[..^1]}", $"Basic {target.Admin}",
             target.Admin, "Bearer eyJhbGciOiJub25lIn0.eyJpYXQiOjF9.", $"Bearer {new string('x', 8_000)}",
         ];
         using HttpClient nobody = target.NewClient(null), reader = target.NewClient(target.Reader);
-        List<(string Method, string Path)> changing = [.. (await target.RoutesAsync()).Where(static r => r.Method is not ("GET" or "HEAD"))];
+        List<(string Method, string Path)> changing =
+            [.. (await target.RoutesAsync()).Where(static r => r.Method is not ("GET" or "HEAD"))];
         Assert.True(changing.Count >= 11, $"Only {changing.Count} changing routes were found.");
         foreach ((string method, string path) in changing)
         {
-            foreach (string header in wrong) Assert.Equal((HttpStatusCode.Unauthorized, "unauthorized"), await CodeAsync(nobody, method, path, "{}", header));
+            foreach (string header in wrong)
+                Assert.Equal((HttpStatusCode.Unauthorized, "unauthorized"), await CodeAsync(nobody, method, path, "{}", header));
             Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await CodeAsync(reader, method, path, "{}"));
         }
 
         const string post = """{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""";
-        foreach (string header in wrong) Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(nobody, "POST", target.Rpc, post, header)).Status);
+        foreach (string header in wrong)
+            Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(nobody, "POST", target.Rpc, post, header)).Status);
         foreach (string token in (string[])[target.Reader, target.Syncer])
         {
             using HttpClient client = target.NewClient(token);
@@ -53,10 +59,14 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         using HttpClient admin = target.NewClient(target.Admin), reader = target.NewClient(target.Reader);
         string oversize = "{\"chain\":\"" + new string('x', 300_000) + "\"}";
         List<(string Method, string Path)> posts = [.. (await target.RoutesAsync()).Where(static r => r.Method == "POST")];
-        foreach ((string method, string path) in posts.Where(static p => p.Path is "/v1/ranges" or "/v1/peers" || p.Path.EndsWith("/anchors", StringComparison.Ordinal)))
+        foreach ((string method, string path) in posts.Where(
+            static p => p.Path is "/v1/ranges" or "/v1/peers" || p.Path.EndsWith("/anchors", StringComparison.Ordinal)))
         {
-            Assert.Equal((HttpStatusCode.RequestEntityTooLarge, "body-too-large"), await CodeAsync(admin, method, path, oversize));
-            Assert.Equal((HttpStatusCode.UnsupportedMediaType, "unsupported-media-type"), await CodeAsync(admin, method, path, "{}", type: "text/plain"));
+            Assert.Equal(
+                (HttpStatusCode.RequestEntityTooLarge, "body-too-large"), await CodeAsync(admin, method, path, oversize));
+            Assert.Equal(
+                (HttpStatusCode.UnsupportedMediaType, "unsupported-media-type"),
+                await CodeAsync(admin, method, path, "{}", type: "text/plain"));
             foreach (string body in (string[])["", "{", "null", "[]", new string('[', 10_000), "{\"a\":1}"])
                 Assert.Equal(HttpStatusCode.BadRequest, (await CodeAsync(admin, method, path, body)).Status);
         }
@@ -78,7 +88,9 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
             string body = Mutate(random, seeds[random.Next(seeds.Length)]);
             string path = random.Next(2) == 0 ? target.Rpc : posts[random.Next(posts.Count)].Path;
             (status, text) = await SendAsync(path == target.Rpc ? reader : admin, "POST", path, body);
-            Assert.True((int)status < 500 && (text.Length == 0 || JsonNode.Parse(text) is not null), $"round {i}: {path} {body}: {(int)status} {text}");
+            Assert.True(
+                (int)status < 500 && (text.Length == 0 || JsonNode.Parse(text) is not null),
+                $"round {i}: {path} {body}: {(int)status} {text}");
         }
 
         await target.AssertUnharmedAsync();
@@ -92,17 +104,22 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         for (int i = 0; i < count; i++)
         {
             string path = i % 2 == 0 ? target.Rpc : "/v1/ranges";
-            slow.Add(await target.ConnectAsync(GatewayTarget.Request("POST", path, target.Syncer, new string(' ', 20_000), length: 60_000)));
+            slow.Add(await target.ConnectAsync(
+                GatewayTarget.Request("POST", path, target.Syncer, new string(' ', 20_000), length: 60_000)));
         }
 
         await target.AssertServesAsync($"{count} bodies that come slowly");
         if (Rounds.Of(0, 1) == 1)
         {
-            // Those that say no more are cut off: 408 for the body, 504 for the whole request, 503 where the caller's share is used up.
+            // Those that say no more are cut off: 408 for the body, 504 for the whole request, 503 where the caller's
+            // share is used up.
             foreach (Socket socket in slow)
             {
                 string first = await ReadAsync(socket);
-                Assert.True(first.Length == 0 || first[..Math.Min(12, first.Length)] is "HTTP/1.1 408" or "HTTP/1.1 503" or "HTTP/1.1 504", first);
+                Assert.True(
+                    first.Length == 0
+                        || first[..Math.Min(12, first.Length)] is "HTTP/1.1 408" or "HTTP/1.1 503" or "HTTP/1.1 504",
+                    first);
             }
         }
 
@@ -114,7 +131,8 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     public async Task Thousand_idle_subscribers_are_served_and_hold_up_nobody()
     {
         List<Socket> idle = [];
-        for (int i = 0; i < 1_000; i++) idle.Add(await target.ConnectAsync(GatewayTarget.Request("GET", "/v1/events", target.Reader)));
+        for (int i = 0; i < 1_000; i++)
+            idle.Add(await target.ConnectAsync(GatewayTarget.Request("GET", "/v1/events", target.Reader)));
         foreach (Socket socket in idle) Assert.StartsWith("HTTP/1.1 200", await ReadAsync(socket), StringComparison.Ordinal);
 
         await target.AssertServesAsync("1,000 idle subscribers");
@@ -129,16 +147,23 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
         string batch = $"[{string.Join(',', Enumerable.Range(0, 100).Select(call))}]";
         List<Socket> unread = [];
         int count = Rounds.Of(24, 200);
-        for (int i = 0; i < count; i++) unread.Add(await target.ConnectAsync(GatewayTarget.Request("POST", target.Rpc, target.Reader, batch)));
+        for (int i = 0; i < count; i++)
+            unread.Add(await target.ConnectAsync(GatewayTarget.Request("POST", target.Rpc, target.Reader, batch)));
 
         await target.AssertServesAsync($"{count} batches of 100 blocks that nobody reads");
         using (HttpClient same = target.NewClient(target.Reader))
         {
             // The same caller's light calls go on as well, and what is too deep or too long is told so.
-            (HttpStatusCode status, string text) = await SendAsync(same, "POST", target.Rpc, """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""");
+            (HttpStatusCode status, string text) = await SendAsync(
+                same, "POST", target.Rpc, """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""");
             Assert.Equal((HttpStatusCode.OK, $"0x{target.ChainId:x}"), (status, (string?)JsonNode.Parse(text)!["result"]));
-            foreach ((string body, int code) in new[] { (new string('[', 100_000), -32700), ($"[{string.Join(',', Enumerable.Range(0, 1_001).Select(call))}]", -32600), ($"[{string.Join(',', Enumerable.Repeat("1", 60_000))}]", -32600) })
-                Assert.Equal(code, (int)JsonNode.Parse((await SendAsync(same, "POST", target.Rpc, body)).Body)!["error"]!["code"]!);
+            foreach ((string body, int code) in new[]
+            {
+                (new string('[', 100_000), -32700), ($"[{string.Join(',', Enumerable.Range(0, 1_001).Select(call))}]", -32600),
+                ($"[{string.Join(',', Enumerable.Repeat("1", 60_000))}]", -32600)
+            })
+                Assert.Equal(
+                    code, (int)JsonNode.Parse((await SendAsync(same, "POST", target.Rpc, body)).Body)!["error"]!["code"]!);
         }
 
         foreach (Socket socket in unread) socket.Dispose();
@@ -190,7 +215,10 @@ public sealed class HttpAbuseTests(GatewayTarget target) : IClassFixture<Gateway
     private static async Task<(HttpStatusCode Status, string Body)> SendAsync(
         HttpClient client, string method, string path, string body, string authorization = "", string type = "application/json")
     {
-        using HttpRequestMessage request = new(new HttpMethod(method), path) { Content = new StringContent(body, Encoding.UTF8, new MediaTypeHeaderValue(type)) };
+        using HttpRequestMessage request = new(new HttpMethod(method), path)
+        {
+            Content = new StringContent(body, Encoding.UTF8, new MediaTypeHeaderValue(type))
+        };
         if (authorization.Length > 0) request.Headers.TryAddWithoutValidation("Authorization", authorization);
         using HttpResponseMessage response = await client.SendAsync(request, Ct);
         return (response.StatusCode, await response.Content.ReadAsStringAsync(Ct));

@@ -48,13 +48,27 @@ public sealed class StreamAbuseTests(Target target)
         Task<long> reading = stranger.DrainAsync(Ct);
         byte[] raw = breach switch
         {
-            "data beyond the window" => [.. Frame(YamuxType.Data, YamuxFlags.Syn, 1, 0), .. Enumerable.Repeat<byte[]>([.. Frame(YamuxType.Data, YamuxFlags.None, 1, 65_536), .. new byte[65_536]], 6).SelectMany(static b => b)],
+            "data beyond the window" =>
+            [
+                .. Frame(YamuxType.Data, YamuxFlags.Syn, 1, 0),
+                .. Enumerable.Repeat<byte[]>([.. Frame(YamuxType.Data, YamuxFlags.None, 1, 65_536), .. new byte[65_536]], 6)
+                    .SelectMany(static b => b)
+            ],
             "frame of 4 GiB" => [.. Frame(YamuxType.Data, YamuxFlags.Syn, 1, uint.MaxValue), .. new byte[1_000]],
             "wrong version" => [9, .. Frame(YamuxType.Ping, YamuxFlags.Syn, 0, 1)[1..]],
-            "window overflow" => [.. Frame(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, uint.MaxValue), .. Frame(YamuxType.WindowUpdate, YamuxFlags.None, 1, uint.MaxValue)],
+            "window overflow" =>
+            [
+                .. Frame(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, uint.MaxValue),
+                .. Frame(YamuxType.WindowUpdate, YamuxFlags.None, 1, uint.MaxValue)
+            ],
             "stream id of ours" => Frame(YamuxType.Data, YamuxFlags.Syn, 2, 0),
-            "ping flood" => [.. Enumerable.Range(0, 1_000).SelectMany(static i => Frame(YamuxType.Ping, YamuxFlags.Syn, 0, (uint)i))],
-            _ => [.. Enumerable.Range(0, 1_000).SelectMany(static i => Frame(YamuxType.WindowUpdate, YamuxFlags.None, (uint)(1_001 + (2 * i)), 1))],
+            "ping flood" =>
+                [.. Enumerable.Range(0, 1_000).SelectMany(static i => Frame(YamuxType.Ping, YamuxFlags.Syn, 0, (uint)i))],
+            _ =>
+            [
+                .. Enumerable.Range(0, 1_000)
+                    .SelectMany(static i => Frame(YamuxType.WindowUpdate, YamuxFlags.None, (uint)(1_001 + (2 * i)), 1))
+            ],
         };
         int sent = 0;
         while (sent < 400 && !reading.IsCompleted && await stranger.TrySendAsync(raw, Ct)) sent++;
@@ -71,13 +85,15 @@ public sealed class StreamAbuseTests(Target target)
         {
             RawLibp2pPeer stranger = await SecureAsync(10 + s);
             strangers.Add(stranger);
-            for (uint i = 0; i < 60; i++) Assert.True(await stranger.TryOpenAsync((2 * i) + 1, target.Protocol, [1 + 3, 0, 0, 0, 0, 0, 0, 0], Ct));
+            for (uint i = 0; i < 60; i++)
+                Assert.True(await stranger.TryOpenAsync((2 * i) + 1, target.Protocol, [1 + 3, 0, 0, 0, 0, 0, 0, 0], Ct));
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
         ProcessStats during = target.Figures;
         strangers.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"While {strangers.Count} did not read: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
+        await target.AssertUnharmedAsync(
+            $"While {strangers.Count} did not read: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer), {during}");
     }
 
     [Fact]
@@ -93,7 +109,9 @@ public sealed class StreamAbuseTests(Target target)
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
         strangers.ForEach(static s => s.Dispose());
-        await target.AssertUnharmedAsync($"While {strangers.Count * 64:N0} requests were open: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
+        await target.AssertUnharmedAsync(
+            $"While {strangers.Count * 64:N0} requests were open: "
+            + $"{connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
     }
 
     [Fact]
@@ -110,7 +128,8 @@ public sealed class StreamAbuseTests(Target target)
                 if (!await stranger.TryOpenAsync(id, target.Protocol, [1, 0, 0, 0, 0, 0, 0, 0], Ct)) break;
                 for (int i = 0; i < 4; i++)
                 {
-                    await stranger.TrySendAsync((byte[])[.. Frame(YamuxType.Data, YamuxFlags.None, id, (uint)body.Length), .. body], Ct);
+                    await stranger.TrySendAsync(
+                        (byte[])[.. Frame(YamuxType.Data, YamuxFlags.None, id, (uint)body.Length), .. body], Ct);
                 }
             }
 
@@ -137,17 +156,20 @@ public sealed class StreamAbuseTests(Target target)
         uint id = 1;
         for (int round = 0; round < Rounds.Of(40, 400); round++, id += 2)
         {
-            foreach (RawLibp2pPeer stranger in greedy) await stranger.TryOpenAsync(id, target.Protocol, [5, 0, 0, 0, 0, 0, 0, 0], Ct);
+            foreach (RawLibp2pPeer stranger in greedy)
+                await stranger.TryOpenAsync(id, target.Protocol, [5, 0, 0, 0, 0, 0, 0, 0], Ct);
         }
 
         double connected = await target.AskAsConnectedAsync(), newcomer = await target.AskAsNewcomerAsync();
         greedy.ForEach(static s => s.Dispose());
         long[] bytes = await Task.WhenAll(readings).WaitAsync(TestTime.Max, Ct);
         await target.AssertUnharmedAsync(
-            $"While {greedy.Count} of one address asked {greedy.Count * (id / 2):N0} times and got {bytes.Sum():N0} bytes: {connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
+            $"While {greedy.Count} of one address asked {greedy.Count * (id / 2):N0} times and got {bytes.Sum():N0} bytes: "
+            + $"{connected:0.000} s (connected), {newcomer:0.000} s (newcomer)");
     }
 
-    private Task<RawLibp2pPeer> SecureAsync(int subnet, int host = 7) => target.LetInAsync(RawLibp2pPeer.Source(1_000 + subnet, host));
+    private Task<RawLibp2pPeer> SecureAsync(int subnet, int host = 7) =>
+        target.LetInAsync(RawLibp2pPeer.Source(1_000 + subnet, host));
 
     private static byte[] Frame(YamuxType type, YamuxFlags flags, uint id, uint length)
     {

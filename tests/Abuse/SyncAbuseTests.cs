@@ -11,13 +11,17 @@ using Xunit;
 
 namespace OpSync.Abuse;
 
-/// <summary>What peers do to <c>opsync sync</c> that they are asked by: it completes from the honest one, within its memory.</summary>
+/// <summary>
+/// What peers do to <c>opsync sync</c> that they are asked by: it completes from the honest one, within its memory.
+/// </summary>
 [Long]
 [Collection(TargetCollection.Name)]
 public sealed class SyncAbuseTests(Target target)
 {
-    /// <summary>Resident memory of a sync, whatever its peers send: the 128 MiB of its budget, and 200 MiB for the runtime and all that
-    /// is not accounted.</summary>
+    /// <summary>
+    /// Resident memory of a sync, whatever its peers send: the 128 MiB of its budget, and 200 MiB for the runtime and all that
+    /// is not accounted.
+    /// </summary>
     private const long MemoryMax = (128L + 200) << 20;
 
     private const string AllAtOnce = "all of this at once";
@@ -44,7 +48,8 @@ public sealed class SyncAbuseTests(Target target)
         List<AbusivePeer> peers = [];
         try
         {
-            foreach (string kind in abuse == AllAtOnce ? s_kinds : [abuse]) peers.Add(await AbusivePeer.StartAsync(kind, target.Protocol, AnswerAsync));
+            foreach (string kind in abuse == AllAtOnce ? s_kinds : [abuse])
+                peers.Add(await AbusivePeer.StartAsync(kind, target.Protocol, AnswerAsync));
             (JsonObject json, long peak) = await SyncAsync(temp["data"], peers);
             Assert.Equal(Target.Blocks, (long)json["stored"]!);
             JsonNode honest = Report(json, target.Address.PeerId!);
@@ -54,7 +59,8 @@ public sealed class SyncAbuseTests(Target target)
             foreach (AbusivePeer peer in peers)
             {
                 JsonNode report = Report(json, peer.Address.PeerId!);
-                TestContext.Current.TestOutputHelper!.WriteLine($"{peer.Kind}: asked {peer.Asked} times; {report.ToJsonString()}");
+                TestContext.Current.TestOutputHelper!.WriteLine(
+                    $"{peer.Kind}: asked {peer.Asked} times; {report.ToJsonString()}");
                 Assert.Equal(0, (long)report["ok"]!);
 
                 // Three requests are open at first: the sync may be over before the first of them is.
@@ -73,8 +79,10 @@ public sealed class SyncAbuseTests(Target target)
     {
         using Process process = Opsync.Start(
         [
-            "sync", "--rollup", target.Rollup, .. peers.SelectMany(static p => new[] { "--peer", p.Address.ToString() }), "--peer", target.Address.ToString(),
-            "--first", "1", "--last", $"{Target.Blocks}", "--anchor", target.Anchor, "--data-dir", directory, "--peer-rate", "18", "--timeout", "60", "--json",
+            "sync", "--rollup", target.Rollup, .. peers.SelectMany(static p => new[] { "--peer", p.Address.ToString() }),
+            "--peer", target.Address.ToString(),
+            "--first", "1", "--last", $"{Target.Blocks}", "--anchor", target.Anchor,
+            "--data-dir", directory, "--peer-rate", "18", "--timeout", "60", "--json",
         ]);
         process.StandardInput.Close();
         Task<string> output = process.StandardOutput.ReadToEndAsync(Ct), error = process.StandardError.ReadToEndAsync(Ct);
@@ -97,7 +105,8 @@ public sealed class SyncAbuseTests(Target target)
         return (JsonNode.Parse((await output).TrimEnd().Split('\n')[^1])!.AsObject(), peak);
     }
 
-    private static JsonNode Report(JsonObject json, PeerId peer) => json["peers"]!.AsArray().Single(p => (string?)p!["peerId"] == peer.ToString())!;
+    private static JsonNode Report(JsonObject json, PeerId peer) =>
+        json["peers"]!.AsArray().Single(p => (string?)p!["peerId"] == peer.ToString())!;
 
     private static async ValueTask AnswerAsync(string abuse, Libp2pStream stream, CancellationToken cancellationToken)
     {
@@ -110,7 +119,12 @@ public sealed class SyncAbuseTests(Target target)
                 await stream.WriteAsync(s_success, cancellationToken);
                 for (byte[] more = new byte[60_000]; ;) await stream.WriteAsync(more, cancellationToken);
             case "chunks that claim more than they hold":
-                await stream.WriteAsync((byte[])[.. s_success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, 0x00, 0xff, 0xff, 0xff, 1, 2, 3, 4, 0xff, 0xff, 0xff, 0xff, 0x0f], cancellationToken);
+                await stream.WriteAsync(
+                    (byte[])[
+                        .. s_success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, 0x00,
+                        0xff, 0xff, 0xff, 1, 2, 3, 4, 0xff, 0xff, 0xff, 0xff, 0x0f
+                    ],
+                    cancellationToken);
                 return;
             case "one byte and then none":
                 await stream.WriteAsync(s_success.AsMemory(0, 1), cancellationToken);
@@ -131,6 +145,9 @@ public sealed class SyncAbuseTests(Target target)
         BinaryPrimitives.WriteInt32LittleEndian(head, (size + 4) << 8);   // chunk type 0, 3 bytes of length
         BinaryPrimitives.WriteUInt32LittleEndian(head.AsSpan(4), Crc32C.Mask(Crc32C.Compute(zeros)));
         byte[] chunk = [.. head, .. body.AsSpan(0, size)];
-        return [.. s_success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, .. Enumerable.Repeat(chunk, chunks).SelectMany(static c => c)];
+        return
+        [
+            .. s_success, 0xff, 0x06, 0x00, 0x00, .. "sNaPpY"u8, .. Enumerable.Repeat(chunk, chunks).SelectMany(static c => c)
+        ];
     }
 }

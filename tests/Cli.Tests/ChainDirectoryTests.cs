@@ -25,7 +25,8 @@ public sealed class ChainDirectoryTests : IDisposable
     [InlineData("rollup.json", null, 7735701ul)]
     public async Task A_directory_tells_the_chain_that_was_named_once(string? rollup, string? network, ulong chainId)
     {
-        await ChainLocation.Find(_temp["data"], network, rollup is null ? null : ReleasedFiles.First.PathOf(rollup)).OpenWriter().DisposeAsync();
+        await ChainLocation.Find(_temp["data"], network, rollup is null ? null : ReleasedFiles.First.PathOf(rollup))
+            .OpenWriter().DisposeAsync();
 
         ChainLocation again = ChainLocation.Find(_temp["data"], null, null);
 
@@ -50,7 +51,9 @@ public sealed class ChainDirectoryTests : IDisposable
 
     [Fact]
     public void A_directory_that_tells_nothing_asks_for_the_chain() =>
-        Assert.Contains("--rollup FILE", Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "--rollup FILE", Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public async Task A_service_goes_on_with_the_chains_of_its_data_directory()
@@ -68,9 +71,14 @@ public sealed class ChainDirectoryTests : IDisposable
 
         Assert.Equal(_temp[$"data/{Own}"], ChainLocation.Find(_temp["data"], null, Rollup).Directory);
         Assert.Equal(_temp["data/11155420"], ChainLocation.Find(_temp["data"], "op-sepolia", null).Directory);
-        Assert.Contains(_temp["data/10"], Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            _temp["data/10"], Assert.Throws<UsageException>(() => ChainLocation.Find(_temp["data"], null, null)).Message,
+            StringComparison.Ordinal);
         Directory.Delete(_temp["data/10"], recursive: true);
-        Assert.Equal((Own, _temp[$"data/{Own}"]), (ChainLocation.Find(_temp["data"], null, null).Chain.ChainId, ChainLocation.Find(_temp["data"], null, null).Directory));
+        Assert.Equal(
+            (Own, _temp[$"data/{Own}"]),
+            (ChainLocation.Find(_temp["data"], null, null).Chain.ChainId,
+                ChainLocation.Find(_temp["data"], null, null).Directory));
     }
 
     /// <summary>What a service of two chains leaves.</summary>

@@ -28,12 +28,14 @@ public sealed class CompletionTests
     [Theory]
     [InlineData("zsh", "compdef _opsync opsync")]
     [InlineData("fish", "complete -c opsync")]
-    public async Task Other_shells_have_their_own(string shell, string expected) => Assert.Contains(expected, await ScriptAsync(shell), StringComparison.Ordinal);
+    public async Task Other_shells_have_their_own(string shell, string expected) =>
+        Assert.Contains(expected, await ScriptAsync(shell), StringComparison.Ordinal);
 
     private static async Task<string> ScriptAsync(string shell)
     {
         using StringWriter output = new();
-        Assert.Equal(0, await Program.CreateRoot().Parse(["completion", shell]).InvokeAsync(new InvocationConfiguration { Output = output }, Token));
+        Assert.Equal(0, await Program.CreateRoot().Parse(["completion", shell])
+            .InvokeAsync(new InvocationConfiguration { Output = output }, Token));
         return output.ToString();
     }
 }

@@ -13,7 +13,9 @@ public sealed class HelpTests
     {
         string help = await HelpAsync("--help");
 
-        Assert.All(Program.CreateRoot().Subcommands.Where(static c => !c.Hidden), c => Assert.Contains($"\n  {c.Name} ", help, StringComparison.Ordinal));
+        Assert.All(
+            Program.CreateRoot().Subcommands.Where(static c => !c.Hidden),
+            c => Assert.Contains($"\n  {c.Name} ", help, StringComparison.Ordinal));
         Assert.DoesNotContain("Commands:", help, StringComparison.Ordinal);
     }
 
@@ -24,8 +26,14 @@ public sealed class HelpTests
     {
         string help = await HelpAsync([.. command, "--help"]);
 
-        Assert.All(SettingTable.All.Where(static s => !s.IsIndexed), s => Assert.Contains($"\n  {s.Flag} ", help, StringComparison.Ordinal));
-        string[] order = ["--network", "Chains and storage:", "--data-dir", "Peers:", "--p2p-listen", "HTTP:", "--http-listen", "Cluster:", "--health-listen", "Logs and metrics:", "--otlp-endpoint"];
+        Assert.All(
+            SettingTable.All.Where(static s => !s.IsIndexed),
+            s => Assert.Contains($"\n  {s.Flag} ", help, StringComparison.Ordinal));
+        string[] order =
+        [
+            "--network", "Chains and storage:", "--data-dir", "Peers:", "--p2p-listen", "HTTP:",
+            "--http-listen", "Cluster:", "--health-listen", "Logs and metrics:", "--otlp-endpoint"
+        ];
         Assert.Equal(order, order.OrderBy(o => help.IndexOf(o, StringComparison.Ordinal)));
     }
 
@@ -57,7 +65,8 @@ public sealed class HelpTests
     private static async Task<string> HelpAsync(params string[] arguments)
     {
         using StringWriter output = new();
-        Assert.Equal(0, await Program.CreateRoot().Parse(arguments).InvokeAsync(new InvocationConfiguration { Output = output }, TestContext.Current.CancellationToken));
+        Assert.Equal(0, await Program.CreateRoot().Parse(arguments)
+            .InvokeAsync(new InvocationConfiguration { Output = output }, TestContext.Current.CancellationToken));
         return output.ToString();
     }
 }

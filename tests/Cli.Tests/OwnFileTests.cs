@@ -55,7 +55,8 @@ public sealed class OwnFileTests : IDisposable
     [Fact]
     public async Task Nodes_that_are_saved_at_one_moment_all_stand_in_the_file()
     {
-        await Task.WhenAll(Enumerable.Range(3, 6).Select(i => Task.Run(() => ExistingConfig.AddNodeAsync(Config, Node(i), Token))));
+        await Task.WhenAll(
+            Enumerable.Range(3, 6).Select(i => Task.Run(() => ExistingConfig.AddNodeAsync(Config, Node(i), Token))));
         Assert.Equal(8, Values().Entries("nodes").Count);
     }
 

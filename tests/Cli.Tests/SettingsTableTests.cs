@@ -18,8 +18,9 @@ public sealed class SettingsTableTests
         string path = RepositoryRoot.Combine("docs", "settings.md");
         string page = await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken);
         string table = string.Concat(
-            SettingTable.All.Select(static s => $"| `{s.Path}` | {(s.Default.Length == 0 ? "none" : s.Default)} | {s.Description} | "
-                + $"{(s.IsLive ? "at once" : "after a restart")} |\n"));
+            SettingTable.All.Select(
+                static s => $"| `{s.Path}` | {(s.Default.Length == 0 ? "none" : s.Default)} | {s.Description} | "
+                    + $"{(s.IsLive ? "at once" : "after a restart")} |\n"));
         int start = page.IndexOf(Head, StringComparison.Ordinal) + Head.Length;
         int end = page.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
 

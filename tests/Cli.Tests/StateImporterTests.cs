@@ -96,5 +96,6 @@ public sealed class StateImporterTests
         return await new StateImporter(store, root, GroupCountMax).RunAsync(new DumpItems(dump.ReadAsync), Token);
     }
 
-    private static bool BlockIdOf(string text, out BlockId block) => OpSync.Hosting.Configuration.BlockArgumentParser.TryBlock(text, out block);
+    private static bool BlockIdOf(string text, out BlockId block) =>
+        OpSync.Hosting.Configuration.BlockArgumentParser.TryBlock(text, out block);
 }

@@ -95,7 +95,8 @@ public sealed class StatusTests
         CheckResult trial = Assert.Single(
             ServiceChecks.Evaluate(status, nodes, [detail]), static t => t.About == "source 10.0.0.7:9545");
 
-        Assert.Equal((level, level is not null), (trial.Level, trial.FullText.Contains("op-supernode", StringComparison.Ordinal)));
+        Assert.Equal(
+            (level, level is not null), (trial.Level, trial.FullText.Contains("op-supernode", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -8,7 +8,10 @@ namespace OpSync.Cli.Tests;
 public sealed class TextTableTests
 {
     private static readonly TableColumn<(string Name, int Blocks)>[] Columns =
-        [new("name", static r => r.Name), new("blocks", static r => $"{r.Blocks}", 1), new("upside down", static r => new string([.. r.Name.Reverse()]), 2)];
+    [
+        new("name", static r => r.Name), new("blocks", static r => $"{r.Blocks}", 1),
+        new("upside down", static r => new string([.. r.Name.Reverse()]), 2)
+    ];
 
     [Theory]
     [InlineData(null, "name       blocks  upside down|long-name       5  eman-gnol|b            1000  b", "")]
@@ -18,7 +21,8 @@ public sealed class TextTableTests
     [InlineData(3, "name|long-name|b", "upside down,blocks")]   // a cell is never broken up
     public void Columns_that_do_not_fit_are_left_out(int? width, string expected, string leftOut)
     {
-        (IReadOnlyList<string> lines, IReadOnlyList<string> without) = TextTable.Format([("long-name", 5), ("b", 1_000)], Columns, width);
+        (IReadOnlyList<string> lines, IReadOnlyList<string> without) = TextTable.Format(
+            [("long-name", 5), ("b", 1_000)], Columns, width);
 
         Assert.Equal(expected.Split('|'), lines);
         Assert.Equal(leftOut, string.Join(',', without));
@@ -65,10 +69,12 @@ public sealed class TextTableTests
     [InlineData(252, "4 min 12 s")]
     [InlineData(11_100, "3 h 5 min")]
     [InlineData(864_000, "10 days")]
-    public void Times_read_as_on_the_page(double seconds, string expected) => Assert.Equal(expected, DisplayFormat.Duration(seconds));
+    public void Times_read_as_on_the_page(double seconds, string expected) =>
+        Assert.Equal(expected, DisplayFormat.Duration(seconds));
 
     [Fact]
-    public void Empty_table_is_its_head() => Assert.Equal(["name  blocks  upside down"], TextTable.Format([], Columns, null).Lines);
+    public void Empty_table_is_its_head() =>
+        Assert.Equal(["name  blocks  upside down"], TextTable.Format([], Columns, null).Lines);
 
     [Theory]
     [InlineData("plain – text", "plain – text")]
@@ -85,5 +91,6 @@ public sealed class TextTableTests
     [InlineData("123456789", 10, "123456789")]
     [InlineData("1234567890", 10, "12345678…")]
     [InlineData("12", 1, "…")]
-    public void Progress_is_one_line_of_the_window(string text, int width, string expected) => Assert.Equal(expected, LiveLine.Fit(text, width));
+    public void Progress_is_one_line_of_the_window(string text, int width, string expected) =>
+        Assert.Equal(expected, LiveLine.Fit(text, width));
 }

@@ -15,11 +15,26 @@ public sealed class UsageTests
     public static TheoryData<string, string[]> Mistakes => new()
     {
         { "nowhere-net", ["--network", "nowhere-net", "--peer", Peer, "--first", "1", "--last", "2", "--anchor", "2:" + Hash] },
-        { "/ip4/999.0.0.1/tcp/1", ["--network", "op-mainnet", "--peer", "/ip4/999.0.0.1/tcp/1", "--first", "1", "--last", "2", "--anchor", "2:" + Hash] },
-        { "'/ip4/999.0.0.1/tcp/1'", ["--network", "op-mainnet", "--peer", Peer + "/, /ip4/999.0.0.1/tcp/1", "--first", "1", "--last", "2", "--anchor", "2:" + Hash] },
-        { "/p2p/", ["--network", "op-mainnet", "--peer", "/ip4/127.0.0.1/tcp/9", "--first", "1", "--last", "2", "--anchor", "2:" + Hash] },
+        {
+            "/ip4/999.0.0.1/tcp/1",
+            ["--network", "op-mainnet", "--peer", "/ip4/999.0.0.1/tcp/1", "--first", "1", "--last", "2", "--anchor", "2:" + Hash]
+        },
+        {
+            "'/ip4/999.0.0.1/tcp/1'",
+            [
+                "--network", "op-mainnet", "--peer", Peer + "/, /ip4/999.0.0.1/tcp/1",
+                "--first", "1", "--last", "2", "--anchor", "2:" + Hash
+            ]
+        },
+        {
+            "/p2p/",
+            ["--network", "op-mainnet", "--peer", "/ip4/127.0.0.1/tcp/9", "--first", "1", "--last", "2", "--anchor", "2:" + Hash]
+        },
         { "2:0x1234", ["--network", "op-mainnet", "--peer", Peer, "--first", "1", "--last", "2", "--anchor", "2:0x1234"] },
-        { "--first 3 is above --last 2", ["--network", "op-mainnet", "--peer", Peer, "--first", "3", "--last", "2", "--anchor", "3:" + Hash] },
+        {
+            "--first 3 is above --last 2",
+            ["--network", "op-mainnet", "--peer", Peer, "--first", "3", "--last", "2", "--anchor", "3:" + Hash]
+        },
         { "below --last", ["--network", "op-mainnet", "--peer", Peer, "--first", "1", "--last", "2", "--anchor", "1:" + Hash] },
         { "8192", ["--network", "op-mainnet", "--peer", Peer, "--first", "1", "--last", "2", "--anchor", "8195:" + Hash] },
         { "abc", ["--network", "op-mainnet", "--peer", Peer, "--first", "abc", "--last", "2", "--anchor", "2:" + Hash] },
@@ -81,7 +96,8 @@ public sealed class UsageTests
     {
         Opsync.Result token = await Opsync.RunAsync("token", "new", "--scope", "read,sync");
         Opsync.Result wrong = await Opsync.RunAsync("token", "new", "--scope", "read,write");
-        Opsync.Result serve = await Opsync.RunAsync("serve", "--network", "op-mainnet", "--data-dir", "none", "--listen", "/ip4/127.0.0.1/tcp/0/,/ip4/x/tcp/0");
+        Opsync.Result serve = await Opsync.RunAsync(
+            "serve", "--network", "op-mainnet", "--data-dir", "none", "--listen", "/ip4/127.0.0.1/tcp/0/,/ip4/x/tcp/0");
 
         Assert.Contains("\"scopes\": [\"read\", \"sync\"]", token.ExpectExit(0).Error, StringComparison.Ordinal);
         Assert.Contains("'read,write' must be of read, sync and admin", wrong.ExpectExit(2).Error, StringComparison.Ordinal);
@@ -94,9 +110,11 @@ public sealed class UsageTests
     [InlineData("{ \"peers\": [ \"ONE/\", \" TWO \" ] }")]
     public void Settings_take_lists_and_addresses_in_every_spelling(string chain)
     {
-        const string a = "/dns4/a.example/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h", b = "/dnsaddr/b.example/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
+        const string a = "/dns4/a.example/tcp/9222/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h",
+            b = "/dnsaddr/b.example/p2p/16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
         using TempDirectory temp = new();
-        string peers = chain.Replace("ONE", a.Replace("example", "example.", StringComparison.Ordinal), StringComparison.Ordinal).Replace("TWO", b, StringComparison.Ordinal);
+        string peers = chain.Replace("ONE", a.Replace("example", "example.", StringComparison.Ordinal), StringComparison.Ordinal)
+            .Replace("TWO", b, StringComparison.Ordinal);
         File.WriteAllText(temp["x.json"], $$"""{ "chains": [ {{peers.Replace("}", ", \"network\": \"op-mainnet\" }", StringComparison.Ordinal)}} ], "http": { "hosts": "sync.example., other.example" } }""");
         SettingValues values = new();
         values.AddFile(temp["x.json"]);
@@ -115,7 +133,8 @@ public sealed class UsageTests
         await File.WriteAllTextAsync(temp["rollup.json"], "{ \"l2_chain_id\": \"ten\" }");
 
         Opsync.Result result = await Opsync.RunAsync(
-            "sync", "--rollup", temp["rollup.json"], "--peer", Peer, "--first", "1", "--last", "2", "--anchor", "2:" + Hash, "--data-dir", temp["data"]);
+            "sync", "--rollup", temp["rollup.json"], "--peer", Peer, "--first", "1",
+            "--last", "2", "--anchor", "2:" + Hash, "--data-dir", temp["data"]);
 
         result.ExpectExit(2);
         Assert.Contains("rollup.json", result.Error, StringComparison.Ordinal);
@@ -128,12 +147,17 @@ public sealed class UsageTests
         foreach (Command command in Visible(Program.CreateRoot()))
         {
             Assert.False(string.IsNullOrWhiteSpace(command.Description), command.Name);
-            Assert.All(command.Arguments, a => Assert.False(string.IsNullOrWhiteSpace(a.Description), $"{command.Name} {a.Name}"));
-            Assert.All(command.Options.Where(o => !o.Hidden), o => Assert.False(string.IsNullOrWhiteSpace(o.Description), $"{command.Name} {o.Name}"));
+            Assert.All(
+                command.Arguments, a => Assert.False(string.IsNullOrWhiteSpace(a.Description), $"{command.Name} {a.Name}"));
+            Assert.All(
+                command.Options.Where(o => !o.Hidden),
+                o => Assert.False(string.IsNullOrWhiteSpace(o.Description), $"{command.Name} {o.Name}"));
         }
 
-        Assert.Contains("Usage:", (await Opsync.RunAsync("blocks", "show", "--help")).ExpectExit(0).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "Usage:", (await Opsync.RunAsync("blocks", "show", "--help")).ExpectExit(0).Output, StringComparison.Ordinal);
     }
 
-    private static IEnumerable<Command> Visible(Command command) => command.Subcommands.Where(c => !c.Hidden).SelectMany(Visible).Prepend(command);
+    private static IEnumerable<Command> Visible(Command command) =>
+        command.Subcommands.Where(c => !c.Hidden).SelectMany(Visible).Prepend(command);
 }

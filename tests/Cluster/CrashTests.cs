@@ -5,7 +5,9 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>The one process over PostgreSQL, killed in the middle of its work: what it acknowledged is there, and is not fetched again.</summary>
+/// <summary>
+/// The one process over PostgreSQL, killed in the middle of its work: what it acknowledged is there, and is not fetched again.
+/// </summary>
 [Long]
 public sealed class CrashTests(ClusterFixture fixture)
 {
@@ -27,7 +29,8 @@ public sealed class CrashTests(ClusterFixture fixture)
             long acknowledged = (long)(await deployment.GetAsync($"/v1/ranges/{range}"))["stored"]!;
             await process.KillAsync();
             HashSet<ulong> durable = await deployment.DurableAsync();
-            Assert.InRange(durable.Count, acknowledged, blocks - 1);   // nothing acknowledged is lost, and the kill was not too late
+            // nothing acknowledged is lost, and the kill was not too late
+            Assert.InRange(durable.Count, acknowledged, blocks - 1);
             lives.Add(([.. deployment.Asked().Select(a => a.Length)], durable));
             await process.StartAsync();
             JsonNode after = await deployment.GetAsync($"/v1/ranges/{range}");
@@ -47,6 +50,8 @@ public sealed class CrashTests(ClusterFixture fixture)
         }
 
         int asked = deployment.Asked().Sum(a => a.Length);
-        TestContext.Current.TestOutputHelper!.WriteLine($"{kills} kills, {blocks} blocks, {asked} requests: {asked - blocks} blocks were in flight, quarantined or not yet durable.");
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"{kills} kills, {blocks} blocks, {asked} requests: "
+            + $"{asked - blocks} blocks were in flight, quarantined or not yet durable.");
     }
 }

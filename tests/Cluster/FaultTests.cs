@@ -5,13 +5,17 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>A range is filled while silos are killed, stopped and frozen, and the database goes away. Says how long each fault stalled it
-/// and what was fetched twice, as one line of JSON.</summary>
+/// <summary>
+/// A range is filled while silos are killed, stopped and frozen, and the database goes away. Says how long each fault stalled it
+/// and what was fetched twice, as one line of JSON.
+/// </summary>
 [Long]
 public sealed class FaultTests(ClusterFixture fixture)
 {
-    /// <summary>Blocks that must become durable after a fault before it counts as overcome: more than a commit of a killed process that
-    /// was under way.</summary>
+    /// <summary>
+    /// Blocks that must become durable after a fault before it counts as overcome: more than a commit of a killed process that
+    /// was under way.
+    /// </summary>
     private const int Overcome = 50;
 
     /// <summary>How long a silo is frozen: longer than the others take to give it up.</summary>
@@ -32,7 +36,8 @@ public sealed class FaultTests(ClusterFixture fixture)
             _ => ("database crash", () => RestartDatabaseAsync(crash: true)),
             _ => ("database freeze", FreezeDatabaseAsync),
         ];
-        await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3, silos: 3);
+        await using Deployment deployment = await Deployment.StartAsync(
+            fixture.Postgres, new SampleBlocks(blocks), peers: 3, silos: 3);
         long started = TimeProvider.System.GetTimestamp();
         string range = await deployment.PostAsync();
         List<Fault> faults = [];
@@ -42,7 +47,8 @@ public sealed class FaultTests(ClusterFixture fixture)
             await deployment.StoredAsync(next);
             foreach (Member member in deployment.Silos) await member.ReviveAsync();
             if (await deployment.CountAsync() + Overcome > blocks) break;   // so fast that there is nothing left to do
-            faults.Add(await StallAsync(deployment, range, blocks, plan[i % plan.Length](deployment.Silos[i % deployment.Silos.Count])));
+            faults.Add(
+                await StallAsync(deployment, range, blocks, plan[i % plan.Length](deployment.Silos[i % deployment.Silos.Count])));
             next = await deployment.CountAsync() + Overcome;
         }
 
@@ -98,7 +104,8 @@ public sealed class FaultTests(ClusterFixture fixture)
     {
         ulong[][] before = deployment.Asked();
         _ended = () => before = deployment.Asked();   // what a process asked for while it stopped was not lost with it
-        long last = TimeProvider.System.GetTimestamp(), count = await deployment.CountAsync(), goal = Math.Min(count + Overcome, blocks);
+        long last = TimeProvider.System.GetTimestamp(),
+            count = await deployment.CountAsync(), goal = Math.Min(count + Overcome, blocks);
         TimeSpan longest = TimeSpan.Zero;
         Task fault = what.Do();
         while (!fault.IsCompleted || count < goal)
@@ -114,7 +121,8 @@ public sealed class FaultTests(ClusterFixture fixture)
 
         await fault;
         HashSet<ulong> known = [.. before.SelectMany(a => a)];
-        int again = deployment.Asked().Zip(before, (asked, earlier) => asked.Skip(earlier.Length)).SelectMany(a => a).Count(known.Contains);
+        int again = deployment.Asked().Zip(before, (asked, earlier) => asked.Skip(earlier.Length))
+            .SelectMany(a => a).Count(known.Contains);
         return new Fault(what.Signal, (long)longest.TotalMilliseconds, again);
     }
 
@@ -134,6 +142,8 @@ public sealed class FaultTests(ClusterFixture fixture)
     /// <summary>A fault and what it cost.</summary>
     /// <param name="Signal">What was done.</param>
     /// <param name="StalledMilliseconds">Longest time without a new durable block.</param>
-    /// <param name="FetchedAgain">Heights asked for that had been asked for before the fault, or before the end of the process if it is one.</param>
+    /// <param name="FetchedAgain">
+    /// Heights asked for that had been asked for before the fault, or before the end of the process if it is one.
+    /// </param>
     private sealed record Fault(string Signal, long StalledMilliseconds, int FetchedAgain);
 }

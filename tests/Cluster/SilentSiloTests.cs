@@ -5,7 +5,10 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>Failure detection as it is by default: a silo whose network goes silent is soon done without, and one that is only slow is not.</summary>
+/// <summary>
+/// Failure detection as it is by default: a silo whose network goes silent is soon done without, and one that is
+/// only slow is not.
+/// </summary>
 [Long]
 public sealed class SilentSiloTests
 {
@@ -27,7 +30,8 @@ public sealed class SilentSiloTests
         await using Deployment deployment = await Deployment.StartAsync(
             postgres, new SampleBlocks(Ranges), peers: 0, Silos, networks: networks, isFast: false);
         string[] ranges = new string[Ranges];
-        for (int i = 0; i < Ranges; i++) ranges[i] = await deployment.PostAsync(first: i + 1);   // so many that each silo has some
+        // so many that each silo has some
+        for (int i = 0; i < Ranges; i++) ranges[i] = await deployment.PostAsync(first: i + 1);
 
         await SaturateAsync(TimeSpan.FromSeconds(Rounds.Of(10, 30)));
         Assert.Empty(await deployment.SuspectsAsync());
@@ -39,7 +43,9 @@ public sealed class SilentSiloTests
         TimeSpan[] answered = await Task.WhenAll(ranges.Select(r => deployment.AnsweredAsync($"/v1/ranges/{r}", silent)));
         await enough.CancelAsync();
 
-        TestContext.Current.TestOutputHelper!.WriteLine($"answered again after {answered.Max().TotalSeconds:F1} s; {answered.Count(a => a > TimeSpan.FromSeconds(1))} of {Ranges} ranges were at the silent silo");
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"answered again after {answered.Max().TotalSeconds:F1} s; "
+            + $"{answered.Count(a => a > TimeSpan.FromSeconds(1))} of {Ranges} ranges were at the silent silo");
         Assert.Equal(0, await unready);
         Assert.Equal(["silo-0"], await deployment.SuspectsAsync());
         Assert.InRange(answered.Max(), TimeSpan.Zero, s_answered);
@@ -65,7 +71,11 @@ public sealed class SilentSiloTests
     /// <summary>Keeps every core of this machine busy, twice over.</summary>
     private static async Task SaturateAsync(TimeSpan time)
     {
-        Process[] loops = [.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => Process.Start("timeout", [$"{time.TotalSeconds:F0}", "sh", "-c", "while :; do :; done"]))];
+        Process[] loops =
+        [
+            .. Enumerable.Range(0, 2 * Environment.ProcessorCount)
+                .Select(_ => Process.Start("timeout", [$"{time.TotalSeconds:F0}", "sh", "-c", "while :; do :; done"]))
+        ];
         foreach (Process loop in loops)
         {
             await loop.WaitForExitAsync(Token);

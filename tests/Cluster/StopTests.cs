@@ -4,12 +4,17 @@ using Xunit;
 
 namespace OpSync.Cluster;
 
-/// <summary>A process that is told to stop in the middle of a range: what peers were answering is waited for and stored, so that the next
-/// process asks for none of it again; what one of them turns out to lack is asked of another first, for what is below it hangs on it.</summary>
+/// <summary>
+/// A process that is told to stop in the middle of a range: what peers were answering is waited for and stored, so that the next
+/// process asks for none of it again; what one of them turns out to lack is asked of another first, for what is below
+/// it hangs on it.
+/// </summary>
 [Long]
 public sealed class StopTests(ClusterFixture fixture)
 {
-    /// <summary>Blocks that an answer which did not come in time may leave without a link. Without the wait it is a hundred.</summary>
+    /// <summary>
+    /// Blocks that an answer which did not come in time may leave without a link. Without the wait it is a hundred.
+    /// </summary>
     private const int AgainMax = 8;
 
     [Fact]
@@ -17,7 +22,8 @@ public sealed class StopTests(ClusterFixture fixture)
     {
         const int step = 300;
         int stops = Rounds.Of(2, 4), blocks = 1_250 * stops;   // far more than the stops need, however late they come
-        await using Deployment deployment = await Deployment.StartAsync(fixture.Postgres, new SampleBlocks(blocks), peers: 3, gapEvery: 8);
+        await using Deployment deployment = await Deployment.StartAsync(
+            fixture.Postgres, new SampleBlocks(blocks), peers: 3, gapEvery: 8);
         string range = await deployment.PostAsync();
         List<int[]> askedBefore = [];
         List<double> seconds = [];
@@ -37,7 +43,9 @@ public sealed class StopTests(ClusterFixture fixture)
         await deployment.AssertCompleteAsync();
         ulong[][] asked = deployment.Asked();
         int[] again = [.. askedBefore.Select(counts => Again(asked, counts))];
-        TestContext.Current.TestOutputHelper!.WriteLine($"{blocks} blocks, SIGTERM {stops} times: ended after {string.Join(' ', seconds)} s, fetched again {string.Join(' ', again)}");
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"{blocks} blocks, SIGTERM {stops} times: "
+            + $"ended after {string.Join(' ', seconds)} s, fetched again {string.Join(' ', again)}");
         Assert.All(again, static count => Assert.InRange(count, 0, AgainMax));
     }
 

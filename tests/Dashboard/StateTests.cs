@@ -47,7 +47,8 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         JsonNode entry = JsonNode.Parse(made.Error[made.Error.IndexOf('{', StringComparison.Ordinal)..])!;
         await using Service service = await demo.StartServiceAsync(temp["data"], arguments:
             [
-                "--set", $"http.tokens[0].name={entry["name"]}", "--set", $"http.tokens[0].hash={entry["hash"]}", "--set", "http.tokens[0].scopes=read,sync,admin",
+                "--set", $"http.tokens[0].name={entry["name"]}", "--set", $"http.tokens[0].hash={entry["hash"]}",
+                "--set", "http.tokens[0].scopes=read,sync,admin",
             ]);
         await using Tab tab = await browser.OpenAsync();
         await tab.Page.GotoAsync(service.Address);
@@ -103,7 +104,8 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         ConcurrentQueue<string?> places = [];
         tab.Page.Request += (_, request) =>
         {
-            if (request.Url.EndsWith("/v1/events", StringComparison.Ordinal)) places.Enqueue(request.Headers.GetValueOrDefault("last-event-id"));
+            if (request.Url.EndsWith("/v1/events", StringComparison.Ordinal))
+                places.Enqueue(request.Headers.GetValueOrDefault("last-event-id"));
         };
         await tab.Page.GotoAsync(first.Address);
         await tab.SeeAsync("#link-text", "connected");
@@ -287,7 +289,8 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         const string agent = "<img src=x onerror=alert(1)><b>agent</b>";
         using PeerIdentity nobody = PeerIdentity.Create(KeyType.Secp256k1);
         await using Tab tab = await browser.OpenAsync();
-        await tab.Page.RouteAsync("**/v1/events", static route => route.FulfillAsync(new RouteFulfillOptions { Status = 200, ContentType = "text/event-stream", Body = "" }));
+        await tab.Page.RouteAsync("**/v1/events", static route =>
+            route.FulfillAsync(new RouteFulfillOptions { Status = 200, ContentType = "text/event-stream", Body = "" }));
         await tab.Page.RouteAsync("**/v1/peers?*", async route =>
         {
             IAPIResponse response = await route.FetchAsync();
@@ -337,9 +340,11 @@ public sealed class StateTests(Browser browser, DemoChain demo, StateTests.Idle 
         Assert.Empty(tab.Complaints);
     }
 
-    private static Task<string?> StoredAsync(Tab tab, string where) => tab.Page.EvaluateAsync<string?>($"{where}.getItem('opsync.token')");
+    private static Task<string?> StoredAsync(Tab tab, string where) =>
+        tab.Page.EvaluateAsync<string?>($"{where}.getItem('opsync.token')");
 
-    private static Task<string> FocusedAsync(Tab tab, string property) => tab.Page.EvaluateAsync<string>($"document.activeElement.{property}");
+    private static Task<string> FocusedAsync(Tab tab, string property) =>
+        tab.Page.EvaluateAsync<string>($"document.activeElement.{property}");
 
     /// <summary>A service without peers, for the tests of this class that leave it as it was.</summary>
     public sealed class Idle(DemoChain demo) : IAsyncLifetime

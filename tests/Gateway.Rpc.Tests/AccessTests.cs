@@ -20,7 +20,8 @@ namespace OpSync.Gateway.Rpc.Tests;
 public sealed class AccessTests
 {
     private const ulong Chain = Samples.ChainId;
-    private const string V4Subnet = """{"IP":"192.0.2.0","Mask":"////AA=="}""", V6Subnet = """{"IP":"2001:db8::","Mask":"/////wAAAAAAAAAAAAAAAA=="}""";
+    private const string V4Subnet = """{"IP":"192.0.2.0","Mask":"////AA=="}""",
+        V6Subnet = """{"IP":"2001:db8::","Mask":"/////wAAAAAAAAAAAAAAAA=="}""";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -30,9 +31,11 @@ public sealed class AccessTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         (string Kind, string Given, string Listed)[] networks =
         [
-            ("Addr", "\"192.0.2.7\"", "\"192.0.2.7\""), ("Addr", "\"::ffff:192.0.2.8\"", "\"192.0.2.8\""), ("Addr", "\"2001:DB8:0::7\"", "\"2001:db8::7\""),
+            ("Addr", "\"192.0.2.7\"", "\"192.0.2.7\""), ("Addr", "\"::ffff:192.0.2.8\"", "\"192.0.2.8\""),
+            ("Addr", "\"2001:DB8:0::7\"", "\"2001:db8::7\""),
             ("Subnet", V4Subnet, V4Subnet), ("Subnet", V6Subnet, V6Subnet),
-            ("Subnet", """{"IP":"198.51.100.9","Mask":"////////////////////AA=="}""", """{"IP":"198.51.100.0","Mask":"////AA=="}"""),
+            ("Subnet", """{"IP":"198.51.100.9","Mask":"////////////////////AA=="}""",
+                """{"IP":"198.51.100.0","Mask":"////AA=="}"""),
             ("Subnet", """{"IP":"::ffff:203.0.113.0","Mask":"///4AA=="}""", """{"IP":"203.0.112.0","Mask":"///4AA=="}"""),
         ];
         await ChangeAllAsync("block");
@@ -40,7 +43,8 @@ public sealed class AccessTests
         {
             string[] expected = [.. networks.Where(n => n.Kind == kind).Select(n => n.Listed).Order(StringComparer.Ordinal)];
             Assert.Equal(expected, Texts((await host.ResultAsync(Chain, $"opp2p_listBlocked{kind}s"))!));
-            Assert.Equal(expected, Texts((await host.ResultAsync(Chain, "opp2p_peers", "[false]"))![kind == "Addr" ? "bannedIPS" : "bannedSubnets"]!));
+            Assert.Equal(expected, Texts(
+                (await host.ResultAsync(Chain, "opp2p_peers", "[false]"))![kind == "Addr" ? "bannedIPS" : "bannedSubnets"]!));
         }
 
         await ChangeAllAsync("unblock");
@@ -50,10 +54,12 @@ public sealed class AccessTests
 
         async Task ChangeAllAsync(string what)
         {
-            foreach ((string kind, string given, _) in networks) Assert.Null(await host.ResultAsync(Chain, $"opp2p_{what}{kind}", $"[{given}]", RpcHost.AdminToken));
+            foreach ((string kind, string given, _) in networks)
+                Assert.Null(await host.ResultAsync(Chain, $"opp2p_{what}{kind}", $"[{given}]", RpcHost.AdminToken));
         }
 
-        static IEnumerable<string> Texts(JsonNode list) => list.AsArray().Select(n => n!.ToJsonString()).Order(StringComparer.Ordinal);
+        static IEnumerable<string> Texts(JsonNode list) =>
+            list.AsArray().Select(n => n!.ToJsonString()).Order(StringComparer.Ordinal);
     }
 
     [Theory]
@@ -64,9 +70,12 @@ public sealed class AccessTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         string[] wrong =
         [
-            "[]", "[7]", "[null]", "[\"\"]", "[\"192.0.2\"]", "[\"192.0.2.0/24\"]", "[\"example.org\"]", "[\"fe80::1%eth0\"]", "[{}]", "[{\"IP\":\"192.0.2.0\"}]",
-            "[{\"IP\":\"192.0.2.0\",\"Mask\":\"//8A/w==\"}]", "[{\"IP\":\"192.0.2.0\",\"Mask\":\"//8=\"}]", "[{\"IP\":\"192.0.2.0\",\"Mask\":\"?\"}]",
-            "[{\"IP\":\"192.0.2.0\",\"Mask\":7}]", "[{\"IP\":7,\"Mask\":\"////AA==\"}]", "[{\"IP\":\"2001:db8::\",\"Mask\":\"////AA==\"}]",
+            "[]", "[7]", "[null]", "[\"\"]", "[\"192.0.2\"]", "[\"192.0.2.0/24\"]",
+            "[\"example.org\"]", "[\"fe80::1%eth0\"]", "[{}]", "[{\"IP\":\"192.0.2.0\"}]",
+            "[{\"IP\":\"192.0.2.0\",\"Mask\":\"//8A/w==\"}]",
+            "[{\"IP\":\"192.0.2.0\",\"Mask\":\"//8=\"}]", "[{\"IP\":\"192.0.2.0\",\"Mask\":\"?\"}]",
+            "[{\"IP\":\"192.0.2.0\",\"Mask\":7}]", "[{\"IP\":7,\"Mask\":\"////AA==\"}]",
+            "[{\"IP\":\"2001:db8::\",\"Mask\":\"////AA==\"}]",
         ];
         foreach (string method in (string[])[$"opp2p_block{kind}", $"opp2p_unblock{kind}"])
         {
@@ -90,7 +99,9 @@ public sealed class AccessTests
         Assert.Equal("a448f24c6d18e575453db13171562b71999873db5b286df957af199ec94617f7", (string?)self["nodeID"]);   // EIP-778
         Assert.Equal("ipfs/0.1.0", (string?)self["protocolVersion"]);
         Assert.StartsWith("opsync/", (string?)self["userAgent"], StringComparison.Ordinal);
-        Assert.Equal(host.Services.GetRequiredService<SiloAddresses>().Listen.Select(a => a.ToString()), self["addresses"]!.AsArray().Select(a => (string?)a));
+        Assert.Equal(
+            host.Services.GetRequiredService<SiloAddresses>().Listen.Select(a => a.ToString()),
+            self["addresses"]!.AsArray().Select(a => (string?)a));
         Assert.Contains($"/opstack/req/payload_by_number/{Chain}/0", self["protocols"]!.AsArray().Select(p => (string?)p));
         Assert.Equal((0, 0, Chain), ((int)self["connectedness"]!, (int)self["direction"]!, (ulong)self["chainID"]!));
     }
@@ -101,7 +112,8 @@ public sealed class AccessTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         using PeerIdentity other = PeerIdentity.Create(KeyType.Ed25519), peer = PeerIdentity.Create(KeyType.Ed25519);
         await host.Grains.GetChain(Chain).JoinSilo(other.Id.ToString());
-        foreach (PeerIdentity one in (PeerIdentity[])[other, peer]) await host.Grains.GetPeer(one.Id.ToString()).Configure(new PeerSetup(Chain, ["/ip4/192.0.2.1/tcp/1"], true));
+        foreach (PeerIdentity one in (PeerIdentity[])[other, peer])
+            await host.Grains.GetPeer(one.Id.ToString()).Configure(new PeerSetup(Chain, ["/ip4/192.0.2.1/tcp/1"], true));
 
         JsonNode dump = await UntilAsync(host, "opp2p_peers", "[false]", a => a["peers"]![peer.Id.ToString()] is not null);
         Assert.Single(dump["peers"]!.AsObject());
@@ -110,11 +122,15 @@ public sealed class AccessTests
     [Fact]
     public async Task Blocked_address_is_hung_up_on_and_refused_until_it_is_unblocked()
     {
-        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.FromSeconds(60) }), "/ip4/127.0.0.1/tcp/0");
+        await using RpcHost host = await RpcHost.StartAsync(
+            Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.FromSeconds(60) }), "/ip4/127.0.0.1/tcp/0");
         using PeerIdentity blockedKey = PeerIdentity.Create(KeyType.Ed25519), besideKey = PeerIdentity.Create(KeyType.Ed25519);
-        await using Swarm blocked = new(new SwarmOptions(), blockedKey, NullLogger.Instance, TimeProvider.System), beside = new(new SwarmOptions(), besideKey, NullLogger.Instance, TimeProvider.System);
-        Assert.Null(await host.ResultAsync(Chain, "opp2p_connectPeer", $"[\"{await ListenAsync(blocked, "127.0.0.2")}\"]", RpcHost.AdminToken));
-        Assert.Null(await host.ResultAsync(Chain, "opp2p_connectPeer", $"[\"{await ListenAsync(beside, "127.0.0.3")}\"]", RpcHost.AdminToken));
+        await using Swarm blocked = new(new SwarmOptions(), blockedKey, NullLogger.Instance, TimeProvider.System),
+            beside = new(new SwarmOptions(), besideKey, NullLogger.Instance, TimeProvider.System);
+        Assert.Null(await host.ResultAsync(
+            Chain, "opp2p_connectPeer", $"[\"{await ListenAsync(blocked, "127.0.0.2")}\"]", RpcHost.AdminToken));
+        Assert.Null(await host.ResultAsync(
+            Chain, "opp2p_connectPeer", $"[\"{await ListenAsync(beside, "127.0.0.3")}\"]", RpcHost.AdminToken));
         Assert.True(await IsLetInAsync(host, "127.0.0.2"));
 
         Assert.Null(await host.ResultAsync(Chain, "opp2p_blockAddr", "[\"127.0.0.2\"]", RpcHost.AdminToken));

@@ -33,14 +33,18 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
             JsonObject answer = ClientAnswer.Load(block.Name);
             JsonNode byNumber = (await host.ResultAsync(chain, "eth_getBlockByNumber", $"[\"0x{block.Number:x}\",true]"))!;
             ClientAnswer.AssertSame(answer, byNumber.AsObject());
-            Assert.True(JsonNode.DeepEquals(byNumber, await host.ResultAsync(chain, "eth_getBlockByHash", $"[\"{block.Hash}\",true]")));
+            Assert.True(
+                JsonNode.DeepEquals(byNumber, await host.ResultAsync(chain, "eth_getBlockByHash", $"[\"{block.Hash}\",true]")));
             JsonNode hashes = (await host.ResultAsync(chain, "eth_getBlockByNumber", $"[\"0x{block.Number:x}\",false]"))!;
-            Assert.Equal(answer["transactions"]!.AsArray().Select(t => (string)t!["hash"]!), hashes["transactions"]!.AsArray().Select(t => (string)t!));
+            Assert.Equal(
+                answer["transactions"]!.AsArray().Select(t => (string)t!["hash"]!),
+                hashes["transactions"]!.AsArray().Select(t => (string)t!));
             Assert.Equal(
                 $"0x{answer["transactions"]!.AsArray().Count:x}",
                 (string?)await host.ResultAsync(chain, "eth_getBlockTransactionCountByNumber", $"[\"0x{block.Number:x}\"]"));
             Assert.Equal(
-                $"0x{answer["transactions"]!.AsArray().Count:x}", (string?)await host.ResultAsync(chain, "eth_getBlockTransactionCountByHash", $"[\"{block.Hash}\"]"));
+                $"0x{answer["transactions"]!.AsArray().Count:x}",
+                (string?)await host.ResultAsync(chain, "eth_getBlockTransactionCountByHash", $"[\"{block.Hash}\"]"));
             await AssertTransactionsAsync(host, chain, byNumber);
         }
     }
@@ -70,13 +74,16 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     [Fact]
     public async Task Empty_chain_answers_null_for_blocks_and_an_error_for_the_head()
     {
-        foreach (string height in (string[])["0x5", "latest", "earliest"]) Assert.Null(await plain.Host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"{height}\",true]"));
+        foreach (string height in (string[])["0x5", "latest", "earliest"])
+            Assert.Null(await plain.Host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"{height}\",true]"));
         Assert.Null(await plain.Host.ResultAsync(Chain, "eth_getBlockByHash", $"[\"{Samples.Facts(3).Hash}\",false]"));
         Assert.Null(await plain.Host.ResultAsync(Chain, "eth_getBlockTransactionCountByNumber", "[\"0x5\"]"));
-        Assert.Contains("header not found", (await plain.Host.ErrorAsync(Chain, "eth_blockNumber")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "header not found", (await plain.Host.ErrorAsync(Chain, "eth_blockNumber")).Message, StringComparison.Ordinal);
         Assert.False((bool)(await plain.Host.ResultAsync(Chain, "eth_syncing"))!);
         Assert.Equal($"0x{Chain:x}", (string?)await plain.Host.ResultAsync(Chain, "eth_chainId"));
-        Assert.StartsWith("opsync/v", (string?)await plain.Host.ResultAsync(Chain, "web3_clientVersion"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "opsync/v", (string?)await plain.Host.ResultAsync(Chain, "web3_clientVersion"), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -96,9 +103,12 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     public async Task Latest_is_the_highest_stored_block()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
-        foreach (ulong number in (ulong[])[3, 9, 4]) await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
+        foreach (ulong number in (ulong[])[3, 9, 4])
+            await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
         Assert.Equal("0x9", (string?)await host.ResultAsync(Chain, "eth_blockNumber"));
-        Assert.Equal(Samples.Facts(9).Hash.ToString(), (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"latest\",false]"))!["hash"]);
+        Assert.Equal(
+            Samples.Facts(9).Hash.ToString(),
+            (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"latest\",false]"))!["hash"]);
         Assert.Null(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"0x8\",false]"));
     }
 
@@ -139,13 +149,18 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         string changed = Samples.Post(3).Replace("\"gasUsed\":\"0x", "\"gasUsed\":\"0x1", StringComparison.Ordinal);
-        Assert.Equal((-32000, "payload has bad block hash"), await host.ErrorAsync(Chain, "admin_postUnsafePayload", changed, RpcHost.AdminToken));
+        Assert.Equal(
+            (-32000, "payload has bad block hash"),
+            await host.ErrorAsync(Chain, "admin_postUnsafePayload", changed, RpcHost.AdminToken));
         Assert.Equal(-32602, (await host.ErrorAsync(Chain, "admin_postUnsafePayload", "[]", RpcHost.AdminToken)).Code);
-        Assert.Equal(-32602, (await host.ErrorAsync(Chain, "admin_postUnsafePayload", "[{\"executionPayload\":{}}]", RpcHost.AdminToken)).Code);
+        Assert.Equal(
+            -32602,
+            (await host.ErrorAsync(Chain, "admin_postUnsafePayload", "[{\"executionPayload\":{}}]", RpcHost.AdminToken)).Code);
 
         await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken);
         Assert.Null(await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken));
-        (int code, string message) = await host.ErrorAsync(Chain, "admin_postUnsafePayload", Samples.Post(3, wrong: true), RpcHost.AdminToken);
+        (int code, string message) = await host.ErrorAsync(
+            Chain, "admin_postUnsafePayload", Samples.Post(3, wrong: true), RpcHost.AdminToken);
         Assert.Equal(-32000, code);
         Assert.Contains(Samples.Facts(3).Hash.ToString(), message, StringComparison.Ordinal);
     }
@@ -164,16 +179,20 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(trustPosts: false));
         await host.Grains.GetChain(Chain).PostAnchor(new Anchor(Samples.Facts(4).Id, TrustRank.Finalized));
-        foreach (ulong number in (ulong[])[4, 3, 2]) await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
+        foreach (ulong number in (ulong[])[4, 3, 2])
+            await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
         foreach (ulong number in (ulong[])[2, 3, 4])
-            Assert.Equal(Samples.Facts(number).Hash.ToString(), (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"0x{number:x}\",false]"))!["hash"]);
+            Assert.Equal(
+                Samples.Facts(number).Hash.ToString(),
+                (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", $"[\"0x{number:x}\",false]"))!["hash"]);
     }
 
     [Fact]
     public async Task Genesis_of_another_chain_is_refused()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
-        ExecutionPayload payload = new() { BlockNumber = Samples.Spec.Genesis.Number, Timestamp = Samples.Spec.GenesisTime, GasLimit = 1 };
+        ExecutionPayload payload =
+            new() { BlockNumber = Samples.Spec.Genesis.Number, Timestamp = Samples.Spec.GenesisTime, GasLimit = 1 };
         PayloadVersion version = Samples.Spec.VersionAt(payload.Timestamp);
         payload.BlockHash = payload.ComputeBlockHash(version);
         byte[] ssz = payload.ToSsz(version);
@@ -189,7 +208,8 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
     public async Task Open_range_counts_as_syncing()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
-        RangePostResult posted = await host.Grains.GetChain(Chain).PostRange(new RangePost(2, 10, Samples.Facts(10).Id, TrustRank.Configured, null, 0));
+        RangePostResult posted = await host.Grains.GetChain(Chain)
+            .PostRange(new RangePost(2, 10, Samples.Facts(10).Id, TrustRank.Configured, null, 0));
         Assert.Null(posted.Refusal);
         JsonNode syncing = (await host.ResultAsync(Chain, "eth_syncing"))!;
         Assert.Equal("0x2", (string?)syncing["startingBlock"]);
@@ -203,8 +223,11 @@ public sealed class BlockTests(PlainHost plain) : IClassFixture<PlainHost>
         for (int i = 0; i <= all.Count; i++)
         {
             JsonNode? expected = i < all.Count ? all[i] : null;
-            foreach ((string method, string key) in ((string, string)[])[("eth_getTransactionByBlockNumberAndIndex", "number"), ("eth_getTransactionByBlockHashAndIndex", "hash")])
-                Assert.True(JsonNode.DeepEquals(expected, await host.ResultAsync(chain, method, $"[\"{block[key]}\",\"0x{i:x}\"]")));
+            foreach ((string method, string key) in ((string, string)[])[
+                ("eth_getTransactionByBlockNumberAndIndex", "number"), ("eth_getTransactionByBlockHashAndIndex", "hash")
+            ])
+                Assert.True(
+                    JsonNode.DeepEquals(expected, await host.ResultAsync(chain, method, $"[\"{block[key]}\",\"0x{i:x}\"]")));
         }
 
         JsonNode? byHash = await host.ResultAsync(chain, "eth_getTransactionByHash", $"[\"{all[^1]!["hash"]}\"]");

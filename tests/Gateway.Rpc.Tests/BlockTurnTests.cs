@@ -32,7 +32,8 @@ public sealed class BlockTurnTests
             other ??= world.Blocks.EnterAsync(world.CallOf(2)).AsTask();
             return Page();
         };
-        BlockTransactions? block = await world.Blocks.ReadTransactionsAsync(world.CallOf(1), Id, new BlockTransactionsCache(1, 1));
+        BlockTransactions? block = await world.Blocks.ReadTransactionsAsync(
+            world.CallOf(1), Id, new BlockTransactionsCache(1, 1));
         Assert.NotEmpty(block!.Transactions);
         (await other!).Dispose();
     }

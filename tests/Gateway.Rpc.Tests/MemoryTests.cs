@@ -26,20 +26,26 @@ public sealed class MemoryTests
     public async Task One_who_takes_no_answers_fills_his_share_and_another_is_answered(bool isBatch)
     {
         RealBlock block = RealBlock.Load("op-sepolia-26207962");
-        RpcLimits limits = new() { AnswersBytesMax = 2 << 20, CallerAnswersBytesMax = 1 << 20, TurnTimeout = TimeSpan.FromSeconds(2) };
-        await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(block.Chain) with { TrustPostedBlocks = true }], RpcLimits = limits });
-        await host.ResultAsync(block.Chain.ChainId, "admin_postUnsafePayload", $"[{block.Json.GetProperty("executionPayloadEnvelope").GetRawText()}]", RpcHost.AdminToken);
+        RpcLimits limits =
+            new() { AnswersBytesMax = 2 << 20, CallerAnswersBytesMax = 1 << 20, TurnTimeout = TimeSpan.FromSeconds(2) };
+        await using RpcHost host = await RpcHost.StartAsync(
+            new GatewaySettings { Chains = [RpcHost.Chain(block.Chain) with { TrustPostedBlocks = true }], RpcLimits = limits });
+        await host.ResultAsync(
+            block.Chain.ChainId, "admin_postUnsafePayload",
+            $"[{block.Json.GetProperty("executionPayloadEnvelope").GetRawText()}]", RpcHost.AdminToken);
         string one = $$"""{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x{{block.Number:x}}",true]}""";
         string body = isBatch ? $"[{one},{one}]" : one;
 
         using Gate gate = new();
-        List<Answer> stuck = [.. Enumerable.Range(0, 32).Select(_ => new Answer(host, block.Chain.ChainId, s_greedy, body, gate))];
+        List<Answer> stuck =
+            [.. Enumerable.Range(0, 32).Select(_ => new Answer(host, block.Chain.ChainId, s_greedy, body, gate))];
         Answer other = new(host, block.Chain.ChainId, s_modest, body);
         await other.Done;
 
         Assert.Equal(isBatch ? 2 : 1, Results(other));
 
-        // Each has something to say by now: those that found room hold what the limit allows, and no more; the others are told so.
+        // Each has something to say by now: those that found room hold what the limit allows, and no more;
+        // the others are told so.
         foreach (Answer answer in stuck) await answer.Begun;
         Assert.InRange(stuck.Count(s => s.BeginsWithResult), 1, (int)(limits.CallerAnswersBytesMax / (128 << 10)));
         gate.Open();
@@ -56,11 +62,13 @@ public sealed class MemoryTests
     [Fact]
     public async Task Bodies_that_do_not_end_fill_their_callers_share_and_short_ones_of_others_and_his_own_are_read()
     {
-        RpcLimits limits = new() { BodiesBytesMax = 256 << 10, CallerBodiesBytesMax = 128 << 10, BodyTimeout = TimeSpan.FromSeconds(3) };
+        RpcLimits limits =
+            new() { BodiesBytesMax = 256 << 10, CallerBodiesBytesMax = 128 << 10, BodyTimeout = TimeSpan.FromSeconds(3) };
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: limits));
         const string call = """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}""";
         string padded = call + new string(' ', 60_000);
-        Answer[] slow = [.. Enumerable.Range(0, 16).Select(_ => new Answer(host, Samples.ChainId, s_greedy, padded, endless: true))];
+        Answer[] slow =
+            [.. Enumerable.Range(0, 16).Select(_ => new Answer(host, Samples.ChainId, s_greedy, padded, endless: true))];
 
         Answer own = new(host, Samples.ChainId, s_greedy, call), other = new(host, Samples.ChainId, s_modest, padded);
         await Task.WhenAll(own.Done, other.Done);
@@ -165,7 +173,8 @@ public sealed class MemoryTests
             _context.Request.ContentType = "application/json";
             _context.Request.Body = endless ? new Endless(body) : new MemoryStream(Encoding.UTF8.GetBytes(body));
             _context.Response.Body = _target;
-            Done = Task.Run(() => host.Services.GetRequiredService<RpcEndpoint>().HandleAsync(_context, RpcHost.NameOf(chainId)), Token);
+            Done = Task.Run(
+                () => host.Services.GetRequiredService<RpcEndpoint>().HandleAsync(_context, RpcHost.NameOf(chainId)), Token);
         }
 
         public Task Done { get; }

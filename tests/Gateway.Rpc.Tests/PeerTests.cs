@@ -38,19 +38,25 @@ public sealed class PeerTests
     [InlineData("opp2p_connectPeer", $"[\"{Address}/p2p/{Peer}\"]")]
     public async Task Changing_peers_needs_an_administrator_and_a_peer(string method, string parameters)
     {
-        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.Zero }));
+        await using RpcHost host = await RpcHost.StartAsync(
+            Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.Zero }));
         Assert.Equal(-32001, (await host.ErrorAsync(Chain, method, parameters)).Code);
         foreach (string wrong in (string[])["[]", "[7]", "[\"x\"]", "[\"/ip4/192.0.2.1/udp/1/p2p/x\"]"])
             Assert.Equal(-32602, (await host.ErrorAsync(Chain, method, wrong, RpcHost.AdminToken)).Code);
         if (method is "opp2p_blockPeer") Assert.Null(await host.ResultAsync(Chain, method, parameters, RpcHost.AdminToken));
-        else Assert.Equal(-32000, (await host.ErrorAsync(Chain, method, parameters, RpcHost.AdminToken)).Code);   // nobody there, or not known
+        // nobody there, or not known
+        else Assert.Equal(-32000, (await host.ErrorAsync(Chain, method, parameters, RpcHost.AdminToken)).Code);
     }
 
     [Fact]
     public async Task Peer_is_added_protected_blocked_and_forgotten()
     {
-        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.Zero }));
-        Assert.Contains("not connected yet", (await host.ErrorAsync(Chain, "opp2p_connectPeer", $"[\"{Address}/p2p/{Peer}\"]", RpcHost.AdminToken)).Message, StringComparison.Ordinal);
+        await using RpcHost host = await RpcHost.StartAsync(
+            Samples.Settings(limits: new RpcLimits { ConnectTimeout = TimeSpan.Zero }));
+        Assert.Contains(
+            "not connected yet",
+            (await host.ErrorAsync(Chain, "opp2p_connectPeer", $"[\"{Address}/p2p/{Peer}\"]", RpcHost.AdminToken)).Message,
+            StringComparison.Ordinal);
         await UntilAsync(host, "opp2p_peers", "[false]", a => a["peers"]![Peer] is not null);
 
         await ChangeAsync("opp2p_protectPeer");
@@ -69,7 +75,8 @@ public sealed class PeerTests
         (_, string refusal) = await host.ErrorAsync(Chain, "opp2p_disconnectPeer", $"[\"{named}\"]", RpcHost.AdminToken);
         Assert.Contains("configuration", refusal, StringComparison.Ordinal);
 
-        async Task ChangeAsync(string method) => Assert.Null(await host.ResultAsync(Chain, method, $"[\"{Peer}\"]", RpcHost.AdminToken));
+        async Task ChangeAsync(string method) =>
+            Assert.Null(await host.ResultAsync(Chain, method, $"[\"{Peer}\"]", RpcHost.AdminToken));
     }
 
     [Fact]

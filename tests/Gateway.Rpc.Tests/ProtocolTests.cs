@@ -93,15 +93,19 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
         string Padded(int length) => Call + new string(' ', length - Call.Length);
         Assert.Equal(HttpStatusCode.OK, (await host.SendAsync(Chain, Padded(1_000), chunked: chunked)).Status);
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, (await host.SendAsync(Chain, Padded(1_001), chunked: chunked)).Status);
-        Assert.Equal(HttpStatusCode.OK, (await host.SendAsync(Chain, Padded(5_000), RpcHost.AdminToken, chunked: chunked)).Status);
-        Assert.Equal(HttpStatusCode.RequestEntityTooLarge, (await host.SendAsync(Chain, Padded(5_001), RpcHost.AdminToken, chunked: chunked)).Status);
+        Assert.Equal(
+            HttpStatusCode.OK, (await host.SendAsync(Chain, Padded(5_000), RpcHost.AdminToken, chunked: chunked)).Status);
+        Assert.Equal(
+            HttpStatusCode.RequestEntityTooLarge,
+            (await host.SendAsync(Chain, Padded(5_001), RpcHost.AdminToken, chunked: chunked)).Status);
     }
 
     [Fact]
     public async Task Answer_beyond_the_limit_is_an_error_and_the_others_of_the_batch_stand()
     {
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(limits: new RpcLimits { ResponseBytesMax = 3_000 }));
-        for (ulong number = 1; number <= 2; number++) await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
+        for (ulong number = 1; number <= 2; number++)
+            await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
         string block = """{"jsonrpc":"2.0","id":2,"method":"eth_getBlockByNumber","params":["0x1",false]}""";
         (_, string body) = await host.SendAsync(Chain, $"[{Call},{block},{block},{Call}]");
         JsonArray answers = JsonNode.Parse(body)!.AsArray();
@@ -123,9 +127,14 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
             RpcLimits = new RpcLimits { ResponseBytesMax = limit },
         });
         ulong chain = block.Chain.ChainId;
-        await host.ResultAsync(chain, "admin_postUnsafePayload", $"[{block.Json.GetProperty("executionPayloadEnvelope").GetRawText()}]", RpcHost.AdminToken);
-        Assert.Equal((-32003, "response too large"), await host.ErrorAsync(chain, "eth_getBlockByNumber", $"[\"0x{block.Number:x}\",true]"));
-        if (limit > 10_000) Assert.NotNull(await host.ResultAsync(chain, "eth_getBlockByNumber", $"[\"0x{block.Number:x}\",false]"));
+        await host.ResultAsync(
+            chain, "admin_postUnsafePayload",
+            $"[{block.Json.GetProperty("executionPayloadEnvelope").GetRawText()}]", RpcHost.AdminToken);
+        Assert.Equal(
+            (-32003, "response too large"),
+            await host.ErrorAsync(chain, "eth_getBlockByNumber", $"[\"0x{block.Number:x}\",true]"));
+        if (limit > 10_000)
+            Assert.NotNull(await host.ResultAsync(chain, "eth_getBlockByNumber", $"[\"0x{block.Number:x}\",false]"));
     }
 
     [Theory]
@@ -134,7 +143,8 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     public async Task Another_content_type_is_refused(string type)
     {
         Assert.Equal(HttpStatusCode.UnsupportedMediaType, (await plain.Host.SendAsync(Chain, Call, contentType: type)).Status);
-        Assert.Equal(HttpStatusCode.OK, (await plain.Host.SendAsync(Chain, Call, contentType: "Application/JSON; charset=utf-8")).Status);
+        Assert.Equal(
+            HttpStatusCode.OK, (await plain.Host.SendAsync(Chain, Call, contentType: "Application/JSON; charset=utf-8")).Status);
     }
 
     [Theory]
@@ -176,15 +186,19 @@ public sealed class ProtocolTests(PlainHost plain) : IClassFixture<PlainHost>
     [Fact]
     public async Task Of_several_chains_one_must_be_named()
     {
-        await using RpcHost host = await RpcHost.StartAsync(Samples.Settings() with { Chains = [RpcHost.Chain(Samples.Spec), RpcHost.Chain(Networks.OpMainnet)] });
+        await using RpcHost host = await RpcHost.StartAsync(
+            Samples.Settings() with { Chains = [RpcHost.Chain(Samples.Spec), RpcHost.Chain(Networks.OpMainnet)] });
         foreach (string path in (string[])["/", "/rpc", "/rpc/nobody"])
         {
             (HttpStatusCode status, string body) = await host.SendAsync(Chain, Call, path: path);
             Assert.Equal(HttpStatusCode.NotFound, status);
-            Assert.Contains($"/rpc/{RpcHost.NameOf(Chain)}, /rpc/{RpcHost.NameOf(10)}", (string)JsonNode.Parse(body)!["error"]!["message"]!, StringComparison.Ordinal);
+            Assert.Contains(
+                $"/rpc/{RpcHost.NameOf(Chain)}, /rpc/{RpcHost.NameOf(10)}",
+                (string)JsonNode.Parse(body)!["error"]!["message"]!, StringComparison.Ordinal);
         }
 
-        Assert.Equal("0xa", (string?)JsonNode.Parse((await host.SendAsync(10, Call, path: $"/rpc/{RpcHost.NameOf(10)}")).Body)!["result"]);
+        Assert.Equal(
+            "0xa", (string?)JsonNode.Parse((await host.SendAsync(10, Call, path: $"/rpc/{RpcHost.NameOf(10)}")).Body)!["result"]);
     }
 
     [Fact]

@@ -23,8 +23,11 @@ public sealed class SourceTests
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings());
         await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken);
         foreach (string tag in (string[])["safe", "finalized"])
-            Assert.Contains("no trusted source", (await host.ErrorAsync(Chain, "eth_getBlockByNumber", $"[\"{tag}\",true]")).Message, StringComparison.Ordinal);
-        Assert.Contains("no trusted source", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "no trusted source", (await host.ErrorAsync(Chain, "eth_getBlockByNumber", $"[\"{tag}\",true]")).Message,
+                StringComparison.Ordinal);
+        Assert.Contains(
+            "no trusted source", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -37,14 +40,19 @@ public sealed class SourceTests
         JsonNode status = (await host.ResultAsync(Chain, "optimism_syncStatus"))!;
         Assert.True(JsonNode.DeepEquals(told, status), status.ToJsonString());
 
-        for (ulong number = 1; number <= 7; number++) await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
+        for (ulong number = 1; number <= 7; number++)
+            await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(number), RpcHost.AdminToken);
         status = (await host.ResultAsync(Chain, "optimism_syncStatus"))!;
         Assert.Equal(7, (int)status["unsafe_l2"]!["number"]!);
         Assert.Equal(Samples.Facts(7).Hash.ToString(), (string?)status["unsafe_l2"]!["hash"]);
         Assert.True((int)status["unsafe_l2"]!["l1origin"]!["number"]! > 0);
         Assert.Equal(4, (int)status["safe_l2"]!["number"]!);
-        Assert.Equal(Samples.Facts(4).Hash.ToString(), (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"safe\",true]"))!["hash"]);
-        Assert.Equal(Samples.Facts(2).Hash.ToString(), (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"finalized\",true]"))!["hash"]);
+        Assert.Equal(
+            Samples.Facts(4).Hash.ToString(),
+            (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"safe\",true]"))!["hash"]);
+        Assert.Equal(
+            Samples.Facts(2).Hash.ToString(),
+            (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"finalized\",true]"))!["hash"]);
     }
 
     [Fact]
@@ -67,13 +75,15 @@ public sealed class SourceTests
         Tell(heads, status: null, safe: 3, finalized: 3);
         await host.ResultAsync(Chain, "admin_postUnsafePayload", Samples.Post(3), RpcHost.AdminToken);
         Assert.Equal("0x3", (string?)(await host.ResultAsync(Chain, "eth_getBlockByNumber", "[\"safe\",true]"))!["number"]);
-        Assert.Contains("execution client", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "execution client", (await host.ErrorAsync(Chain, "optimism_syncStatus")).Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("safe", 4)]
     [InlineData("finalized", 2)]
-    public async Task Safe_block_that_is_not_here_or_differs_is_an_error_that_no_reader_takes_for_no_such_block(string tag, ulong number)
+    public async Task Safe_block_that_is_not_here_or_differs_is_an_error_that_no_reader_takes_for_no_such_block(
+        string tag, ulong number)
     {
         FakeHeads heads = new(Chain);
         await using RpcHost host = await RpcHost.StartAsync(Samples.Settings(), over: heads.Over);
@@ -82,7 +92,8 @@ public sealed class SourceTests
         {
             string text = (await host.ErrorAsync(Chain, method, $"[\"{tag}\",true]")).Message;
             AssertIsNotNotFound(text);
-            Assert.Contains($"the {tag} block {number} {Samples.Facts(number, wrong: true).Hash}", text, StringComparison.Ordinal);
+            Assert.Contains(
+                $"the {tag} block {number} {Samples.Facts(number, wrong: true).Hash}", text, StringComparison.Ordinal);
             Assert.Contains("not stored here yet", text, StringComparison.Ordinal);
         }
 
@@ -184,7 +195,11 @@ public sealed class SourceTests
     {
         await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings
         {
-            Chains = [RpcHost.Chain(Samples.Spec), RpcHost.Chain(Networks.OpMainnet) with { RollupConfigJson = "{\"all\": [\"keys\"]}"u8.ToArray() }],
+            Chains =
+            [
+                RpcHost.Chain(Samples.Spec),
+                RpcHost.Chain(Networks.OpMainnet) with { RollupConfigJson = "{\"all\": [\"keys\"]}"u8.ToArray() }
+            ],
         });
         Assert.Equal("keys", (string?)(await host.ResultAsync(10, "optimism_rollupConfig"))!["all"]![0]);
         JsonNode known = (await host.ResultAsync(Chain, "optimism_rollupConfig"))!;
@@ -196,7 +211,8 @@ public sealed class SourceTests
     /// <summary>What op-node and its readers look for, whatever the case of its letters.</summary>
     private static void AssertIsNotNotFound(string text)
     {
-        foreach (string phrase in (string[])["not found", "unknown block"]) Assert.DoesNotContain(phrase, text, StringComparison.OrdinalIgnoreCase);
+        foreach (string phrase in (string[])["not found", "unknown block"])
+            Assert.DoesNotContain(phrase, text, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>Has the chain say what its source told: an op-node if there is a status.</summary>

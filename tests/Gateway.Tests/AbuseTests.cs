@@ -10,7 +10,9 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Requests that nobody means well with. Each ends with a clear answer or a closed connection, and the next caller is served.</summary>
+/// <summary>
+/// Requests that nobody means well with. Each ends with a clear answer or a closed connection, and the next caller is served.
+/// </summary>
 public sealed class AbuseTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -21,15 +23,23 @@ public sealed class AbuseTests
     [InlineData("GET /v1/status HTTP/1.1\r\n\r\n", "400")]
     [InlineData("GET /v1/status HTTP/1.1\r\nHost: x\r\nHost: y\r\n\r\n", "400")]
     [InlineData("GET /v1/status HTTP/1.1\r\nHost x\r\n\r\n", "400")]
-    [InlineData("POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "4")]
+    [InlineData(
+        "POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "4")]
     [InlineData("POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Length: -1\r\n\r\n", "400")]
-    [InlineData("POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nAuthorization: TOKEN\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "400")]
-    [InlineData("POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nAuthorization: TOKEN\r\nContent-Length: 999999999\r\n\r\n", "413")]
+    [InlineData(
+        "POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nAuthorization: "
+            + "TOKEN\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
+        "400")]
+    [InlineData(
+        "POST /v1/ranges HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nAuthorization: "
+            + "TOKEN\r\nContent-Length: 999999999\r\n\r\n",
+        "413")]
     public async Task A_malformed_request_gets_a_status(string request, string status)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
 
-        string answer = await SendAsync(door, request.Replace("TOKEN", "Bearer " + TestGateway.Admin.Token, StringComparison.Ordinal));
+        string answer = await SendAsync(
+            door, request.Replace("TOKEN", "Bearer " + TestGateway.Admin.Token, StringComparison.Ordinal));
 
         Assert.StartsWith("HTTP/1.1 " + status, answer, StringComparison.Ordinal);
         await door.GetAsync("/v1/status");
@@ -39,7 +49,8 @@ public sealed class AbuseTests
     public async Task A_body_or_a_header_beyond_its_limit_is_refused()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
-        await door.PostAsync("/v1/ranges", "{\"chain\":\"" + new string('x', 70_000) + "\"}", HttpStatusCode.RequestEntityTooLarge);
+        await door.PostAsync(
+            "/v1/ranges", "{\"chain\":\"" + new string('x', 70_000) + "\"}", HttpStatusCode.RequestEntityTooLarge);
         using (HttpRequestMessage chunked = new(HttpMethod.Post, "/v1/ranges"))
         {
             chunked.Headers.TransferEncodingChunked = true;
@@ -47,8 +58,13 @@ public sealed class AbuseTests
             await TestGateway.ReadAsync(await door.Client.SendAsync(chunked, Token), HttpStatusCode.RequestEntityTooLarge);
         }
 
-        Assert.StartsWith("HTTP/1.1 431", await SendAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 40_000)}\r\n\r\n"), StringComparison.Ordinal);
-        Assert.StartsWith("HTTP/1.1 414", await SendAsync(door, $"GET /{new string('x', 10_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "HTTP/1.1 431",
+            await SendAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 40_000)}\r\n\r\n"),
+            StringComparison.Ordinal);
+        Assert.StartsWith(
+            "HTTP/1.1 414", await SendAsync(door, $"GET /{new string('x', 10_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n"),
+            StringComparison.Ordinal);
         await door.GetAsync("/v1/status");
     }
 
@@ -68,7 +84,8 @@ public sealed class AbuseTests
         foreach (TcpClient client in slow)
         {
             using StreamReader reader = new(client.GetStream());
-            Assert.StartsWith("HTTP/1.1 408", await reader.ReadToEndAsync(Token).WaitAsync(TestTime.Max, Token), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "HTTP/1.1 408", await reader.ReadToEndAsync(Token).WaitAsync(TestTime.Max, Token), StringComparison.Ordinal);
             client.Dispose();
         }
     }
@@ -76,7 +93,8 @@ public sealed class AbuseTests
     [Fact]
     public async Task Limits_change_while_the_gateway_runs()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
+        await using TestGateway door = await TestGateway.OpenAsync(
+            new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
         GatewaySettings settings = door.Services.GetRequiredService<GatewaySettings>();
         CallerBudget blocks = door.Services.GetRequiredService<CallerBudget>();
         CallerBudget answers = door.Services.GetRequiredService<RpcBudgets>().Responses;
@@ -127,7 +145,10 @@ public sealed class AbuseTests
         {
             try
             {
-                closed += !client.Connected || await client.GetStream().ReadAsync(new byte[1], Token).AsTask().WaitAsync(TestTime.Max, Token) == 0 ? 1 : 0;
+                closed += !client.Connected
+                    || await client.GetStream().ReadAsync(new byte[1], Token).AsTask().WaitAsync(TestTime.Max, Token) == 0
+                    ? 1
+                    : 0;
             }
             catch (IOException)
             {

@@ -17,7 +17,8 @@ public sealed class BlockLoaderTests : IDisposable
     private readonly BlockLoader _loads;
 
     public BlockLoaderTests() => _loads = new BlockLoader(
-        new GatewaySettings { Chains = [], Limits = new GatewayLimits { BlockLoadsMax = 3, CallerBlockLoadsMax = 2 } }, _budget, _metrics, _time);
+        new GatewaySettings { Chains = [], Limits = new GatewayLimits { BlockLoadsMax = 3, CallerBlockLoadsMax = 2 } },
+        _budget, _metrics, _time);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -35,10 +36,13 @@ public sealed class BlockLoaderTests : IDisposable
             return Block(1_000);
         }
 
-        Task<BlockLoader.Loaded?>[] many = [.. Enumerable.Range(0, 40).Select(_ => _loads.LoadAsync(new Caller(1), BlockFormat.Wire, ReadAsync, Token))];
+        Task<BlockLoader.Loaded?>[] many =
+            [.. Enumerable.Range(0, 40).Select(_ => _loads.LoadAsync(new Caller(1), BlockFormat.Wire, ReadAsync, Token))];
         Assert.Equal((2, 2L << 20), (reading, _budget.Used));
 
-        using (BlockLoader.Loaded? other = await _loads.LoadAsync(new Caller(2), BlockFormat.Wire, () => Task.FromResult<StoredPayload?>(Block(1_000)), Token)) Assert.NotNull(other!.Block);
+        using (BlockLoader.Loaded? other = await _loads.LoadAsync(
+            new Caller(2), BlockFormat.Wire, () => Task.FromResult<StoredPayload?>(Block(1_000)), Token))
+            Assert.NotNull(other!.Block);
         store.SetResult();
         foreach (Task<BlockLoader.Loaded?> one in many) (await one)!.Dispose();
         Assert.Equal((40, 0L), (reading, _budget.Used));
@@ -50,19 +54,24 @@ public sealed class BlockLoaderTests : IDisposable
     {
         Assert.True(_budget.TryTake(new Caller(1), 1 << 20));
         int reads = 0;
-        Task<BlockLoader.Loaded?> loading = _loads.LoadAsync(new Caller(1), BlockFormat.Wire, () => Task.FromResult<StoredPayload?>(Block(reads++ < 2 ? 600_000 : 0)), Token);
+        Task<BlockLoader.Loaded?> loading = _loads.LoadAsync(
+            new Caller(1), BlockFormat.Wire, () => Task.FromResult<StoredPayload?>(Block(reads++ < 2 ? 600_000 : 0)), Token);
         Assert.Equal((1, false, 1L << 20), (reads, loading.IsCompleted, _budget.Used));   // it holds nothing while it waits
 
         _budget.Return(new Caller(1), 1 << 20);
-        using (BlockLoader.Loaded? loaded = await loading) Assert.Equal((2, 600_000, 1_200_000L), (reads, loaded!.Block!.Wire.Length, _budget.Used));
+        using (BlockLoader.Loaded? loaded = await loading)
+            Assert.Equal((2, 600_000, 1_200_000L), (reads, loaded!.Block!.Wire.Length, _budget.Used));
         Assert.Equal(0, _budget.Used);
     }
 
     [Fact]
     public async Task Absent_block_and_a_failing_store_give_the_room_back()
     {
-        using (BlockLoader.Loaded? nothing = await _loads.LoadAsync(new Caller(1), BlockFormat.Json, () => Task.FromResult<StoredPayload?>(null), Token)) Assert.Null(nothing!.Block);
-        await Assert.ThrowsAsync<IOException>(() => _loads.LoadAsync(new Caller(1), BlockFormat.Json, () => throw new IOException("the disk"), Token));
+        using (BlockLoader.Loaded? nothing = await _loads.LoadAsync(
+            new Caller(1), BlockFormat.Json, () => Task.FromResult<StoredPayload?>(null), Token))
+            Assert.Null(nothing!.Block);
+        await Assert.ThrowsAsync<IOException>(
+            () => _loads.LoadAsync(new Caller(1), BlockFormat.Json, () => throw new IOException("the disk"), Token));
         Assert.Equal(0, _budget.Used);
     }
 
@@ -70,7 +79,8 @@ public sealed class BlockLoaderTests : IDisposable
     public async Task Store_that_does_not_answer_makes_others_wait_so_long_and_no_longer()
     {
         TaskCompletionSource<StoredPayload?> never = new();
-        Task<BlockLoader.Loaded?>[] stuck = [.. Enumerable.Range(0, 2).Select(_ => _loads.LoadAsync(new Caller(1), BlockFormat.Ssz, () => never.Task, Token))];
+        Task<BlockLoader.Loaded?>[] stuck =
+            [.. Enumerable.Range(0, 2).Select(_ => _loads.LoadAsync(new Caller(1), BlockFormat.Ssz, () => never.Task, Token))];
         Task<BlockLoader.Loaded?> third = _loads.LoadAsync(new Caller(1), BlockFormat.Ssz, () => never.Task, Token);
         _time.Advance(new GatewayLimits().RequestTimeout);
         Assert.Null(await third);

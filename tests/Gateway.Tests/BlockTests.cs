@@ -131,19 +131,24 @@ public sealed class BlockTests
         }
 
         Assert.Equal(301UL, number);
-        Assert.Equal("no-such-block", (string)(await door.GetAsync($"{Blocks}?from=301&to=399", HttpStatusCode.NotFound))["code"]!);
+        Assert.Equal(
+            "no-such-block", (string)(await door.GetAsync($"{Blocks}?from=301&to=399", HttpStatusCode.NotFound))["code"]!);
 
-        string[] lines = System.Text.Encoding.UTF8.GetString(await BytesAsync(door, $"{Blocks}?from=400&to=410", BlockFormats.Lines)).TrimEnd().Split('\n');
+        string[] lines = System.Text.Encoding.UTF8.GetString(
+            await BytesAsync(door, $"{Blocks}?from=400&to=410", BlockFormats.Lines)).TrimEnd().Split('\n');
         Assert.Equal(11, lines.Length);
         for (int i = 0; i < lines.Length; i++) AssertIsBlock(JsonNode.Parse(lines[i])!["executionPayload"]!, 400 + (ulong)i);
 
         byte[] archive = await BytesAsync(door, $"{Blocks}?from=400&to=402&format=wire", "*/*");
         Assert.Equal(OperationStatus.Done, ArchiveHeader.Read(archive, out ArchiveHeader header));
-        Assert.Equal((TestChain.Id, TestChain.Right.Spec.Genesis.Hash, 400UL, 402UL), (header.ChainId, header.GenesisHash, header.First, header.Last));
+        Assert.Equal(
+            (TestChain.Id, TestChain.Right.Spec.Genesis.Hash, 400UL, 402UL),
+            (header.ChainId, header.GenesisHash, header.First, header.Last));
         int at = ArchiveHeader.Size;
         for (ulong n = 400; n <= 402; n++)
         {
-            Assert.Equal(OperationStatus.Done, ArchiveRecord.Read(archive.AsSpan(at), PayloadByNumber.SizeMax, out ArchiveRecord record));
+            Assert.Equal(
+                OperationStatus.Done, ArchiveRecord.Read(archive.AsSpan(at), PayloadByNumber.SizeMax, out ArchiveRecord record));
             Assert.Equal(n, record.Number);
             Assert.Equal(TestChain.Right.WireAt(n), archive.AsSpan(at + ArchiveRecord.Size, record.PayloadSize).ToArray());
             at += ArchiveRecord.Size + record.PayloadSize;
@@ -160,7 +165,8 @@ public sealed class BlockTests
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
         using HttpClient syncer = door.NewClient(TestGateway.Syncer);
-        using HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", new StringContent(TestGateway.RangeBody(1, 10), new MediaTypeHeaderValue("application/json")), Token);
+        using HttpResponseMessage posted = await syncer.PostAsync(
+            "/v1/ranges", new StringContent(TestGateway.RangeBody(1, 10), new MediaTypeHeaderValue("application/json")), Token);
         string id = (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
         await door.CompleteAsync(id);
 
@@ -175,7 +181,8 @@ public sealed class BlockTests
 
         string open = await door.PostRangeAsync(1, 700);
         await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{open}", null, HttpStatusCode.OK);
-        Assert.Equal("range-not-complete", (string)(await door.GetAsync($"{Blocks}/700?range={open}", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "range-not-complete", (string)(await door.GetAsync($"{Blocks}/700?range={open}", HttpStatusCode.Conflict))["code"]!);
     }
 
     [Fact]
@@ -185,20 +192,25 @@ public sealed class BlockTests
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
         await door.CompleteAsync(await door.PostRangeAsync(1, 10));
         using HttpClient syncer = door.NewClient(TestGateway.Syncer);
-        string body = $$$"""{"chain":"samples","first":1,"last":10,"anchor":{"number":10,"hash":"{{{TestChain.Wrong.HashAt(10)}}}"}}""";
-        using HttpResponseMessage posted = await syncer.PostAsync("/v1/ranges", new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);
+        string body =
+            $$$"""{"chain":"samples","first":1,"last":10,"anchor":{"number":10,"hash":"{{{TestChain.Wrong.HashAt(10)}}}"}}""";
+        using HttpResponseMessage posted = await syncer.PostAsync(
+            "/v1/ranges", new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);
         string id = (string)(await TestGateway.ReadAsync(posted, HttpStatusCode.Accepted))["id"]!;
         await door.World.AddAsync(ScriptedPeer.Following("other", TestChain.Wrong));
         JsonNode range = await door.CompleteAsync(id);
 
         Assert.Equal(("contradicted", 10UL), ((string)range["stall"]!["code"]!, (ulong)range["stored"]!));
-        Assert.Equal("range-not-complete", (string)(await door.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "range-not-complete", (string)(await door.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
 
         await door.World.KillAsync();
         await door.World.StartSiloAsync();
         Assert.Equal("contradicted", (string)(await door.GetAsync($"/v1/ranges/{id}"))["stall"]!["code"]!);
-        Assert.Equal("range-not-complete", (string)(await door.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
-        Assert.Equal("range-not-complete", (string)(await door.GetAsync($"{Blocks}?from=1&range={id}", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "range-not-complete", (string)(await door.GetAsync($"{Blocks}/7?range={id}", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "range-not-complete", (string)(await door.GetAsync($"{Blocks}?from=1&range={id}", HttpStatusCode.Conflict))["code"]!);
     }
 
     [Long]
@@ -211,7 +223,8 @@ public sealed class BlockTests
         const ulong first = 1, last = TestChain.Last;
         using HttpClient client = door.NewClient(TestGateway.Reader);
         using SemaphoreSlim slowGate = new(0);
-        Task<int> slow = FollowAsync(client, first, last, async count => { if (count % 50 == 0) await slowGate.WaitAsync(Token); });
+        Task<int> slow = FollowAsync(
+            client, first, last, async count => { if (count % 50 == 0) await slowGate.WaitAsync(Token); });
         Task<int>[] fast = [.. Enumerable.Range(0, 9).Select(_ => FollowAsync(client, first, last, _ => Task.CompletedTask))];
 
         await door.World.AddAsync(ScriptedPeer.Honest("one"));   // with two, slow answers are asked for twice on purpose
@@ -236,11 +249,13 @@ public sealed class BlockTests
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 2, StreamsMax = 3 });
         using HttpClient other = door.NewClient(TestGateway.Reader);
         List<HttpResponseMessage> open = [];
-        for (int i = 0; i < 2; i++) open.Add(await door.Client.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
+        for (int i = 0; i < 2; i++)
+            open.Add(await door.Client.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
 
         await door.GetAsync($"{Blocks}?from=1&follow=true", HttpStatusCode.TooManyRequests);
         open.Add(await other.GetAsync($"{Blocks}?from=1&follow=true", HttpCompletionOption.ResponseHeadersRead, Token));
-        using (HttpResponseMessage full = await other.GetAsync($"{Blocks}?from=1&follow=true", Token)) Assert.Equal(HttpStatusCode.ServiceUnavailable, full.StatusCode);
+        using (HttpResponseMessage full = await other.GetAsync($"{Blocks}?from=1&follow=true", Token))
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, full.StatusCode);
         foreach (HttpResponseMessage response in open) response.Dispose();
 
         // Who goes gives his place back.
@@ -251,7 +266,8 @@ public sealed class BlockTests
     /// <summary>Reads a following stream to its end and checks each block; gives their number.</summary>
     private static async Task<int> FollowAsync(HttpClient client, ulong first, ulong last, Func<int, Task> pace)
     {
-        using HttpResponseMessage response = await client.GetAsync($"{Blocks}?from={first}&to={last}&follow=true", HttpCompletionOption.ResponseHeadersRead, Token);
+        using HttpResponseMessage response = await client.GetAsync(
+            $"{Blocks}?from={first}&to={last}&follow=true", HttpCompletionOption.ResponseHeadersRead, Token);
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         await using Stream stream = await response.Content.ReadAsStreamAsync(Token);
         byte[] head = new byte[BlockFormatWriter.SszRecordSize];
@@ -296,7 +312,8 @@ public sealed class BlockTests
     private static void AssertIsBlock(JsonNode engine, ulong number)
     {
         byte[] ssz = Ssz(number);
-        Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(ssz, TestChain.Right.Spec.VersionAt(TestChain.Right[number].Timestamp), out ExecutionPayloadView view));
+        Assert.Equal(PayloadFault.None, ExecutionPayloadView.Read(
+            ssz, TestChain.Right.Spec.VersionAt(TestChain.Right[number].Timestamp), out ExecutionPayloadView view));
         Assert.Equal(view.BlockHash.ToString(), (string)engine["blockHash"]!);
         Assert.Equal(view.StateRoot.ToString(), (string)engine["stateRoot"]!);
         Assert.Equal(Hex.Encode(view.LogsBloom), (string)engine["logsBloom"]!);

@@ -25,12 +25,20 @@ public sealed class BrowserTests
         using HttpClient nobody = door.NewClient();
         using HttpRequestMessage preflight = new(HttpMethod.Options, s_rpc)
         {
-            Headers = { { "Origin", origin }, { "Access-Control-Request-Method", "POST" }, { "Access-Control-Request-Headers", "authorization,content-type" } },
+            Headers =
+            {
+                { "Origin", origin },
+                { "Access-Control-Request-Method", "POST" },
+                { "Access-Control-Request-Headers", "authorization,content-type" }
+            },
         };
         using HttpResponseMessage asked = await nobody.SendAsync(preflight, Token);
         Assert.Equal(named is null ? HttpStatusCode.MethodNotAllowed : HttpStatusCode.NoContent, asked.StatusCode);
         Assert.Equal(allowed, Allowed(asked));
-        if (allowed is not null) Assert.Contains("authorization", asked.Headers.GetValues("Access-Control-Allow-Headers").Single(), StringComparison.OrdinalIgnoreCase);
+        if (allowed is not null)
+            Assert.Contains(
+                "authorization", asked.Headers.GetValues("Access-Control-Allow-Headers").Single(),
+                StringComparison.OrdinalIgnoreCase);
 
         // Errors must be readable too: the page shows them.
         foreach (string path in (string[])["/v1/status", "/v1/ranges?limit=0"])
@@ -49,8 +57,12 @@ public sealed class BrowserTests
 
         Assert.Equal(HttpStatusCode.OK, (await named.GetAsync("/v1/status", Token)).StatusCode);
         Assert.Equal(HttpStatusCode.Unauthorized, (await other.GetAsync("/v1/status", Token)).StatusCode);
-        Assert.Equal(HttpStatusCode.Unauthorized, (await named.PostAsync("/v1/ranges", new StringContent(TestGateway.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")), Token)).StatusCode);
-        Assert.Equal(HttpStatusCode.Accepted, (await local.PostAsync("/v1/ranges", new StringContent(TestGateway.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")), Token)).StatusCode);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await named.PostAsync(
+            "/v1/ranges", new StringContent(TestGateway.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")),
+            Token)).StatusCode);
+        Assert.Equal(HttpStatusCode.Accepted, (await local.PostAsync(
+            "/v1/ranges", new StringContent(TestGateway.RangeBody(1, 2), new MediaTypeHeaderValue("application/json")),
+            Token)).StatusCode);
     }
 
     private static HttpClient Page(TestGateway door, string origin)

@@ -20,7 +20,9 @@ public sealed class ChainAndPeerTests
         await door.CompleteAsync(await door.PostRangeAsync(100, 120));
 
         JsonNode shown = null!;
-        await World.UntilAsync(async () => (shown = await door.GetAsync("/v1/chains/7735701"))["islandCount"]!.GetValue<int>() == 2, () => shown.ToJsonString());
+        await World.UntilAsync(
+            async () => (shown = await door.GetAsync("/v1/chains/7735701"))["islandCount"]!.GetValue<int>() == 2,
+            () => shown.ToJsonString());
 
         Assert.Equal(41UL, (ulong)shown["chain"]!["blocks"]!);
         Assert.Equal(120UL, (ulong)shown["chain"]!["stored"]!["number"]!);
@@ -58,7 +60,8 @@ public sealed class ChainAndPeerTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         JsonNode problem = await door.PostAsync(
-            "/v1/chains/samples/anchors", $$"""{"number":{{number}},"hash":"{{TestChain.Right.HashAt(50)}}","rank":"finalized"}""", HttpStatusCode.BadRequest);
+            "/v1/chains/samples/anchors",
+            $$"""{"number":{{number}},"hash":"{{TestChain.Right.HashAt(50)}}","rank":"finalized"}""", HttpStatusCode.BadRequest);
         Assert.Equal("bad-number", (string)problem["code"]!);
     }
 
@@ -69,10 +72,13 @@ public sealed class ChainAndPeerTests
 
         Assert.Equal(PeerId, (string)(await door.PostAsync("/v1/peers", Peer(Address), HttpStatusCode.Created))["peerId"]!);
 
-        await World.UntilAsync(async () => (await door.GetAsync("/v1/peers"))["items"]!.AsArray() is [{ } only] && (string)only["peerId"]! == PeerId, "It is not listed.");
+        await World.UntilAsync(
+            async () => (await door.GetAsync("/v1/peers"))["items"]!.AsArray() is [{ } only] && (string)only["peerId"]! == PeerId,
+            "It is not listed.");
         Assert.Equal([Address], (await door.GetAsync($"/v1/peers/{PeerId}"))["addresses"]!.AsArray().Select(a => (string)a!));
         await door.SendAsync(HttpMethod.Delete, $"/v1/peers/{PeerId}", null, HttpStatusCode.NoContent);
-        await door.SendAsync(HttpMethod.Delete, "/v1/peers/16Uiu2HAmSomebodyE1seWhomNobodyKnowsAtA11Here123456", null, HttpStatusCode.NotFound);
+        await door.SendAsync(
+            HttpMethod.Delete, "/v1/peers/16Uiu2HAmSomebodyE1seWhomNobodyKnowsAtA11Here123456", null, HttpStatusCode.NotFound);
     }
 
     [Fact]
@@ -84,7 +90,8 @@ public sealed class ChainAndPeerTests
         JsonNode blocked = await door.PostAsync($"/v1/peers/{PeerId}/block?seconds=60", "", HttpStatusCode.OK);
         Assert.Equal("blocked", (string)blocked["state"]!);
         Assert.NotNull(blocked["bannedUntil"]);
-        Assert.NotEqual("blocked", (string)(await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK))["state"]!);
+        Assert.NotEqual(
+            "blocked", (string)(await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK))["state"]!);
         Assert.True((bool)(await door.PostAsync($"/v1/peers/{PeerId}/protect", "", HttpStatusCode.OK))["protected"]!);
         Assert.False((bool)(await door.PostAsync($"/v1/peers/{PeerId}/unprotect", "", HttpStatusCode.OK))["protected"]!);
         await door.PostAsync($"/v1/peers/{PeerId}/block?seconds=0", "", HttpStatusCode.BadRequest);
@@ -112,21 +119,30 @@ public sealed class ChainAndPeerTests
     public async Task Addresses_and_subnets_are_blocked_listed_and_unblocked()
     {
         await using TestGateway door = await TestGateway.OpenAsync();
-        JsonNode blocked = await door.PostAsync("/v1/blocked", """{"network":"198.51.100.9/24","seconds":60}""", HttpStatusCode.OK);
-        Assert.Equal(("198.51.100.0/24", "subnet", true), ((string)blocked["subject"]!, (string)blocked["kind"]!, (bool)blocked["byOperator"]!));
+        JsonNode blocked = await door.PostAsync(
+            "/v1/blocked", """{"network":"198.51.100.9/24","seconds":60}""", HttpStatusCode.OK);
+        Assert.Equal(
+            ("198.51.100.0/24", "subnet", true),
+            ((string)blocked["subject"]!, (string)blocked["kind"]!, (bool)blocked["byOperator"]!));
         Assert.NotNull(blocked["until"]);
         Assert.Null((await door.PostAsync("/v1/blocked", """{"network":"2001:db8::7"}""", HttpStatusCode.OK))["until"]);
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
 
         JsonArray listed = [];
-        await World.UntilAsync(async () => (listed = (await door.GetAsync("/v1/blocked"))["items"]!.AsArray()).Count == 3, () => listed.ToJsonString());
+        await World.UntilAsync(
+            async () => (listed = (await door.GetAsync("/v1/blocked"))["items"]!.AsArray()).Count == 3,
+            () => listed.ToJsonString());
         Assert.Equal(["address", "subnet", "peer"], listed.Select(b => (string)b!["kind"]!));
 
-        Assert.Equal("bad-network", (string)(await door.PostAsync("/v1/blocked", """{"network":"198.51.100"}""", HttpStatusCode.BadRequest))["code"]!);
-        Assert.Equal("bad-seconds", (string)(await door.PostAsync("/v1/blocked", """{"network":"198.51.100.1","seconds":0}""", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal(
+            "bad-network",
+            (string)(await door.PostAsync("/v1/blocked", """{"network":"198.51.100"}""", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal("bad-seconds", (string)(await door.PostAsync(
+            "/v1/blocked", """{"network":"198.51.100.1","seconds":0}""", HttpStatusCode.BadRequest))["code"]!);
         await door.SendAsync(HttpMethod.Delete, "/v1/blocked?network=198.51.100.0/24", null, HttpStatusCode.NoContent);
         await door.SendAsync(HttpMethod.Delete, "/v1/blocked?network=2001:db8::7", null, HttpStatusCode.NoContent);
-        Assert.Equal("not-blocked", (string)(await door.SendAsync(HttpMethod.Delete, "/v1/blocked?network=2001:db8::7", null, HttpStatusCode.NotFound))["code"]!);
+        Assert.Equal("not-blocked", (string)(await door.SendAsync(
+            HttpMethod.Delete, "/v1/blocked?network=2001:db8::7", null, HttpStatusCode.NotFound))["code"]!);
         await door.SendAsync(HttpMethod.Delete, "/v1/blocked?network=nowhere", null, HttpStatusCode.BadRequest);
         await door.SendAsync(HttpMethod.Delete, "/v1/blocked", null, HttpStatusCode.BadRequest);
     }
@@ -142,7 +158,8 @@ public sealed class ChainAndPeerTests
         await door.World.StartSiloAsync();
 
         Assert.Equal("blocked", (string)(await door.GetAsync($"/v1/peers/{PeerId}"))["state"]!);
-        Assert.NotEqual("blocked", (string)(await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK))["state"]!);
+        Assert.NotEqual(
+            "blocked", (string)(await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK))["state"]!);
         await World.UntilAsync(async () => await CountAsync() == 0, "It is still kept out.");
 
         async Task<int> CountAsync() => (await door.GetAsync("/v1/blocked"))["items"]!.AsArray().Count;
@@ -151,9 +168,12 @@ public sealed class ChainAndPeerTests
     [Fact]
     public async Task A_list_of_blocks_that_is_full_says_so()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Access = new() { BlockedNetworksMax = 1 } });
+        await using TestGateway door = await TestGateway.OpenAsync(
+            world: new WorldOptions { Access = new() { BlockedNetworksMax = 1 } });
         await door.PostAsync("/v1/blocked", """{"network":"198.51.100.1"}""", HttpStatusCode.OK);
-        Assert.Equal("blocked-full", (string)(await door.PostAsync("/v1/blocked", """{"network":"198.51.100.2"}""", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "blocked-full",
+            (string)(await door.PostAsync("/v1/blocked", """{"network":"198.51.100.2"}""", HttpStatusCode.Conflict))["code"]!);
     }
 
     [Theory]
@@ -175,9 +195,12 @@ public sealed class ChainAndPeerTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.IntroduceAsync(ScriptedPeer.Honest(PeerId), configured: true);
-        await World.UntilAsync(async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
+        await World.UntilAsync(
+            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
 
-        Assert.Equal("peer-configured", (string)(await door.SendAsync(HttpMethod.Delete, $"/v1/peers/{PeerId}", null, HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "peer-configured",
+            (string)(await door.SendAsync(HttpMethod.Delete, $"/v1/peers/{PeerId}", null, HttpStatusCode.Conflict))["code"]!);
     }
 
     [Fact]
@@ -193,7 +216,9 @@ public sealed class ChainAndPeerTests
         Assert.Equal(2, ready["problems"]!.AsArray().Count);
         await door.GetAsync("/readyz/reads", HttpStatusCode.ServiceUnavailable);
         await door.GetAsync("/healthz", HttpStatusCode.ServiceUnavailable);
-        Assert.Equal("unavailable", (string)(await door.GetAsync("/v1/chains/7735701/anchors", HttpStatusCode.ServiceUnavailable))["code"]!);
+        Assert.Equal(
+            "unavailable",
+            (string)(await door.GetAsync("/v1/chains/7735701/anchors", HttpStatusCode.ServiceUnavailable))["code"]!);
 
         await door.World.StartSiloAsync();
         await door.GetAsync("/readyz");
@@ -207,11 +232,14 @@ public sealed class ChainAndPeerTests
 
         Assert.StartsWith("3.1", (string)document["openapi"]!, StringComparison.Ordinal);
         Dictionary<string, JsonNode> operations = document["paths"]!.AsObject()
-            .SelectMany(p => p.Value!.AsObject().Select(m => (Name: $"{m.Key} {p.Key}", m.Value))).ToDictionary(p => p.Name, p => p.Value!);
+            .SelectMany(p => p.Value!.AsObject().Select(m => (Name: $"{m.Key} {p.Key}", m.Value)))
+            .ToDictionary(p => p.Name, p => p.Value!);
         foreach (string name in new[]
         {
-            "get /v1/chains", "get /v1/chains/{chain}", "post /v1/chains/{chain}/anchors", "post /v1/ranges", "delete /v1/ranges/{id}",
-            "get /v1/blocked", "post /v1/blocked", "delete /v1/blocked", "get /v1/chains/{chain}/blocks/{block}", "get /v1/chains/{chain}/blocks", "get /v1/events", "post /v1/peers", "get /readyz",
+            "get /v1/chains", "get /v1/chains/{chain}", "post /v1/chains/{chain}/anchors",
+            "post /v1/ranges", "delete /v1/ranges/{id}",
+            "get /v1/blocked", "post /v1/blocked", "delete /v1/blocked", "get /v1/chains/{chain}/blocks/{block}",
+            "get /v1/chains/{chain}/blocks", "get /v1/events", "post /v1/peers", "get /readyz",
         })
         {
             Assert.Contains(name, operations.Keys);

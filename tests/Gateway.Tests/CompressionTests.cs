@@ -21,10 +21,16 @@ public sealed class CompressionTests
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
         string blocks = $"/v1/chains/{TestGateway.ChainName}/blocks";
-        foreach (string path in (string[])["/openapi/v1.json", "/metrics", "/page/app.js", $"{blocks}/2?format=json", $"{blocks}?from=1&to=3&format=json", "/v1/ranges"])
+        foreach (string path in (string[])[
+            "/openapi/v1.json", "/metrics", "/page/app.js", $"{blocks}/2?format=json",
+            $"{blocks}?from=1&to=3&format=json", "/v1/ranges"
+        ])
         {
-            using HttpResponseMessage plain = await door.Client.GetAsync(path, Token), packed = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, path));
-            Assert.Equal((0, "gzip"), (plain.Content.Headers.ContentEncoding.Count, packed.Content.Headers.ContentEncoding.SingleOrDefault()));
+            using HttpResponseMessage plain = await door.Client.GetAsync(path, Token),
+                packed = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, path));
+            Assert.Equal(
+                (0, "gzip"),
+                (plain.Content.Headers.ContentEncoding.Count, packed.Content.Headers.ContentEncoding.SingleOrDefault()));
             string text = await UnpackAsync(packed);
             if (path != "/metrics") Assert.Equal(await plain.Content.ReadAsStringAsync(Token), text);
             Assert.NotEmpty(text);
@@ -39,7 +45,8 @@ public sealed class CompressionTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
-        using HttpResponseMessage response = await AskAsync(door, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{TestGateway.ChainName}{path}"));
+        using HttpResponseMessage response = await AskAsync(
+            door, new HttpRequestMessage(HttpMethod.Get, $"/v1/chains/{TestGateway.ChainName}{path}"));
         Assert.Equal((HttpStatusCode.OK, 0), (response.StatusCode, response.Content.Headers.ContentEncoding.Count));
     }
 
@@ -53,7 +60,8 @@ public sealed class CompressionTests
         string call = """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x2",true]}""";
         using HttpResponseMessage response = await AskAsync(door, new HttpRequestMessage(HttpMethod.Post, s_rpc)
         {
-            Content = new StringContent($"[{string.Join(',', Enumerable.Repeat(call, count))}]", new MediaTypeHeaderValue("application/json")),
+            Content = new StringContent(
+                $"[{string.Join(',', Enumerable.Repeat(call, count))}]", new MediaTypeHeaderValue("application/json")),
         });
         Assert.Equal("gzip", response.Content.Headers.ContentEncoding.Single());
         Assert.Equal(count, JsonNode.Parse(await UnpackAsync(response))!.AsArray().Count(static a => a!["result"] is not null));
@@ -67,7 +75,8 @@ public sealed class CompressionTests
 
     private static async Task<string> UnpackAsync(HttpResponseMessage response)
     {
-        using StreamReader reader = new(new GZipStream(await response.Content.ReadAsStreamAsync(Token), CompressionMode.Decompress));
+        using StreamReader reader = new(
+            new GZipStream(await response.Content.ReadAsStreamAsync(Token), CompressionMode.Decompress));
         return await reader.ReadToEndAsync(Token);
     }
 }

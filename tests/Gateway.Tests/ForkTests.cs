@@ -66,7 +66,8 @@ public sealed class ForkTests
     /// <summary>A service that has the right chain from 298 to 302.</summary>
     private static async Task<TestGateway> OpenAsync(ScriptedPeer peer)
     {
-        TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Following = new FollowOptions { Signer = Signer } });
+        TestGateway door = await TestGateway.OpenAsync(
+            world: new WorldOptions { Following = new FollowOptions { Signer = Signer } });
         await door.World.AddAsync(peer);
         await HearAsync(door, TestChain.Right, 298);
         await HearAsync(door, TestChain.Right, 302);
@@ -96,7 +97,8 @@ public sealed class ForkTests
         StoredBlock block = new(number, facts.Hash, facts.ParentHash, facts.Timestamp, chain.WireAt(number), signature);
         AppendResult result = Assert.Single(await door.World.Store.AppendAsync([new AppendItem(block, TrustRank.Signed)], Token));
         L2BlockRef heard = new(facts.Id, facts.ParentHash, facts.Timestamp, null, 0);
-        await HeadsOf(door).ReportGossip(new GossipedBlocks([new GossipedBlock(heard, true, result.Conflict is null)], 1, "silo"));
+        await HeadsOf(door)
+            .ReportGossip(new GossipedBlocks([new GossipedBlock(heard, true, result.Conflict is null)], 1, "silo"));
     }
 
     private static async Task<BlockId> NextAsync(StreamReader lines)

@@ -88,7 +88,8 @@ public sealed class JsonWebTokenTests
 
         string[] wrong =
         [
-            $"{parts[0]}.{parts[1]}", $"{parts[0]}.{parts[1]}.", $"{parts[0]}..{parts[2]}", $".{parts[1]}.{parts[2]}", $"{valid}.x", $"{valid}=", $" {valid}",
+            $"{parts[0]}.{parts[1]}", $"{parts[0]}.{parts[1]}.", $"{parts[0]}..{parts[2]}",
+            $".{parts[1]}.{parts[2]}", $"{valid}.x", $"{valid}=", $" {valid}",
             valid[..^1], Sign(Header, Claims("'iat':0"), new byte[32]),
         ];
         Assert.All(wrong, text => Assert.False(IsValid(text), text));
@@ -107,7 +108,10 @@ public sealed class JsonWebTokenTests
         Assert.Null(book.Find(Convert.ToHexStringLower(TestGateway.JwtSecret.Bytes)));
         Assert.Null(plain.Find(jwt));
         Assert.Equal(GatewayScopes.Read, plain.Find(TestGateway.Reader.Token)!.Scopes);
-        foreach (string text in (string[])["", " ", TestGateway.Reader.Token + " ", TestGateway.Reader.Token[..^1], Convert.ToHexStringLower(TestGateway.Reader.Hash), new string('x', TokenRegistry.TextMax + 1)])
+        foreach (string text in (string[])[
+            "", " ", TestGateway.Reader.Token + " ", TestGateway.Reader.Token[..^1],
+            Convert.ToHexStringLower(TestGateway.Reader.Hash), new string('x', TokenRegistry.TextMax + 1)
+        ])
             Assert.Null(plain.Find(text));
         time.Advance(TimeSpan.FromSeconds(61));
         Assert.Null(book.Find(jwt));
@@ -133,11 +137,15 @@ public sealed class JsonWebTokenTests
     /// <summary>Claims with their times counted from now: 'iat':-5 is five seconds ago.</summary>
     private static string Claims(string text) => "{" + System.Text.RegularExpressions.Regex.Replace(
         text.Replace('\'', '"'), """("(?:iat|exp|nbf)":)(-?[\d.]+)(?=,|$)""",
-        m => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{m.Groups[1].Value}{s_seconds + decimal.Parse(m.Groups[2].Value, System.Globalization.CultureInfo.InvariantCulture)}")) + "}";
+        m => m.Groups[1].Value
+            + (s_seconds + decimal.Parse(m.Groups[2].Value, System.Globalization.CultureInfo.InvariantCulture))
+                .ToString(System.Globalization.CultureInfo.InvariantCulture)) + "}";
 
     private static string Sign(string header, string claims, byte[]? secret = null)
     {
-        string text = Base64Url.EncodeToString(Encoding.UTF8.GetBytes(header)) + "." + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims));
-        return text + "." + Base64Url.EncodeToString(HMACSHA256.HashData(secret ?? TestGateway.JwtSecret.Bytes, Encoding.ASCII.GetBytes(text)));
+        string text = Base64Url.EncodeToString(Encoding.UTF8.GetBytes(header))
+            + "." + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims));
+        return text + "."
+            + Base64Url.EncodeToString(HMACSHA256.HashData(secret ?? TestGateway.JwtSecret.Bytes, Encoding.ASCII.GetBytes(text)));
     }
 }

@@ -149,7 +149,9 @@ public sealed class LiveTests
         await door.GetAsync("/v1/status");
 
         // The client's half is included, and for a moment what other tests use.
-        await World.UntilAsync(() => Task.FromResult(Environment.WorkingSet - before <= 200L << 20), () => $"{(Environment.WorkingSet - before) >> 20} MiB");
+        await World.UntilAsync(
+            () => Task.FromResult(Environment.WorkingSet - before <= 200L << 20),
+            () => $"{(Environment.WorkingSet - before) >> 20} MiB");
 
         foreach (HttpResponseMessage one in open) one.Dispose();
         await World.UntilAsync(() => Task.FromResult(feeds.Slots.Used == 0), () => $"{feeds.Slots.Used} subscribers stay.");
@@ -274,7 +276,8 @@ public sealed class LiveTests
             string current = "";
             while (true)
             {
-                string line = await reader.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token) ?? throw new EndOfStreamException();
+                string line = await reader.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token)
+                    ?? throw new EndOfStreamException();
                 if (line.StartsWith("id: ", StringComparison.Ordinal)) LastId = line[4..];
                 if (line.StartsWith("event: ", StringComparison.Ordinal)) current = line[7..];
                 if (!line.StartsWith("data: ", StringComparison.Ordinal)) continue;

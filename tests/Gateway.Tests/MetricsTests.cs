@@ -26,7 +26,9 @@ public sealed class MetricsTests
         await door.World.AddAsync(OpSync.SiloKit.ScriptedPeer.Honest("somebody"));
         string text = "";
         await OpSync.SiloKit.World.UntilAsync(
-            async () => (text = await door.Client.GetStringAsync("/metrics", Token)).Contains($"opsync_chain_blocks{TestGateway.ChainLabels} 10\n", StringComparison.Ordinal), () => text);
+            async () => (text = await door.Client.GetStringAsync("/metrics", Token))
+                .Contains($"opsync_chain_blocks{TestGateway.ChainLabels} 10\n", StringComparison.Ordinal),
+            () => text);
 
         Assert.Contains("# TYPE opsync_storage_blocks_total counter\n", text, StringComparison.Ordinal);
         Assert.Contains("# TYPE opsync_storage_commit_duration_seconds histogram\n", text, StringComparison.Ordinal);
@@ -52,7 +54,8 @@ public sealed class MetricsTests
         await OpSync.SiloKit.World.UntilAsync(
             async () => (text = await door.Client.GetStringAsync("/metrics", Token))
                 .Contains(
-                    $"opsync_chain_ranges_stalled{TestGateway.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n", StringComparison.Ordinal),
+                    $"opsync_chain_ranges_stalled{TestGateway.ChainLabels[..^1]},reason=\"noPeers\"}} 1\n",
+                    StringComparison.Ordinal),
             () => text);
     }
 
@@ -78,14 +81,16 @@ public sealed class MetricsTests
 
     [Theory]
     [InlineData("")]
-    [InlineData("application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,*/*;q=0.2")]   // as Prometheus 3 asks
+    // as Prometheus 3 asks
+    [InlineData("application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,*/*;q=0.2")]
     public async Task Counters_add_up_gauges_replace_and_histograms_count_in_one_format_for_every_scraper(string accept)
     {
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         using PrometheusScrape scrape = new(services);
         using Meter meter = new("OpSync.Tests.Metrics");
         Counter<long> counter = meter.CreateCounter<long>("opsync.tests.things", "{thing}", "Things.");
-        Histogram<double> histogram = meter.CreateHistogram("opsync.tests.time", "s", null, null, new InstrumentAdvice<double> { HistogramBucketBoundaries = [1, 2] });
+        Histogram<double> histogram = meter.CreateHistogram(
+            "opsync.tests.time", "s", null, null, new InstrumentAdvice<double> { HistogramBucketBoundaries = [1, 2] });
         meter.CreateObservableGauge("opsync.tests.level", () => 7);
         counter.Add(2, new KeyValuePair<string, object?>("how", "a\"b\\c\nd"));
         counter.Add(3, new KeyValuePair<string, object?>("how", "a\"b\\c\nd"));
@@ -93,9 +98,12 @@ public sealed class MetricsTests
 
         Assert.Equal(
             [
-                "# HELP opsync_tests_things_total Things.", "# TYPE opsync_tests_level gauge", "# TYPE opsync_tests_things_total counter", "# TYPE opsync_tests_time_seconds histogram",
-                "opsync_tests_level{} 7", "opsync_tests_things_total{how=\"a\\\"b\\\\c\\nd\"} 5", "opsync_tests_time_seconds_bucket{le=\"+Inf\"} 3",
-                "opsync_tests_time_seconds_bucket{le=\"1\"} 1", "opsync_tests_time_seconds_bucket{le=\"2\"} 2", "opsync_tests_time_seconds_count{} 3", "opsync_tests_time_seconds_sum{} 4.5",
+                "# HELP opsync_tests_things_total Things.", "# TYPE opsync_tests_level gauge",
+                "# TYPE opsync_tests_things_total counter", "# TYPE opsync_tests_time_seconds histogram",
+                "opsync_tests_level{} 7", "opsync_tests_things_total{how=\"a\\\"b\\\\c\\nd\"} 5",
+                "opsync_tests_time_seconds_bucket{le=\"+Inf\"} 3",
+                "opsync_tests_time_seconds_bucket{le=\"1\"} 1", "opsync_tests_time_seconds_bucket{le=\"2\"} 2",
+                "opsync_tests_time_seconds_count{} 3", "opsync_tests_time_seconds_sum{} 4.5",
             ],
             await LinesAsync(scrape, "opsync_tests_", accept));
     }
@@ -106,17 +114,22 @@ public sealed class MetricsTests
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         using PrometheusScrape scrape = new(services);
         using Meter ours = new("OpSync.Tests.Metrics"), orleans = new("Microsoft.Orleans");
-        Counter<long> many = ours.CreateCounter<long>("opsync.tests.many"), pings = orleans.CreateCounter<long>("orleans-tests-pings");
+        Counter<long> many = ours.CreateCounter<long>("opsync.tests.many"),
+            pings = orleans.CreateCounter<long>("orleans-tests-pings");
         for (int i = 0; i < 2 * ExportedMeters.SeriesMax; i++)
         {
             many.Add(1, new KeyValuePair<string, object?>("number", i));
-            pings.Add(1, new KeyValuePair<string, object?>("Destination", i), new KeyValuePair<string, object?>("silo", i), new KeyValuePair<string, object?>("kind", "direct"));
+            pings.Add(
+                1, new KeyValuePair<string, object?>("Destination", i),
+                new KeyValuePair<string, object?>("silo", i), new KeyValuePair<string, object?>("kind", "direct"));
         }
 
         string[] series = [.. (await LinesAsync(scrape, "opsync_tests_many_total{")).Order(StringComparer.Ordinal)];
         Assert.Equal(ExportedMeters.SeriesMax + 1, series.Length);
         Assert.Equal($"opsync_tests_many_total{{otel_metric_overflow=\"true\"}} {ExportedMeters.SeriesMax}", series[^1]);
-        Assert.Equal([$"orleans_tests_pings_total{{kind=\"direct\"}} {2 * ExportedMeters.SeriesMax}"], await LinesAsync(scrape, "orleans_tests_pings_total{"));
+        Assert.Equal(
+            [$"orleans_tests_pings_total{{kind=\"direct\"}} {2 * ExportedMeters.SeriesMax}"],
+            await LinesAsync(scrape, "orleans_tests_pings_total{"));
     }
 
     /// <summary>Lines of a scrape that have something in them, in the order of their text.</summary>
@@ -126,6 +139,10 @@ public sealed class MetricsTests
         DefaultHttpContext context = new() { Request = { Headers = { Accept = accept } }, Response = { Body = body } };
         await scrape.HandleAsync(context);
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", context.Response.ContentType);
-        return [.. Encoding.UTF8.GetString(body.ToArray()).Split('\n').Where(l => l.Contains(part, StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+        return
+        [
+            .. Encoding.UTF8.GetString(body.ToArray()).Split('\n')
+                .Where(l => l.Contains(part, StringComparison.Ordinal)).Order(StringComparer.Ordinal)
+        ];
     }
 }

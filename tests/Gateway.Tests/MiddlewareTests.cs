@@ -25,7 +25,9 @@ public sealed class MiddlewareTests
         context.Features.Set<IHttpRequestLifetimeFeature>(connection);
         if (started) context.Features.Set<IHttpResponseFeature>(new Started());
         using CallerMetrics metrics = new();
-        ProblemMiddleware middleware = new(_ => throw new IOException("the disk"), metrics, new Outages(TimeProvider.System), NullLogger<ProblemMiddleware>.Instance);
+        ProblemMiddleware middleware = new(
+            _ => throw new IOException("the disk"), metrics,
+            new Outages(TimeProvider.System), NullLogger<ProblemMiddleware>.Instance);
 
         await middleware.InvokeAsync(context);
 
@@ -42,7 +44,9 @@ public sealed class MiddlewareTests
     {
         using CallerMetrics metrics = new();
         DefaultHttpContext context = new();
-        ProblemMiddleware middleware = new(_ => throw (Exception)Activator.CreateInstance(exception)!, metrics, new Outages(TimeProvider.System), NullLogger<ProblemMiddleware>.Instance);
+        ProblemMiddleware middleware = new(
+            _ => throw (Exception)Activator.CreateInstance(exception)!, metrics,
+            new Outages(TimeProvider.System), NullLogger<ProblemMiddleware>.Instance);
 
         await middleware.InvokeAsync(context);
 
@@ -61,7 +65,8 @@ public sealed class MiddlewareTests
         context.Request.Method = method;
         context.Request.Path = "/v1/some";
         context.SetEndpoint(new RouteEndpoint(
-            static _ => Task.CompletedTask, RoutePatternFactory.Parse("/"), 0, isRpc ? new EndpointMetadataCollection(new RpcReadsByPost()) : EndpointMetadataCollection.Empty, null));
+            static _ => Task.CompletedTask, RoutePatternFactory.Parse("/"), 0,
+            isRpc ? new EndpointMetadataCollection(new RpcReadsByPost()) : EndpointMetadataCollection.Empty, null));
         AuditLog middleware = new(
             c =>
             {
@@ -111,6 +116,8 @@ public sealed class MiddlewareTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) => All.Add(formatter(state, exception));
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            All.Add(formatter(state, exception));
     }
 }

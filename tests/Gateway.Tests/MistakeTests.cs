@@ -20,15 +20,19 @@ public sealed class MistakeTests
     [InlineData("OPTIONS", "/v1/ranges", null, 405, "method-not-allowed")]
     [InlineData("POST", "/v1/ranges", "text/plain", 415, "unsupported-media-type")]
     [InlineData("GET", "/openapi/v2.json", null, 404, "no-such-route")]
-    public async Task What_no_route_takes_is_answered_so_whoever_asks(string method, string path, string? type, int status, string code)
+    public async Task What_no_route_takes_is_answered_so_whoever_asks(
+        string method, string path, string? type, int status, string code)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader), syncer = door.NewClient(TestGateway.Syncer);
+        using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader),
+            syncer = door.NewClient(TestGateway.Syncer);
         foreach (HttpClient client in new[] { nobody, reader, syncer, door.Client })
         {
             using HttpRequestMessage request = new(new HttpMethod(method), path);
             if (type is not null) request.Content = new StringContent("{}", new MediaTypeHeaderValue(type));
-            Assert.Equal(code, (string)(await TestGateway.ReadAsync(await client.SendAsync(request, Token), (HttpStatusCode)status))["code"]!);
+            Assert.Equal(
+                code,
+                (string)(await TestGateway.ReadAsync(await client.SendAsync(request, Token), (HttpStatusCode)status))["code"]!);
         }
     }
 
@@ -40,10 +44,13 @@ public sealed class MistakeTests
         TestGateway door = await SharedTestGateway.GetAsync();
         using HttpClient reader = door.NewClient(TestGateway.Reader);
 
-        using HttpResponseMessage response = await reader.PostAsync(path, new StringContent("{}", new MediaTypeHeaderValue("application/json")), Token);
+        using HttpResponseMessage response = await reader.PostAsync(
+            path, new StringContent("{}", new MediaTypeHeaderValue("application/json")), Token);
 
         Assert.Contains($"scope=\"{scope}\"", response.Headers.WwwAuthenticate.ToString(), StringComparison.Ordinal);
-        Assert.Contains($"the scope {scope}", (string)(await TestGateway.ReadAsync(response, HttpStatusCode.Forbidden))["detail"]!, StringComparison.Ordinal);
+        Assert.Contains(
+            $"the scope {scope}", (string)(await TestGateway.ReadAsync(response, HttpStatusCode.Forbidden))["detail"]!,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -66,10 +73,15 @@ public sealed class MistakeTests
         ulong genesis = TestChain.Right.Spec.Genesis.Number;
         string wrong = $$"""{"number":{{genesis}},"hash":"{{TestChain.Right.HashAt(50)}}"}""";
 
-        Assert.Equal("anchor-conflict", (string)(await door.PostAsync("/v1/chains/samples/anchors", wrong, HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "anchor-conflict",
+            (string)(await door.PostAsync("/v1/chains/samples/anchors", wrong, HttpStatusCode.Conflict))["code"]!);
         Assert.Equal("anchor-conflict", (string)(await door.PostAsync(
-            "/v1/ranges", $$"""{"chain":"samples","first":{{genesis}},"last":{{genesis}},"anchor":{{wrong}}}""", HttpStatusCode.Conflict))["code"]!);
-        await door.PostAsync("/v1/chains/samples/anchors", $$"""{"number":{{genesis}},"hash":"{{TestChain.Right.Spec.Genesis.Hash}}"}""", HttpStatusCode.Created);
+            "/v1/ranges", $$"""{"chain":"samples","first":{{genesis}},"last":{{genesis}},"anchor":{{wrong}}}""",
+            HttpStatusCode.Conflict))["code"]!);
+        await door.PostAsync(
+            "/v1/chains/samples/anchors",
+            $$"""{"number":{{genesis}},"hash":"{{TestChain.Right.Spec.Genesis.Hash}}"}""", HttpStatusCode.Created);
     }
 
     [Theory]
@@ -80,7 +92,8 @@ public sealed class MistakeTests
     public async Task A_host_that_is_none_is_refused(string address)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        JsonNode problem = await door.PostAsync("/v1/peers", $$"""{"chain":"samples","address":"{{address}}"}""", HttpStatusCode.BadRequest);
+        JsonNode problem = await door.PostAsync(
+            "/v1/peers", $$"""{"chain":"samples","address":"{{address}}"}""", HttpStatusCode.BadRequest);
         Assert.Equal("bad-address", (string)problem["code"]!);
     }
 
@@ -88,8 +101,11 @@ public sealed class MistakeTests
     public async Task A_time_in_the_body_does_not_become_a_block_without_end()
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        Assert.Equal("bad-body", (string)(await door.PostAsync($"/v1/peers/{PeerId}/block", """{"seconds":5}""", HttpStatusCode.BadRequest))["code"]!);
-        Assert.Equal("bad-peer", (string)(await door.PostAsync("/v1/peers/nobody/block", "", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal(
+            "bad-body",
+            (string)(await door.PostAsync($"/v1/peers/{PeerId}/block", """{"seconds":5}""", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal(
+            "bad-peer", (string)(await door.PostAsync("/v1/peers/nobody/block", "", HttpStatusCode.BadRequest))["code"]!);
         await door.GetAsync($"/v1/peers/{PeerId}", HttpStatusCode.NotFound);
     }
 
@@ -98,7 +114,8 @@ public sealed class MistakeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.PostAsync($"/v1/peers/{PeerId}/block", "", HttpStatusCode.OK);
-        await World.UntilAsync(async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
+        await World.UntilAsync(
+            async () => (await door.World.Chain.GetReport()).PeerIds.Contains(PeerId), "The chain does not hear of it.");
 
         JsonNode unblocked = await door.PostAsync($"/v1/peers/{PeerId}/unblock", "", HttpStatusCode.OK);
 
@@ -110,11 +127,16 @@ public sealed class MistakeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.FillAsync(1, 3);
-        Assert.Equal("bad-range", (string)(await door.GetAsync("/v1/chains/samples/blocks?from=", HttpStatusCode.BadRequest))["code"]!);
-        Assert.Equal("bad-range", (string)(await door.GetAsync($"/v1/chains/samples/blocks?from={ulong.MaxValue}", HttpStatusCode.BadRequest))["code"]!);
-        Assert.Equal("no-such-block", (string)(await door.GetAsync("/v1/chains/samples/blocks?from=4&to=9", HttpStatusCode.NotFound))["code"]!);
+        Assert.Equal(
+            "bad-range", (string)(await door.GetAsync("/v1/chains/samples/blocks?from=", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal("bad-range", (string)(await door.GetAsync(
+            $"/v1/chains/samples/blocks?from={ulong.MaxValue}", HttpStatusCode.BadRequest))["code"]!);
+        Assert.Equal(
+            "no-such-block",
+            (string)(await door.GetAsync("/v1/chains/samples/blocks?from=4&to=9", HttpStatusCode.NotFound))["code"]!);
 
-        using HttpResponseMessage known = await door.Client.GetAsync("/v1/chains/samples/blocks?from=3&to=9&format=header", Token);
+        using HttpResponseMessage known = await door.Client.GetAsync(
+            "/v1/chains/samples/blocks?from=3&to=9&format=header", Token);
         Assert.Equal(3UL, (ulong)JsonNode.Parse(await known.Content.ReadAsStringAsync(Token))!["number"]!);
     }
 
@@ -140,7 +162,9 @@ public sealed class MistakeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
         using HttpClient prober = door.NewClient();
-        HttpResponseMessage[] asked = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => prober.GetAsync("/v1/status", Token)));   // at once: the rate is that of a real clock
+        // at once: the rate is that of a real clock
+        HttpResponseMessage[] asked = await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(_ => prober.GetAsync("/v1/status", Token)));
         Assert.Contains(asked, static a => a.StatusCode == HttpStatusCode.TooManyRequests);
 
         Assert.Equal(HttpStatusCode.OK, (await prober.GetAsync("/healthz", Token)).StatusCode);

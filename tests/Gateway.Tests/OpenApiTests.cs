@@ -31,14 +31,20 @@ public sealed class OpenApiTests
             foreach ((string method, JsonNode? operation) in operations!.AsObject())
             {
                 foreach ((string status, JsonNode? response) in operation!["responses"]!.AsObject())
-                    Assert.True(status is "204" or "304" || response!["content"] is JsonObject { Count: > 0 }, $"{method} {path} {status}");
+                    Assert.True(
+                        status is "204" or "304" || response!["content"] is JsonObject { Count: > 0 },
+                        $"{method} {path} {status}");
             }
         }
 
-        string[] Types(string path) => [.. paths[path]!["get"]!["responses"]!["200"]!["content"]!.AsObject().Select(static c => c.Key)];
+        string[] Types(string path) =>
+            [.. paths[path]!["get"]!["responses"]!["200"]!["content"]!.AsObject().Select(static c => c.Key)];
         Assert.Equal(["text/event-stream"], Types("/v1/events"));
         Assert.Equal(
-            ["application/octet-stream", "application/vnd.opsync.payload+snappy", "application/json", "application/vnd.opsync.header+json"],
+            [
+                "application/octet-stream", "application/vnd.opsync.payload+snappy",
+                "application/json", "application/vnd.opsync.header+json"
+            ],
             Types("/v1/chains/{chain}/blocks/{block}"));
     }
 
@@ -53,7 +59,10 @@ public sealed class OpenApiTests
             HttpStatusCode.Created);
         int asked = 0;
         foreach ((string template, string path) in ((string, string)[])
-            [("/v1/ranges", "/v1/ranges?"), ("/v1/chains/{chain}/blocks/{block}", "/v1/chains/samples/blocks/2?"), ("/v1/chains/{chain}/blocks", "/v1/chains/samples/blocks?from=1&")])
+            [
+                ("/v1/ranges", "/v1/ranges?"), ("/v1/chains/{chain}/blocks/{block}", "/v1/chains/samples/blocks/2?"),
+                ("/v1/chains/{chain}/blocks", "/v1/chains/samples/blocks?from=1&")
+            ])
         {
             foreach (JsonNode? parameter in paths[template]!["get"]!["parameters"]!.AsArray())
             {
@@ -80,11 +89,15 @@ public sealed class OpenApiTests
             Enum.GetValues<RangeState>().Select(EnumText<RangeState>.Of), Allowed<RangeReport>(nameof(RangeReport.State)));
         Assert.Equal(Enum.GetValues<NodeState>().Select(EnumText<NodeState>.Of), Allowed<NodeReport>(nameof(NodeReport.State)));
         Assert.Equal(Enum.GetValues<NodeKind>().Select(EnumText<NodeKind>.Of), Allowed<NodeReport>(nameof(NodeReport.Kind)));
-        Assert.Equal(Enum.GetValues<NodeSyncMode>().Select(SyncModeText.Format), Allowed<NodeReport>(nameof(NodeReport.SyncMode)));
+        Assert.Equal(
+            Enum.GetValues<NodeSyncMode>().Select(SyncModeText.Format), Allowed<NodeReport>(nameof(NodeReport.SyncMode)));
         Assert.Equal(
             Enum.GetValues<StateSyncState>().Select(EnumText<StateSyncState>.Of),
             Allowed<StateReport>(nameof(StateReport.State)));
-        Assert.Equal(((TrustRank[])[TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized]).Select(JsonMapper.RankName), Allowed<AnchorJson>(nameof(AnchorJson.Rank)));
+        Assert.Equal(
+            ((TrustRank[])[TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized])
+                .Select(JsonMapper.RankName),
+            Allowed<AnchorJson>(nameof(AnchorJson.Rank)));
         Assert.Equal(
             Enum.GetValues<SourceKind>().Select(EnumText<SourceKind>.Of), Allowed<SourceJson>(nameof(SourceJson.Kind)));
         Assert.Equal(
@@ -120,12 +133,14 @@ public sealed class OpenApiTests
             "/v1/nodes", $"{{\"name\":\"n\",\"chain\":\"{TestGateway.ChainName}\",\"engine\":\"http://127.0.0.1:1\"}}",
             HttpStatusCode.Created);
         string state = TestChain.Right.HashAt(2).ToString();
-        await door.PostAsync($"/v1/chains/{TestGateway.ChainName}/states", $"{{\"block\":\"2:{state}\"}}", HttpStatusCode.Accepted);
+        await door.PostAsync(
+            $"/v1/chains/{TestGateway.ChainName}/states", $"{{\"block\":\"2:{state}\"}}", HttpStatusCode.Accepted);
         int asked = 0;
         foreach (RouteEndpoint route in door.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
         {
             if (route.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods.Contains(HttpMethods.Get) != true) continue;
-            string path = $"/{route.RoutePattern.RawText!.Trim('/')}".Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{block}", "2", StringComparison.Ordinal)
+            string path = $"/{route.RoutePattern.RawText!.Trim('/')}".Replace(
+                "{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{block}", "2", StringComparison.Ordinal)
                 .Replace("{id}", range, StringComparison.Ordinal).Replace("{peer}", peer, StringComparison.Ordinal)
                 .Replace("{name}", "app.js", StringComparison.Ordinal).Replace("{hash}", target, StringComparison.Ordinal)
                 .Replace("{node}", "n", StringComparison.Ordinal).Replace("{state}", state, StringComparison.Ordinal);

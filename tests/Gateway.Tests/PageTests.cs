@@ -53,7 +53,9 @@ public sealed partial class PageTests
         string index = Text(DashboardAssets.Index);
         string[] named = [.. Reference().Matches(index).Select(m => m.Groups[1].Value)];
         Assert.NotEmpty(named);
-        Assert.All(named.Where(n => n.StartsWith("page/", StringComparison.Ordinal)), n => Assert.True(DashboardAssets.All.ContainsKey(n["page/".Length..]), n));
+        Assert.All(
+            named.Where(n => n.StartsWith("page/", StringComparison.Ordinal)),
+            n => Assert.True(DashboardAssets.All.ContainsKey(n["page/".Length..]), n));
         Assert.DoesNotContain(" style=", index, StringComparison.Ordinal);
         Assert.DoesNotContain(" onclick=", index, StringComparison.Ordinal);
         foreach (string name in DashboardAssets.All.Keys.Where(n => n.EndsWith(".js", StringComparison.Ordinal)))

@@ -33,7 +33,8 @@ public sealed class PathKeyTests
         // Nobody is of that name; who may not ask is not told so.
         Assert.Equal(HttpStatusCode.Unauthorized, (await nobody.GetAsync("/v1/nodes/n/health", Token)).StatusCode);
         JsonNode noNode =
-            await TestGateway.ReadAsync(await nobody.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
+            await TestGateway.ReadAsync(
+                await nobody.GetAsync($"/v1/nodes/n/health/{key}?maxLag=5", Token), HttpStatusCode.NotFound);
         Assert.Equal("no-such-node", (string)noNode["code"]!);
 
         string measured = await door.Client.GetStringAsync("/metrics", Token);

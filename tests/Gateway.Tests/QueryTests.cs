@@ -5,7 +5,9 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>Parameters of queries that have no sense. They are taken from the OpenAPI document, so that a new one cannot be forgotten.</summary>
+/// <summary>
+/// Parameters of queries that have no sense. They are taken from the OpenAPI document, so that a new one cannot be forgotten.
+/// </summary>
 public sealed class QueryTests
 {
     private const string Wrong = "x~";
@@ -21,7 +23,8 @@ public sealed class QueryTests
         int asked = 0;
         foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject())
         {
-            foreach ((string method, JsonNode? operation) in operations!.AsObject().Where(static o => o.Key != "head"))   // its answers have no body
+            // its answers have no body
+            foreach ((string method, JsonNode? operation) in operations!.AsObject().Where(static o => o.Key != "head"))
             {
                 // An event id of another gateway is none that is wrong: all is told anew.
                 string[] names =
@@ -33,21 +36,27 @@ public sealed class QueryTests
                 foreach (string name in names)
                 {
                     asked++;
-                    string path = template.Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{block}", "1", StringComparison.Ordinal)
+                    string path = template.Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal)
+                        .Replace("{block}", "1", StringComparison.Ordinal)
                         .Replace("{peer}", PeerId, StringComparison.Ordinal)
                         .Replace("{node}", "node-1", StringComparison.Ordinal);
                     Assert.DoesNotContain("{", path, StringComparison.Ordinal);
                     string others = string.Concat(names.Where(n => n == "from" && n != name).Select(static n => $"{n}=1&"));
-                    using HttpRequestMessage request = new(new HttpMethod(method.ToUpperInvariant()), $"{path}?{others}{name}={Wrong}");
+                    using HttpRequestMessage request = new(
+                        new HttpMethod(method.ToUpperInvariant()), $"{path}?{others}{name}={Wrong}");
                     using HttpResponseMessage response = await door.Client.SendAsync(request, Token);
                     string detail = (string)JsonNode.Parse(await response.Content.ReadAsStringAsync(Token))!["detail"]!;
                     if (name is "chain" or "range")
                     {
-                        Assert.Equal((HttpStatusCode.NotFound, true), (response.StatusCode, detail.Contains($"'{Wrong}'", StringComparison.Ordinal)));
+                        Assert.Equal(
+                            (HttpStatusCode.NotFound, true),
+                            (response.StatusCode, detail.Contains($"'{Wrong}'", StringComparison.Ordinal)));
                         continue;
                     }
 
-                    Assert.True(response.StatusCode == HttpStatusCode.BadRequest, $"{method} {path}?{name}: {(int)response.StatusCode} {detail}");
+                    Assert.True(
+                        response.StatusCode == HttpStatusCode.BadRequest,
+                        $"{method} {path}?{name}: {(int)response.StatusCode} {detail}");
                     Assert.StartsWith($"{name} is ", detail, StringComparison.Ordinal);
                 }
             }
@@ -68,7 +77,11 @@ public sealed class QueryTests
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/chains/samples/anchors"])
         {
             if (limit.Length == 0) await door.GetAsync($"{path}?limit=");   // as if it were left out
-            else Assert.StartsWith("limit is a whole number from 1 to 200", (string)(await door.GetAsync($"{path}?limit={limit}", HttpStatusCode.BadRequest))["detail"]!, StringComparison.Ordinal);
+            else
+                Assert.StartsWith(
+                    "limit is a whole number from 1 to 200",
+                    (string)(await door.GetAsync($"{path}?limit={limit}", HttpStatusCode.BadRequest))["detail"]!,
+                    StringComparison.Ordinal);
         }
     }
 
@@ -78,10 +91,12 @@ public sealed class QueryTests
     [InlineData("GET", "/v1/chains/samples?chain=x", "'chain'", "none")]
     [InlineData("GET", "/v1/events?since=5", "'since'", "lastEventId")]
     [InlineData("POST", "/v1/ranges?priority=5", "'priority'", "none")]
-    public async Task A_parameter_that_there_is_none_of_is_named_with_those_there_are(string method, string path, string named, string known)
+    public async Task A_parameter_that_there_is_none_of_is_named_with_those_there_are(
+        string method, string path, string named, string known)
     {
         TestGateway door = await SharedTestGateway.GetAsync();
-        JsonNode problem = await door.SendAsync(new HttpMethod(method), path, method == "POST" ? TestGateway.RangeBody(1, 2) : null, HttpStatusCode.BadRequest);
+        JsonNode problem = await door.SendAsync(
+            new HttpMethod(method), path, method == "POST" ? TestGateway.RangeBody(1, 2) : null, HttpStatusCode.BadRequest);
         Assert.Equal("unknown-parameter", (string)problem["code"]!);
         Assert.Contains(named, (string)problem["detail"]!, StringComparison.Ordinal);
         Assert.EndsWith($"this takes {known}.", (string)problem["detail"]!, StringComparison.Ordinal);
@@ -95,7 +110,8 @@ public sealed class QueryTests
         foreach (string path in (string[])["/v1/ranges", "/v1/peers", "/v1/blocked", "/v1/chains/samples/anchors"])
         {
             foreach (string cursor in (string[])["", "zzz", "2", "99999999999999999999999", "%20"])
-                Assert.Equal("bad-cursor", (string)(await door.GetAsync($"{path}?cursor={cursor}", HttpStatusCode.BadRequest))["code"]!);
+                Assert.Equal(
+                    "bad-cursor", (string)(await door.GetAsync($"{path}?cursor={cursor}", HttpStatusCode.BadRequest))["code"]!);
         }
     }
 }

@@ -18,7 +18,8 @@ public sealed class RangeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Honest("honest"));
-        using HttpResponseMessage response = await door.Client.PostAsync("/v1/ranges", Json(TestGateway.RangeBody(10, 200)), Token);
+        using HttpResponseMessage response = await door.Client.PostAsync(
+            "/v1/ranges", Json(TestGateway.RangeBody(10, 200)), Token);
 
         Assert.Equal(HttpStatusCode.Accepted, response.StatusCode);
         string id = (string)(await TestGateway.ReadAsync(response, HttpStatusCode.Accepted))["id"]!;
@@ -45,14 +46,16 @@ public sealed class RangeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
 
-        string first = await door.PostRangeAsync(1, 50), second = await door.PostRangeAsync(1, 50), other = await door.PostRangeAsync(1, 51);
+        string first = await door.PostRangeAsync(1, 50),
+            second = await door.PostRangeAsync(1, 50), other = await door.PostRangeAsync(1, 51);
 
         Assert.Equal(first, second);
         Assert.NotEqual(first, other);
         Assert.Equal(2, (await door.GetAsync("/v1/ranges"))["items"]!.AsArray().Count);
         string urgent = TestGateway.RangeBody(1, 50)[..^1] + ",\"priority\":7}";
         Assert.Equal(7, (int)(await door.PostAsync("/v1/ranges", urgent, HttpStatusCode.Accepted))["priority"]!);
-        Assert.Equal(7, (int)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted))["priority"]!);
+        Assert.Equal(
+            7, (int)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted))["priority"]!);
     }
 
     [Fact]
@@ -60,14 +63,18 @@ public sealed class RangeTests
     {
         await using TestGateway door = await TestGateway.OpenAsync();
         (string, string) key = ("Idempotency-Key", "one");
-        string first = (string)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!;
+        string first = (string)(await door.PostAsync(
+            "/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!;
         await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{first}", null, HttpStatusCode.OK);
 
         // Without the key this would be a new range, since the first one has ended.
-        Assert.Equal(first, (string)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!);
+        Assert.Equal(
+            first,
+            (string)(await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.Accepted, key))["id"]!);
         Assert.NotEqual(first, await door.PostRangeAsync(1, 50));
         await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 51), HttpStatusCode.UnprocessableEntity, key);
-        await door.PostAsync("/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.BadRequest, ("Idempotency-Key", new string('k', 129)));
+        await door.PostAsync(
+            "/v1/ranges", TestGateway.RangeBody(1, 50), HttpStatusCode.BadRequest, ("Idempotency-Key", new string('k', 129)));
     }
 
     [Fact]
@@ -78,7 +85,8 @@ public sealed class RangeTests
         const string body = """{"chain":"samples","first":1,"last":50}""";
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.UnprocessableEntity, key);
         await door.PostAsync(
-            $"/v1/chains/{TestGateway.ChainName}/anchors", $$"""{"number":50,"hash":"{{TestChain.Right.HashAt(50)}}"}""", HttpStatusCode.Created);
+            $"/v1/chains/{TestGateway.ChainName}/anchors",
+            $$"""{"number":50,"hash":"{{TestChain.Right.HashAt(50)}}"}""", HttpStatusCode.Created);
 
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.Accepted, key);
     }
@@ -91,8 +99,11 @@ public sealed class RangeTests
 
         Assert.Equal("paused", (string)(await door.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.OK))["state"]!);
         Assert.Equal("running", (string)(await door.PostAsync($"/v1/ranges/{id}/resume", "", HttpStatusCode.OK))["state"]!);
-        Assert.Equal("cancelled", (string)(await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK))["state"]!);
-        Assert.Equal("range-ended", (string)(await door.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.Conflict))["code"]!);
+        Assert.Equal(
+            "cancelled",
+            (string)(await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK))["state"]!);
+        Assert.Equal(
+            "range-ended", (string)(await door.PostAsync($"/v1/ranges/{id}/pause", "", HttpStatusCode.Conflict))["code"]!);
         Assert.Equal("cancelled", (string)(await door.GetAsync($"/v1/ranges/{id}"))["state"]!);
         Assert.Equal(id, (string)(await door.GetAsync("/v1/ranges?state=ended"))["items"]!.AsArray().Single()!["id"]!);
         Assert.Empty((await door.GetAsync("/v1/ranges?state=open"))["items"]!.AsArray());
@@ -104,10 +115,13 @@ public sealed class RangeTests
         await using TestGateway door = await TestGateway.OpenAsync();
         await door.World.AddAsync(ScriptedPeer.Lacking("lacking", static number => number < 11));
         string id = await door.PostRangeAsync(1, 50);
-        await World.UntilAsync(async () => (ulong)(await door.GetAsync($"/v1/ranges/{id}"))["stored"]! == 40, "It does not come so far.");
+        await World.UntilAsync(
+            async () => (ulong)(await door.GetAsync($"/v1/ranges/{id}"))["stored"]! == 40, "It does not come so far.");
         await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
         JsonNode range = null!;
-        await World.UntilAsync(async () => (string)(range = await door.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled", () => range.ToJsonString());
+        await World.UntilAsync(
+            async () => (string)(range = await door.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
+            () => range.ToJsonString());
 
         await door.World.KillAsync();
         await door.World.StartSiloAsync();
@@ -122,8 +136,11 @@ public sealed class RangeTests
         DateTimeOffset before = TimeProvider.System.GetUtcNow();
         string id = await door.PostRangeAsync(1, 50);
 
-        JsonNode open = await door.GetAsync($"/v1/ranges/{id}"), ended = await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
-        await World.UntilAsync(async () => (string)(ended = await door.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled", () => ended.ToJsonString());
+        JsonNode open = await door.GetAsync($"/v1/ranges/{id}"),
+            ended = await door.SendAsync(HttpMethod.Delete, $"/v1/ranges/{id}", null, HttpStatusCode.OK);
+        await World.UntilAsync(
+            async () => (string)(ended = await door.GetAsync($"/v1/ranges/{id}"))["state"]! == "cancelled",
+            () => ended.ToJsonString());
 
         DateTimeOffset began = (DateTimeOffset)open["began"]!, end = (DateTimeOffset)ended["ended"]!;
         Assert.True(before <= began && began <= end && end <= TimeProvider.System.GetUtcNow(), $"{before:O} {began:O} {end:O}");
@@ -137,7 +154,8 @@ public sealed class RangeTests
         await using TestGateway door = await TestGateway.OpenAsync();
         string id = await door.PostRangeAsync(1, 50);
         JsonNode? stall = null;
-        await World.UntilAsync(async () => (stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"]) is not null, "It does not stall.");
+        await World.UntilAsync(
+            async () => (stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"]) is not null, "It does not stall.");
 
         Assert.Equal("noPeers", (string)stall!["code"]!);
         Assert.NotEmpty((string)stall["text"]!);
@@ -147,12 +165,16 @@ public sealed class RangeTests
     public async Task A_range_that_our_own_configuration_holds_up_names_the_setting()
     {
         ChainSpec right = TestChain.Right.Spec;
-        ChainSpec wrong = new(right.ChainId, right.Genesis, right.GenesisTime, right.L1Genesis, ForkSchedule.FromGenesis(Fork.Holocene), right.BlockTimes);
+        ChainSpec wrong = new(
+            right.ChainId, right.Genesis, right.GenesisTime, right.L1Genesis,
+            ForkSchedule.FromGenesis(Fork.Holocene), right.BlockTimes);
         await using TestGateway door = await TestGateway.OpenAsync(world: new WorldOptions { Rules = wrong });
         await door.World.AddAsync(ScriptedPeer.Honest("peer"));
         string id = await door.PostRangeAsync(1, 50);
         JsonNode? stall = null;
-        await World.UntilAsync(async () => (string?)(stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"])?["code"] == "rulesMismatch", () => $"{stall}");
+        await World.UntilAsync(
+            async () => (string?)(stall = (await door.GetAsync($"/v1/ranges/{id}"))["stall"])?["code"] == "rulesMismatch",
+            () => $"{stall}");
 
         Assert.Contains("Is `isthmus_time` missing?", (string)stall!["text"]!, StringComparison.Ordinal);
     }
@@ -167,7 +189,8 @@ public sealed class RangeTests
         string? cursor = null;
         do
         {
-            JsonNode page = await door.GetAsync($"/v1/ranges?limit=3&chain={TestGateway.ChainName}{(cursor is null ? "" : "&cursor=" + cursor)}");
+            JsonNode page = await door.GetAsync(
+                $"/v1/ranges?limit=3&chain={TestGateway.ChainName}{(cursor is null ? "" : "&cursor=" + cursor)}");
             Assert.InRange(page["items"]!.AsArray().Count, 1, 3);
             seen.AddRange(page["items"]!.AsArray().Select(r => (string)r!["id"]!));
             cursor = (string?)page["next"];
@@ -254,8 +277,10 @@ public sealed class RangeTests
         await using TestGateway door = await TestGateway.OpenAsync();
         foreach (string path in new[]
         {
-            "/v1/ranges/x", "/v1/ranges/7735701-0192f0c0aaaabbbbccccddddeeeeffff", "/v1/ranges/7-0192f0c0aaaabbbbccccddddeeeeffff", "/v1/ranges/7735701-../../x",
-            "/v1/chains/7", "/v1/chains/nowhere", "/v1/peers/nobody", "/v1/peers/16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a", "/v1/nothing", "/page/nothing",
+            "/v1/ranges/x", "/v1/ranges/7735701-0192f0c0aaaabbbbccccddddeeeeffff",
+            "/v1/ranges/7-0192f0c0aaaabbbbccccddddeeeeffff", "/v1/ranges/7735701-../../x",
+            "/v1/chains/7", "/v1/chains/nowhere", "/v1/peers/nobody",
+            "/v1/peers/16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a", "/v1/nothing", "/page/nothing",
             "/v1/chains/samples/blocks/3", "/v1/ranges/x/events", "/v1/chains/x/events",
         })
         {
@@ -263,7 +288,8 @@ public sealed class RangeTests
         }
 
         await door.SendAsync(HttpMethod.Put, "/v1/ranges", "{}", HttpStatusCode.MethodNotAllowed);
-        using HttpResponseMessage form = await door.Client.PostAsync("/v1/ranges", new StringContent("a=b", Encoding.UTF8, "text/plain"), Token);
+        using HttpResponseMessage form = await door.Client.PostAsync(
+            "/v1/ranges", new StringContent("a=b", Encoding.UTF8, "text/plain"), Token);
         await TestGateway.ReadAsync(form, HttpStatusCode.UnsupportedMediaType);
     }
 

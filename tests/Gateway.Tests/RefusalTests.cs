@@ -22,7 +22,16 @@ public sealed partial class RefusalTests
     [Fact]
     public async Task Streams_subscribers_and_requests_beyond_their_limit_are_counted_by_limit()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { CallerStreamsMax = 1, StreamsMax = 1, CallerSubscribersMax = 1, SubscribersMax = 1, AnonymousRate = 1, BodyBytesMax = 1_024 });
+        await using TestGateway door = await TestGateway.OpenAsync(
+            new GatewayLimits
+            {
+                CallerStreamsMax = 1,
+                StreamsMax = 1,
+                CallerSubscribersMax = 1,
+                SubscribersMax = 1,
+                AnonymousRate = 1,
+                BodyBytesMax = 1_024
+            });
         using HttpClient other = door.NewClient(TestGateway.Reader), nobody = door.NewClient();
         foreach (string path in (string[])[Events, Stream])
         {
@@ -32,12 +41,15 @@ public sealed partial class RefusalTests
         }
 
         await door.PostAsync("/v1/ranges", new string(' ', 2_000), HttpStatusCode.RequestEntityTooLarge);
-        HttpResponseMessage[] answers = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => nobody.GetAsync("/v1/status", Token)));   // at once: the rate is that of a real clock
+        // at once: the rate is that of a real clock
+        HttpResponseMessage[] answers = await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(_ => nobody.GetAsync("/v1/status", Token)));
         int refused = answers.Count(static a => a.StatusCode == HttpStatusCode.TooManyRequests);
 
         Assert.InRange(refused, 1, 20);
         Assert.Equal(
-            $"AnonymousRate {refused} BodyBytesMax 1 CallerStreamsMax 1 CallerSubscribersMax 1 StreamsMax 1 SubscribersMax 1", await CountedAsync(door));
+            $"AnonymousRate {refused} BodyBytesMax 1 CallerStreamsMax 1 CallerSubscribersMax 1 StreamsMax 1 SubscribersMax 1",
+            await CountedAsync(door));
     }
 
     [Long]
@@ -45,8 +57,10 @@ public sealed partial class RefusalTests
     public async Task Heads_bodies_and_answers_that_take_too_long_or_too_much_are_counted_by_limit()
     {
         TimeSpan soon = TimeSpan.FromSeconds(1);
-        await using TestGateway counting = await TestGateway.OpenAsync();   // the counters are those of the process, and here a question has its time
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
+        // the counters are those of the process, and here a question has its time
+        await using TestGateway counting = await TestGateway.OpenAsync();
+        await using TestGateway door = await TestGateway.OpenAsync(
+            new GatewayLimits { HeaderTimeout = soon, BodyTimeout = soon, RequestTimeout = 2 * soon, ConnectionsMax = 8 });
         string head = $"Host: localhost\r\nAuthorization: Bearer {TestGateway.Admin.Token}\r\nContent-Type: application/json\r\n";
         CallerBudget room = (CallerBudget)door.Services.GetService(typeof(CallerBudget))!;
         long all = new GatewayLimits().BlockBytesMax, share = all / 32;   // what callers get up to the last byte
@@ -57,7 +71,9 @@ public sealed partial class RefusalTests
             AskAsync(door, $"POST /v1/ranges HTTP/1.1\r\n{head}Content-Length: 900\r\n\r\n{{"),
             AskAsync(door, $"GET /v1/chains/{TestGateway.ChainName}/blocks/1 HTTP/1.1\r\n{head}\r\n"));
         Assert.Equal(["HTTP/1.1 408", "HTTP/1.1 408", "HTTP/1.1 504"], slow);
-        Assert.Equal("HTTP/1.1 431", await AskAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
+        Assert.Equal(
+            "HTTP/1.1 431",
+            await AskAsync(door, $"GET /v1/status HTTP/1.1\r\nHost: localhost\r\nX: {new string('x', 20_000)}\r\n\r\n"));
 
         string counted = await CountedAsync(counting);
         Assert.Equal("BodyTimeout 1 HeaderBytesMax 1 HeaderTimeout 1 RequestTimeout 1", counted);
@@ -86,7 +102,8 @@ public sealed partial class RefusalTests
 
     /// <summary>Limits and how often they were met, in the order of their names.</summary>
     private static async Task<string> CountedAsync(TestGateway door) =>
-        string.Join(' ', Line().Matches(await door.Client.GetStringAsync("/metrics", Token)).Select(static m => $"{m.Groups[1].Value} {m.Groups[2].Value}").Order(StringComparer.Ordinal));
+        string.Join(' ', Line().Matches(await door.Client.GetStringAsync("/metrics", Token))
+            .Select(static m => $"{m.Groups[1].Value} {m.Groups[2].Value}").Order(StringComparer.Ordinal));
 
     private static async Task<TcpClient> ConnectAsync(TestGateway door)
     {
@@ -95,7 +112,9 @@ public sealed partial class RefusalTests
         return client;
     }
 
-    /// <summary>Sends bytes; gives protocol and status of what comes back, or nothing if the connection is closed without.</summary>
+    /// <summary>
+    /// Sends bytes; gives protocol and status of what comes back, or nothing if the connection is closed without.
+    /// </summary>
     private static async Task<string> AskAsync(TestGateway door, string request)
     {
         byte[] start = new byte["HTTP/1.1 200".Length];
@@ -103,7 +122,8 @@ public sealed partial class RefusalTests
         {
             using TcpClient client = await ConnectAsync(door);
             await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(request), Token);
-            int read = await client.GetStream().ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, Token).AsTask().WaitAsync(TestTime.Max, Token);
+            int read = await client.GetStream().ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, Token)
+                .AsTask().WaitAsync(TestTime.Max, Token);
             return Encoding.ASCII.GetString(start, 0, read);
         }
         catch (Exception e) when (e is IOException or SocketException)

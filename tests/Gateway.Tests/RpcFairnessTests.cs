@@ -23,7 +23,8 @@ public sealed class RpcFairnessTests
     public async Task A_batch_of_a_thousand_calls_is_answered_whole_though_its_caller_may_make_fewer_at_once()
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 400 });
-        string call = $$"""{"jsonrpc":"2.0","id":1000,"method":"eth_getBlockByHash","params":["{{TestChain.Right.HashAt(2)}}",false]}""";
+        string call =
+            $$"""{"jsonrpc":"2.0","id":1000,"method":"eth_getBlockByHash","params":["{{TestChain.Right.HashAt(2)}}",false]}""";
 
         JsonArray answers = (await PostAsync(door.Client, $"[{string.Join(',', Enumerable.Repeat(call, 1_000))}]")).AsArray();
 
@@ -34,7 +35,8 @@ public sealed class RpcFairnessTests
     [Fact]
     public async Task Each_call_of_a_batch_counts_against_the_rate_of_its_caller()
     {
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
+        await using TestGateway door = await TestGateway.OpenAsync(
+            new GatewayLimits { TokenRate = 1 }, rpc: new RpcLimits { BatchWaitMax = TimeSpan.Zero });
         using HttpClient reader = door.NewClient(TestGateway.Reader);
 
         JsonArray answers = (await PostAsync(reader, $"[{string.Join(',', Enumerable.Repeat(Call, 50))}]")).AsArray();
@@ -43,7 +45,8 @@ public sealed class RpcFairnessTests
         Assert.All(answers, a => Assert.Equal(1, (int)a!["id"]!));
         JsonNode[] refused = [.. answers.Where(a => a!["error"] is not null).Select(a => a!["error"]!)];
         Assert.InRange(refused.Length, 1, 48);   // two seconds' worth may be saved up
-        Assert.All(refused, e => Assert.Equal((-32005, true), ((int)e["code"]!, ((string)e["message"]!).Contains("1 calls per second", StringComparison.Ordinal))));
+        Assert.All(refused, e => Assert.Equal(
+            (-32005, true), ((int)e["code"]!, ((string)e["message"]!).Contains("1 calls per second", StringComparison.Ordinal))));
         Assert.Equal($"0x{TestChain.Id:x}", (string?)(await PostAsync(door.Client, Call))["result"]);
     }
 
@@ -54,11 +57,14 @@ public sealed class RpcFairnessTests
     public async Task Who_sends_bodies_too_slowly_is_cut_off_and_others_are_served_meanwhile(string path)
     {
         TimeSpan timeout = TimeSpan.FromSeconds(1);
-        await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
+        await using TestGateway door = await TestGateway.OpenAsync(
+            new GatewayLimits { BodyTimeout = timeout }, rpc: new RpcLimits { BodyTimeout = timeout });
         TcpClient[] slow = [.. Enumerable.Range(0, 200).Select(_ => new TcpClient())];
 
         // Much at first, which the server's own limit would take for a good pace for a while.
-        string head = $"POST {(path == "rpc" ? s_path : path)} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {TestGateway.Syncer.Token}\r\nContent-Type: application/json\r\nContent-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
+        string head = $"POST {(path == "rpc" ? s_path : path)} HTTP/1.1\r\nHost: localhost\r\n"
+            + $"Authorization: Bearer {TestGateway.Syncer.Token}\r\nContent-Type: application/json\r\n"
+            + $"Content-Length: 9000\r\n\r\n{new string(' ', 8_000)}";
         foreach (TcpClient client in slow)
         {
             await client.ConnectAsync(door.Address.Host, door.Address.Port, Token);
@@ -71,7 +77,9 @@ public sealed class RpcFairnessTests
         foreach (TcpClient client in slow)
         {
             using StreamReader answer = new(client.GetStream());
-            Assert.StartsWith("HTTP/1.1 408", await answer.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "HTTP/1.1 408", await answer.ReadLineAsync(Token).AsTask().WaitAsync(TestTime.Max, Token),
+                StringComparison.Ordinal);
             client.Dispose();
         }
     }
@@ -92,7 +100,8 @@ public sealed class RpcFairnessTests
         Assert.True(single.Content.Headers.ContentLength > 100);
     }
 
-    private static async Task<JsonNode> PostAsync(HttpClient client, string body) => await TestGateway.ReadAsync(await SendAsync(client, body), HttpStatusCode.OK);
+    private static async Task<JsonNode> PostAsync(HttpClient client, string body) =>
+        await TestGateway.ReadAsync(await SendAsync(client, body), HttpStatusCode.OK);
 
     private static Task<HttpResponseMessage> SendAsync(HttpClient client, string body) =>
         client.PostAsync(s_path, new StringContent(body, new MediaTypeHeaderValue("application/json")), Token);

@@ -95,7 +95,8 @@ public sealed class SocketTests
             }
 
             Assert.All(
-                heard.Values, numbers => Assert.Equal(Enumerable.Range(345, HeadFeed.ReplayHeadsMin).Select(n => (ulong)n), numbers));
+                heard.Values,
+                numbers => Assert.Equal(Enumerable.Range(345, HeadFeed.ReplayHeadsMin).Select(n => (ulong)n), numbers));
             client.Dispose();
         }
 
@@ -136,7 +137,8 @@ public sealed class SocketTests
     [InlineData(null, true)]
     public async Task A_page_of_another_origin_gets_in_by_name_only(string? origin, bool isTaken)
     {
-        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(openRead: true, cors: ["https://app.example"]));
+        TestGateway door = await SharedTestGateway.GetAsync(
+            static () => TestGateway.OpenAsync(openRead: true, cors: ["https://app.example"]));
         Task<SocketClient> opening = SocketClient.OpenAsync(door, token: null, origin: origin);
         if (isTaken)
             Assert.NotNull((await (await opening).CallAsync("""{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""))["result"]);
@@ -153,7 +155,8 @@ public sealed class SocketTests
         using SocketClient reader = await SocketClient.OpenAsync(door, token: TestGateway.Reader.Token);
         JsonNode answer = await reader.CallAsync("""{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{}]}""");
         Assert.Equal(-32001, (int)answer["error"]!["code"]!);
-        Assert.Equal(HttpStatusCode.TooManyRequests, await RefusalAsync(SocketClient.OpenAsync(door, token: TestGateway.Reader.Token)));
+        Assert.Equal(
+            HttpStatusCode.TooManyRequests, await RefusalAsync(SocketClient.OpenAsync(door, token: TestGateway.Reader.Token)));
         using SocketClient other = await SocketClient.OpenAsync(door);
     }
 

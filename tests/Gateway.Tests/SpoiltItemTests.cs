@@ -10,7 +10,9 @@ using Xunit;
 
 namespace OpSync.Gateway.Tests;
 
-/// <summary>A peer, a range or a chain whose stored state cannot be read is shown with that problem and hides none of the others.</summary>
+/// <summary>
+/// A peer, a range or a chain whose stored state cannot be read is shown with that problem and hides none of the others.
+/// </summary>
 public sealed class SpoiltItemTests
 {
     private const string Spoilt = "spoilt";
@@ -28,9 +30,11 @@ public sealed class SpoiltItemTests
 
         JsonArray listed = (await door.GetAsync("/v1/peers"))["items"]!.AsArray();
         JsonNode rpc = (await door.PostAsync(
-            $"/rpc/{TestChain.Id}", """{"jsonrpc":"2.0","id":1,"method":"opp2p_peers","params":[false]}""", System.Net.HttpStatusCode.OK))["result"]!;
+            $"/rpc/{TestChain.Id}", """{"jsonrpc":"2.0","id":1,"method":"opp2p_peers","params":[false]}""",
+            System.Net.HttpStatusCode.OK))["result"]!;
 
-        Assert.Equal([(Spoilt, false), ("honest", true)], listed.Select(p => ((string)p!["peerId"]!, (string)p["state"]! == "ok")));
+        Assert.Equal(
+            [(Spoilt, false), ("honest", true)], listed.Select(p => ((string)p!["peerId"]!, (string)p["state"]! == "ok")));
         Assert.Contains("cannot be asked", (string)listed[0]!["state"]!, StringComparison.Ordinal);
         Assert.Equal(["honest", Spoilt], rpc["peers"]!.AsObject().Select(p => p.Key).Order());
     }
@@ -40,7 +44,8 @@ public sealed class SpoiltItemTests
     {
         string spoilt = "";
         await using TestGateway door = await TestGateway.OpenAsync(grains: inner => StubProxy.Over(inner, (method, args) =>
-            method.ReturnType == typeof(ISyncRangeGrain) && spoilt.Length > 0 && args.OfType<string>().Any(a => a.Contains(spoilt, StringComparison.Ordinal))
+            method.ReturnType == typeof(ISyncRangeGrain) && spoilt.Length > 0
+                && args.OfType<string>().Any(a => a.Contains(spoilt, StringComparison.Ordinal))
                 ? StubProxy.Of<ISyncRangeGrain>(static (_, _) => Task.FromException<RangeReport>(Unreadable))
                 : null));
         string[] ids = [await door.PostRangeAsync(1, 10), await door.PostRangeAsync(20, 30)];
@@ -79,9 +84,14 @@ public sealed class SpoiltItemTests
                     ? StubProxy.Of<IChainGrain>(static (_, _) => Task.FromException<ChainReport>(Unreadable))
                     : null));
 
-        foreach (JsonArray chains in new[] { (await door.GetAsync("/v1/chains"))["items"]!.AsArray(), (await door.GetAsync("/v1/status"))["chains"]!.AsArray() })
+        foreach (JsonArray chains in new[]
         {
-            Assert.Equal([(TestGateway.ChainName, false), (Spoilt, true)], chains.Select(c => ((string)c!["name"]!, c["problem"] is not null)));
+            (await door.GetAsync("/v1/chains"))["items"]!.AsArray(), (await door.GetAsync("/v1/status"))["chains"]!.AsArray()
+        })
+        {
+            Assert.Equal(
+                [(TestGateway.ChainName, false), (Spoilt, true)],
+                chains.Select(c => ((string)c!["name"]!, c["problem"] is not null)));
         }
     }
 }

@@ -60,7 +60,8 @@ public sealed class StateTests
             return Task.FromResult(states);
         });
         ShiftedTime time = new(new FrozenTime());
-        StateReportCache views = new(new GrainReportReader(StubProxy.Of<IGrainFactory>((_, _) => grain), NullLogger<GrainReportReader>.Instance), time);
+        StateReportCache views = new(
+            new GrainReportReader(StubProxy.Of<IGrainFactory>((_, _) => grain), NullLogger<GrainReportReader>.Instance), time);
         for (int second = 0; second < 20; second++)
         {
             Assert.Equal(states[0], await views.FindAsync(TestChain.Id));

@@ -31,17 +31,21 @@ public sealed class TokenTests
         using HttpClient nobody = door.NewClient(), reader = door.NewClient(TestGateway.Reader);
         string[] wrong =
         [
-            "Bearer " + TokenRegistry.Create().Token, "Bearer", "Bearer ", "Basic YWRtaW46YWRtaW4=", "Bearer " + new string('x', 10_000),
-            "Bearer " + TestGateway.Admin.Token + "x", "Bearer " + Convert.ToHexStringLower(TestGateway.Admin.Hash), "Bearer a.b.c", "Bearer ..",
+            "Bearer " + TokenRegistry.Create().Token, "Bearer", "Bearer ",
+            "Basic YWRtaW46YWRtaW4=", "Bearer " + new string('x', 10_000),
+            "Bearer " + TestGateway.Admin.Token + "x",
+            "Bearer " + Convert.ToHexStringLower(TestGateway.Admin.Hash), "Bearer a.b.c", "Bearer ..",
             "Bearer " + JsonWebToken.Create(TestGateway.JwtSecret, DateTimeOffset.UnixEpoch),
         ];
         int checkedRoutes = 0;
-        foreach ((string method, string path, _) in Routes(door).Where(static r => r.Method is not ("GET" or "HEAD") && r.Endpoint.Metadata.GetMetadata<RpcReadsByPost>() is null))
+        foreach ((string method, string path, _) in Routes(door)
+            .Where(static r => r.Method is not ("GET" or "HEAD") && r.Endpoint.Metadata.GetMetadata<RpcReadsByPost>() is null))
         {
             checkedRoutes++;
             Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path));
             Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(reader, method, path));
-            foreach (string header in wrong) Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path, header));
+            foreach (string header in wrong)
+                Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, method, path, header));
         }
 
         Assert.True(checkedRoutes >= 11, $"Only {checkedRoutes} changing routes were found.");
@@ -52,11 +56,13 @@ public sealed class TokenTests
         {
             foreach (HttpClient client in new[] { nobody, reader })
             {
-                using HttpResponseMessage refused = await client.PostAsync(rpc, new StringContent(post, new MediaTypeHeaderValue("application/json")), Token);
+                using HttpResponseMessage refused = await client.PostAsync(
+                    rpc, new StringContent(post, new MediaTypeHeaderValue("application/json")), Token);
                 Assert.Equal(-32001, (int)(await TestGateway.ReadAsync(refused, HttpStatusCode.OK))["error"]!["code"]!);
             }
 
-            foreach (string header in wrong) Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, "POST", rpc, header, post));
+            foreach (string header in wrong)
+                Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(nobody, "POST", rpc, header, post));
         }
     }
 
@@ -84,7 +90,9 @@ public sealed class TokenTests
         using HttpClient syncer = door.NewClient(TestGateway.Syncer);
 
         Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(syncer, "POST", "/v1/ranges", body: TestGateway.RangeBody(1, 2)));
-        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(syncer, "POST", "/v1/peers", body: """{"chain":"samples","address":"x"}"""));
+        Assert.Equal(
+            HttpStatusCode.Forbidden,
+            await StatusAsync(syncer, "POST", "/v1/peers", body: """{"chain":"samples","address":"x"}"""));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(syncer, "POST", "/v1/chains/samples/anchors", body: "{}"));
     }
 
@@ -96,7 +104,8 @@ public sealed class TokenTests
 
         string header = "Bearer " + JsonWebToken.Create(TestGateway.JwtSecret, TimeProvider.System.GetUtcNow());
 
-        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(engine, "POST", "/v1/ranges", header, TestGateway.RangeBody(1, 2)));
+        Assert.Equal(
+            HttpStatusCode.Accepted, await StatusAsync(engine, "POST", "/v1/ranges", header, TestGateway.RangeBody(1, 2)));
     }
 
     [Theory]
@@ -119,7 +128,8 @@ public sealed class TokenTests
         local.DefaultRequestHeaders.Add(name, value);
 
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(local, "GET", "/v1/status"));
-        Assert.Equal(HttpStatusCode.Unauthorized, await StatusAsync(local, "POST", "/v1/ranges", body: TestGateway.RangeBody(1, 2)));
+        Assert.Equal(
+            HttpStatusCode.Unauthorized, await StatusAsync(local, "POST", "/v1/ranges", body: TestGateway.RangeBody(1, 2)));
     }
 
     [Theory]
@@ -152,18 +162,22 @@ public sealed class TokenTests
     [InlineData("sync.example.evil.example", HttpStatusCode.MisdirectedRequest)]
     public async Task Only_the_names_of_the_settings_are_answered_to_where_there_are_some(string host, HttpStatusCode status)
     {
-        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
+        TestGateway door = await SharedTestGateway.GetAsync(
+            static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
         using HttpClient client = door.NewClient();
         client.DefaultRequestHeaders.Add("Host", host);
 
-        foreach (string path in (string[])["/v1/status", "/", "/metrics"]) Assert.Equal(status, await StatusAsync(client, "GET", path));
-        Assert.Equal(status, await StatusAsync(client, "POST", $"/rpc/{TestChain.Id}", body: """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""));
+        foreach (string path in (string[])["/v1/status", "/", "/metrics"])
+            Assert.Equal(status, await StatusAsync(client, "GET", path));
+        Assert.Equal(status, await StatusAsync(
+            client, "POST", $"/rpc/{TestChain.Id}", body: """{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"""));
     }
 
     [Fact]
     public async Task Probe_that_names_no_host_is_answered()
     {
-        TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
+        TestGateway door = await SharedTestGateway.GetAsync(
+            static () => TestGateway.OpenAsync(openRead: true, hosts: ["sync.example"]));
         using TcpClient client = new();
         await client.ConnectAsync(door.Address.Host, door.Address.Port, TestContext.Current.CancellationToken);
         await client.GetStream().WriteAsync("GET /healthz HTTP/1.0\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
@@ -175,7 +189,8 @@ public sealed class TokenTests
     public void Without_a_token_other_machines_are_not_listened_to()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        GatewaySettings settings = new() { Chains = [new GatewayChain("samples", TestChain.Right.Spec)], Listen = [new IPEndPoint(IPAddress.Any, 0)] };
+        GatewaySettings settings =
+            new() { Chains = [new GatewayChain("samples", TestChain.Right.Spec)], Listen = [new IPEndPoint(IPAddress.Any, 0)] };
 
         Assert.Throws<ArgumentException>(() => builder.AddOpSyncGateway(settings));
     }
@@ -185,7 +200,9 @@ public sealed class TokenTests
     {
         await using TestGateway door = await TestGateway.OpenAsync(new GatewayLimits { AnonymousRate = 1 });
         using HttpClient guesser = door.NewClient((TokenRegistry.Create().Token, [])), admin = door.NewClient(TestGateway.Admin);
-        HttpStatusCode[] seen = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => StatusAsync(guesser, "GET", "/v1/status")));   // at once: the rate is that of a real clock
+        // at once: the rate is that of a real clock
+        HttpStatusCode[] seen = await Task.WhenAll(
+            Enumerable.Range(0, 40).Select(_ => StatusAsync(guesser, "GET", "/v1/status")));
 
         Assert.Contains(HttpStatusCode.Unauthorized, seen);
         Assert.Contains(HttpStatusCode.TooManyRequests, seen);
@@ -202,7 +219,9 @@ public sealed class TokenTests
             request.Headers.Add("Origin", "http://evil.example");
             using HttpResponseMessage response = await door.Client.SendAsync(request, Token);
             Assert.Equal("nosniff", Assert.Single(response.Headers.GetValues("X-Content-Type-Options")));
-            Assert.Contains("default-src 'none'", Assert.Single(response.Headers.GetValues("Content-Security-Policy")), StringComparison.Ordinal);
+            Assert.Contains(
+                "default-src 'none'", Assert.Single(response.Headers.GetValues("Content-Security-Policy")),
+                StringComparison.Ordinal);
             Assert.False(response.Headers.Contains("Access-Control-Allow-Origin"));
             Assert.False(response.Headers.Contains("Server"));
         }
@@ -211,10 +230,12 @@ public sealed class TokenTests
     /// <summary>Every route with each of its methods, its parameters filled in.</summary>
     private static IEnumerable<(string Method, string Path, Endpoint Endpoint)> Routes(TestGateway door)
     {
-        foreach (RouteEndpoint endpoint in door.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>())
+        foreach (RouteEndpoint endpoint in door.Services.GetRequiredService<EndpointDataSource>()
+            .Endpoints.OfType<RouteEndpoint>())
         {
             string path = endpoint.RoutePattern.RawText!
-                .Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal).Replace("{chainId}", "7735701", StringComparison.Ordinal)
+                .Replace("{chain}", TestGateway.ChainName, StringComparison.Ordinal)
+                .Replace("{chainId}", "7735701", StringComparison.Ordinal)
                 .Replace("{id}", "7735701-0192f0c0aaaabbbbccccddddeeeeffff", StringComparison.Ordinal)
                 .Replace("{peer}", "16Uiu2HAmBKi9hSYuxivxXuH5uevR33a273SPSwKqf1Wkcz3wPv4a", StringComparison.Ordinal)
                 .Replace("{block}", "1", StringComparison.Ordinal).Replace("{documentName}", "v1", StringComparison.Ordinal)
@@ -230,11 +251,13 @@ public sealed class TokenTests
         }
     }
 
-    private static async Task<HttpStatusCode> StatusAsync(HttpClient client, string method, string path, string? authorization = null, string? body = null)
+    private static async Task<HttpStatusCode> StatusAsync(
+        HttpClient client, string method, string path, string? authorization = null, string? body = null)
     {
         using HttpRequestMessage request = new(new HttpMethod(method), path);
         if (authorization is not null) request.Headers.TryAddWithoutValidation("Authorization", authorization);
-        if (method is "POST" or "PUT") request.Content = new StringContent(body ?? "{}", Encoding.UTF8, new MediaTypeHeaderValue("application/json"));
+        if (method is "POST" or "PUT")
+            request.Content = new StringContent(body ?? "{}", Encoding.UTF8, new MediaTypeHeaderValue("application/json"));
         using HttpResponseMessage response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
         return response.StatusCode;
     }

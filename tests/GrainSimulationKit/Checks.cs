@@ -188,7 +188,9 @@ public sealed class Checks(World world)
         public Complaint(int literalLength, int formattedCount, bool holds, out bool isNeeded)
         {
             isNeeded = !holds;
-            if (isNeeded) _text = new DefaultInterpolatedStringHandler(literalLength, formattedCount, System.Globalization.CultureInfo.InvariantCulture);
+            if (isNeeded)
+                _text = new DefaultInterpolatedStringHandler(
+                    literalLength, formattedCount, System.Globalization.CultureInfo.InvariantCulture);
         }
 
         public void AppendLiteral(string value) => _text.AppendLiteral(value);

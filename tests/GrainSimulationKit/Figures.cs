@@ -30,24 +30,36 @@ public static class Figures
     {
         int honest = peers == 1 ? 1 : peers - 2;
         TimeSpan minute = TimeSpan.FromMinutes(1);
-        List<PeerPlan> crowd = [.. Enumerable.Range(0, honest).Select(i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 7)) })];
+        List<PeerPlan> crowd =
+        [
+            .. Enumerable.Range(0, honest)
+                .Select(i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 7)) })
+        ];
         crowd.Add(new PeerPlan { Name = "liar", Manner = PeerBehavior.Fork, Limits = ServerLimits.None });
         crowd.Add(new PeerPlan { Name = "dead", Manner = PeerBehavior.Silent });
         World world = new(Plan(crowd, 20_000, blocks: honest * 300));
         world.Run(minute);
         double got = world.Records.Where(r => r.Plan.IsHonest).Sum(r => r.Blocks);
-        return new Figure($"share of the permitted rate, {honest} honest op-node servers, a liar and a dead peer", got / (honest * (15 + (4 * minute.TotalSeconds))), 0.95, IsLeast: true);
+        return new Figure(
+            $"share of the permitted rate, {honest} honest op-node servers, a liar and a dead peer",
+            got / (honest * (15 + (4 * minute.TotalSeconds))), 0.95, IsLeast: true);
     }
 
-    /// <summary>How long the slowest hundredth of heights held up the range, in round trips, where a tenth of the answers takes twenty
-    /// times as long; and what share of requests were second ones.</summary>
+    /// <summary>
+    /// How long the slowest hundredth of heights held up the range, in round trips, where a tenth of the answers takes twenty
+    /// times as long; and what share of requests were second ones.
+    /// </summary>
     public static IReadOnlyList<Figure> CursorWaits()
     {
         List<PeerPlan> crowd =
         [
             .. Enumerable.Range(0, 10).Select(i => new PeerPlan
             {
-                Name = $"p{i}", Latency = TimeSpan.FromMilliseconds(50), Limits = ServerLimits.None, SlowShare = 0.1, SlowFactor = 20,
+                Name = $"p{i}",
+                Latency = TimeSpan.FromMilliseconds(50),
+                Limits = ServerLimits.None,
+                SlowShare = 0.1,
+                SlowFactor = 20,
             }),
         ];
         const int Blocks = 5_000;
@@ -61,8 +73,12 @@ public static class Figures
         RangeReport[] ends = [.. worlds.Select(static w => w.Poster.Ask("r0"))];
         return
         [
-            new Figure("slowest 1 % of heights: wait for each at the cursor over the median round trip, 10 % of answers 20 times slow", waits[(int)(waits.Length * 0.99)].TotalSeconds / roundTrip, 2),
-            new Figure("slowest 1 % of stalls alone, in the same run: with calls, batches and ticks", stalls[(int)(stalls.Length * 0.99)].TotalSeconds / roundTrip, 3.25),
+            new Figure(
+                "slowest 1 % of heights: wait for each at the cursor over the median round trip, 10 % of answers 20 times slow",
+                waits[(int)(waits.Length * 0.99)].TotalSeconds / roundTrip, 2),
+            new Figure(
+                "slowest 1 % of stalls alone, in the same run: with calls, batches and ticks",
+                stalls[(int)(stalls.Length * 0.99)].TotalSeconds / roundTrip, 3.25),
             new Figure(
                 "second copies over requests, in the same run",
                 (double)ends.Sum(static e => e.Copies) / ends.Sum(static e => e.Requests), 0.05),
@@ -74,20 +90,27 @@ public static class Figures
     {
         List<PeerPlan> crowd =
         [
-            .. Enumerable.Range(0, 6).Select(i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 15)), SlowShare = 0.05 }),
+            .. Enumerable.Range(0, 6).Select(
+                i => new PeerPlan { Name = $"honest{i}", Latency = TimeSpan.FromMilliseconds(20 + (i * 15)), SlowShare = 0.05 }),
             new PeerPlan { Name = "half liar", Manner = PeerBehavior.HalfFork },
             new PeerPlan { Name = "silent", Manner = PeerBehavior.Silent },
             new PeerPlan { Name = "failing", Manner = PeerBehavior.Failing },
         ];
         World world = new(Plan(crowd, 20_000, blocks: 1_500));
         world.Run();
-        return new Figure("bytes fetched over bytes used, 6 honest peers, one that lies by halves, one silent, one failing", (double)world.BytesFetched / world.BytesStored, 1.05);
+        return new Figure(
+            "bytes fetched over bytes used, 6 honest peers, one that lies by halves, one silent, one failing",
+            (double)world.BytesFetched / world.BytesStored, 1.05);
     }
 
     /// <summary>The most bytes accounted over the cap, where sizes jump a hundredfold.</summary>
     public static Figure BytesPeak()
     {
-        List<PeerPlan> crowd = [.. Enumerable.Range(0, 8).Select(i => new PeerPlan { Name = $"p{i}", Limits = ServerLimits.None, BytesPerSecond = 20e6 })];
+        List<PeerPlan> crowd =
+        [
+            .. Enumerable.Range(0, 8)
+                .Select(i => new PeerPlan { Name = $"p{i}", Limits = ServerLimits.None, BytesPerSecond = 20e6 })
+        ];
         SimChain chain = new(10, number => number / 50 % 2 == 0 ? 20_000 : 2_000_000);
         WorldPlan plan = Plan(crowd, 20_000, blocks: 800) with
         {
@@ -98,10 +121,14 @@ public static class Figures
         World world = new(plan);
         world.Run();
         if (!world.Poster.IsDone) throw new SimulationException("The range of jumping sizes did not end.");
-        return new Figure("most bytes accounted over the cap, sizes jumping between 20 kB and 2 MB, cap 32 MiB", (double)world.BytesPeak / plan.Budget, 1);
+        return new Figure(
+            "most bytes accounted over the cap, sizes jumping between 20 kB and 2 MB, cap 32 MiB",
+            (double)world.BytesPeak / plan.Budget, 1);
     }
 
-    /// <summary>Lies that were proven of a peer until it was not asked any more, over a run in which it is asked gladly.</summary>
+    /// <summary>
+    /// Lies that were proven of a peer until it was not asked any more, over a run in which it is asked gladly.
+    /// </summary>
     public static Figure LiarIsolated(PeerBehavior manner)
     {
         List<PeerPlan> crowd =
@@ -135,5 +162,6 @@ public sealed record Figure(string What, double Value, double Goal, bool IsLeast
     public bool IsReached => IsLeast ? Value >= Goal : Value <= Goal;
 
     public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture, $"{Value,7:0.000}  ({(IsLeast ? "at least" : "at most")} {Goal}: {(IsReached ? "reached" : "MISSED")})  {What}");
+        CultureInfo.InvariantCulture,
+        $"{Value,7:0.000}  ({(IsLeast ? "at least" : "at most")} {Goal}: {(IsReached ? "reached" : "MISSED")})  {What}");
 }

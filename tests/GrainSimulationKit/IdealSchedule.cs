@@ -3,39 +3,50 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.GrainSimulationKit;
 
-/// <summary>The time that a scheduler takes who is told, with each peer's first answers, what ours has to find out: who is honest, how far
-/// away, how fast.</summary>
+/// <summary>
+/// The time that a scheduler takes who is told, with each peer's first answers, what ours has to find out: who is honest, how far
+/// away, how fast.
+/// </summary>
 /// <remarks>
-/// It hands out the heights from the top down and asks nothing twice. Before it knows anything it asks everybody alike, as many requests as
-/// a new peer may have open; what comes back wrong or not at all it asks of others: after an answer that shows it, after
-/// <see cref="DeadAfter"/> of silence, or, of a block that links to nothing, when all above it are there. From then on it asks the honest peer
-/// that will deliver first. It is bound by what binds everybody: the buckets of the servers and those we keep for them, the requests that may
-/// be open (few at first, one more for each answer), round trips, lines, the window of a range, and our own steps. The size of a block, what
-/// a peer lacks, and which of its answers takes long, show only when it answers or does not.
+/// It hands out the heights from the top down and asks nothing twice. Before it knows anything it asks everybody alike, as many
+/// requests as a new peer may have open; what comes back wrong or not at all it asks of others: after an answer that shows it,
+/// after <see cref="DeadAfter"/> of silence, or, of a block that links to nothing, when all above it are there. From then on it
+/// asks the honest peer that will deliver first. It is bound by what binds everybody: the buckets of the servers and those we
+/// keep for them, the requests that may be open (few at first, one more for each answer), round trips, lines, the window of a
+/// range, and our own steps. The size of a block, what a peer lacks, and which of its answers takes long, show only when it
+/// answers or does not.
 /// </remarks>
 public static class IdealSchedule
 {
     /// <summary>From the last byte of an answer to the next request: verifying, the batch of reports, the calls.</summary>
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>How long nothing must be heard of a peer of which nothing is known before it counts as dead: the first timeout of RFC 6298,
-    /// section 2.1.</summary>
+    /// <summary>
+    /// How long nothing must be heard of a peer of which nothing is known before it counts as dead: the first timeout of RFC
+    /// 6298, section 2.1.
+    /// </summary>
     private static readonly TimeSpan DeadAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>What it costs to tell slow from dead, in a crowd with anybody in it who is not what all are taken for at first: once, as long as
-    /// the silence that tells.</summary>
+    /// <summary>
+    /// What it costs to tell slow from dead, in a crowd with anybody in it who is not what all are taken for at first: once, as
+    /// long as the silence that tells.
+    /// </summary>
     private static readonly TimeSpan FoundOut = DeadAfter;
 
     /// <summary>A line slower than this is one to be found out, bytes per second: a few large blocks
     /// take longer on it than <see cref="DeadAfter"/>.</summary>
     private const double LineUsual = 2e6;
 
-    /// <summary>An answer that takes far longer than the others costs so many round trips more: one until it is overdue, one to ask again. What
-    /// is asked again takes nobody's turn.</summary>
+    /// <summary>
+    /// An answer that takes far longer than the others costs so many round trips more: one until it is overdue, one to ask again.
+    /// What is asked again takes nobody's turn.
+    /// </summary>
     private const int OverdueTrips = 2;
 
-    /// <summary>Whether there is an ideal: nothing of ours fails, and the honest stay. A lost message or a dead process costs what chance makes of
-    /// it.</summary>
+    /// <summary>
+    /// Whether there is an ideal: nothing of ours fails, and the honest stay. A lost message or a dead process costs what chance
+    /// makes of it.
+    /// </summary>
     public static bool IsDefined(WorldPlan plan) =>
         plan.Loss == 0 && plan.Disturbances.Count == 0 && plan.Peers.All(p => !p.IsHonest || p.Up == TimeSpan.Zero);
 
@@ -51,7 +62,8 @@ public static class IdealSchedule
         {
             SimChain chain = plan.Chain(range.Chain);
             Pipe pipe = new(plan, range.PostAt.TotalSeconds);
-            int expected = (int)Enumerable.Range((int)range.First, (int)(range.Top - range.First) + 1).Average(n => chain.Size((ulong)n));
+            int expected = (int)Enumerable.Range((int)range.First, (int)(range.Top - range.First) + 1)
+                .Average(n => chain.Size((ulong)n));
             for (ulong number = range.Top + 1; number-- > range.First;)
             {
                 if (range.Rank != TrustRank.Caller && !seen.Add((range.Chain, number))) continue;
@@ -71,10 +83,13 @@ public static class IdealSchedule
 
     /// <summary>Asks who will deliver first.</summary>
     private static double Fetch(List<Server> servers, ulong number, int size, int expected, double from) =>
-        servers.MinBy(s => s.DoneAt(from, expected, out _)) is { } best ? AskOne(best, servers, number, size, expected, from, from) : from;
+        servers.MinBy(s => s.DoneAt(from, expected, out _)) is { } best
+            ? AskOne(best, servers, number, size, expected, from, from)
+            : from;
 
     /// <summary>Asks one peer, and others if it fails.</summary>
-    private static double AskOne(Server server, List<Server> servers, ulong number, int size, int expected, double from, double linked)
+    private static double AskOne(
+        Server server, List<Server> servers, ulong number, int size, int expected, double from, double linked)
     {
         if (server.Gives(number)) return server.Ask(from, size);
         servers.Remove(server);
@@ -100,7 +115,8 @@ public static class IdealSchedule
             Plan = plan;
             PeerPolicyOptions options = world.PeerOptions;
             _roundTrip = ((2 * plan.Latency * (1 + (plan.Jitter / 2))) + StepTime).TotalSeconds;
-            _rate = Math.Min(options.Rate, Math.Min(plan.Limits.PeerRate, Math.Max(0.1, plan.Limits.TotalRate - plan.Background)));
+            _rate = Math.Min(
+                options.Rate, Math.Min(plan.Limits.PeerRate, Math.Max(0.1, plan.Limits.TotalRate - plan.Background)));
             _tokens = _burst = Math.Min(options.Burst, plan.Limits.PeerBurst);
             (_start, _max) = (options.InFlightStart, options.InFlightMax);
         }
@@ -109,8 +125,10 @@ public static class IdealSchedule
 
         public bool IsFoundOut => !Plan.IsHonest || Plan.SlowShare > 0 || Plan.BytesPerSecond < LineUsual;
 
-        /// <summary>Whether it gives the right block. Of peers that hold one in so many it is drawn which: the order of the requests would hit
-        /// or miss the pattern as a whole.</summary>
+        /// <summary>
+        /// Whether it gives the right block. Of peers that hold one in so many it is drawn which: the order of the requests would
+        /// hit or miss the pattern as a whole.
+        /// </summary>
         public bool Gives(ulong number) => Plan.Manner switch
         {
             PeerBehavior.Honest => number >= Plan.HoldsFrom && number <= Plan.HoldsTo && !Plan.Lacks(Mix(number)),
@@ -156,7 +174,8 @@ public static class IdealSchedule
         public double Fail(double from, double linked) => Plan.Manner switch
         {
             PeerBehavior.Silent or PeerBehavior.Trickling => from + DeadAfter.TotalSeconds,
-            PeerBehavior.Garbage or PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.NewerFork => Math.Max(linked, Ask(from, 0)),
+            PeerBehavior.Garbage or PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.NewerFork =>
+                Math.Max(linked, Ask(from, 0)),
             _ => Ask(from, 0),
         };
 

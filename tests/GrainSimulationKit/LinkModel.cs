@@ -19,7 +19,9 @@ public sealed class LinkModel(World world, PeerRecord record)
     /// <summary>Answers read on after their deadline.</summary>
     private const int LateMax = 4;
 
-    /// <summary>Forks from here on are of the later layout: a hash covers the layout, so that no block of another fork has the same.</summary>
+    /// <summary>
+    /// Forks from here on are of the later layout: a hash covers the layout, so that no block of another fork has the same.
+    /// </summary>
     private const ulong NewerForks = 10_000_000;
 
     private readonly List<Request> _requests = [];
@@ -74,7 +76,8 @@ public sealed class LinkModel(World world, PeerRecord record)
     public void Fetch(RangeKey range, IReadOnlyList<BlockRequest> items, ReplyTimeout timeout)
     {
         record.Granted += items.Count;
-        foreach (Request old in _requests.Where(r => r.Range.ChainId == range.ChainId && r.Range.RangeId == range.RangeId && r.Range.Generation < range.Generation).ToArray())
+        foreach (Request old in _requests.Where(r => r.Range.ChainId == range.ChainId
+            && r.Range.RangeId == range.RangeId && r.Range.Generation < range.Generation).ToArray())
             End(old, FetchOutcome.OurFault);
 
         foreach (BlockRequest item in items)
@@ -97,14 +100,16 @@ public sealed class LinkModel(World world, PeerRecord record)
     /// <summary>Ends the requests of a range.</summary>
     public void Cancel(RangeKey range)
     {
-        foreach (Request request in _requests.Where(r => r.Range.ChainId == range.ChainId && r.Range.RangeId == range.RangeId && r.Range.Generation <= range.Generation).ToArray())
+        foreach (Request request in _requests.Where(r => r.Range.ChainId == range.ChainId
+            && r.Range.RangeId == range.RangeId && r.Range.Generation <= range.Generation).ToArray())
             End(request, FetchOutcome.OurFault);
     }
 
     /// <summary>Ends single requests.</summary>
     public void Cancel(RangeKey range, IReadOnlyList<ulong> requestIds)
     {
-        foreach (Request request in _requests.Where(r => r.Range == range && requestIds.Contains(r.Item.RequestId)).ToArray()) End(request, FetchOutcome.OurFault);
+        foreach (Request request in _requests.Where(r => r.Range == range && requestIds.Contains(r.Item.RequestId)).ToArray())
+            End(request, FetchOutcome.OurFault);
     }
 
     private void EndAll(FetchOutcome outcome)
@@ -168,7 +173,9 @@ public sealed class LinkModel(World world, PeerRecord record)
         world.Agenda.After(servedAt + way - now, () => Transmit(request, answer));
     }
 
-    /// <summary>The requests of a peer share its line: one answer after the other, what nobody waits for any more is skipped.</summary>
+    /// <summary>
+    /// The requests of a peer share its line: one answer after the other, what nobody waits for any more is skipped.
+    /// </summary>
     private void Transmit(Request request, Answer answer)
     {
         request.FirstByte = world.Agenda.Now - request.SentAt;
@@ -206,7 +213,8 @@ public sealed class LinkModel(World world, PeerRecord record)
             PeerBehavior.WrongNumber => new Answer(FetchOutcome.Malformed, null),
             PeerBehavior.Junk when number % 2 == 1 => new Answer(FetchOutcome.Malformed, null),
             _ when !holds => new Answer(FetchOutcome.NotFound, null),
-            PeerBehavior.Garbage => new Answer(FetchOutcome.Good, chain.Block(number, (ulong)record.Random.Next(1_000, 1_000_000))),
+            PeerBehavior.Garbage =>
+                new Answer(FetchOutcome.Good, chain.Block(number, (ulong)record.Random.Next(1_000, 1_000_000))),
             PeerBehavior.NewerFork => new Answer(FetchOutcome.Malformed, null, Gap(chain, number, NewerForks + plan.Fork)),
             _ when number >= world.ForkMissingFrom => new Answer(FetchOutcome.Malformed, null, Gap(chain, number, fork: 0)),
             PeerBehavior.Fork => new Answer(FetchOutcome.Good, chain.Block(number, plan.Fork)),
@@ -219,7 +227,9 @@ public sealed class LinkModel(World world, PeerRecord record)
     private static ChainRulesMismatch Gap(SimChain chain, ulong number, ulong fork)
     {
         ulong time = chain.Block(number).Timestamp;
-        return new ChainRulesMismatch(ChainRulesMismatchKind.NewerFork, number, chain.Hash(number, fork), Fork.Isthmus, IsForkSet: false, time, time, BlockTime: 0);
+        return new ChainRulesMismatch(
+            ChainRulesMismatchKind.NewerFork, number, chain.Hash(number, fork),
+            Fork.Isthmus, IsForkSet: false, time, time, BlockTime: 0);
     }
 
     /// <summary>The deadline of the peer's policy has passed: told as a timeout, but what comes after all is used.</summary>
@@ -311,7 +321,9 @@ public sealed class LinkModel(World world, PeerRecord record)
         request.StopWaiting?.Invoke();
         GiveBack(request);
         if (request.IsLate && outcome != FetchOutcome.Malformed) return;
-        Tell(request, outcome, null, 0, request.SentAt > TimeSpan.Zero ? world.Agenda.Now - request.SentAt : TimeSpan.Zero, request.IsLate, gap);
+        Tell(
+            request, outcome, null, 0,
+            request.SentAt > TimeSpan.Zero ? world.Agenda.Now - request.SentAt : TimeSpan.Zero, request.IsLate, gap);
     }
 
     private void Finish(Request request)
@@ -322,11 +334,14 @@ public sealed class LinkModel(World world, PeerRecord record)
         else Open--;
     }
 
-    private void Tell(Request request, FetchOutcome outcome, BlockRecord? block, int bytes, TimeSpan elapsed, bool late, ChainRulesMismatch? gap = null, bool isQueued = false)
+    private void Tell(
+        Request request, FetchOutcome outcome, BlockRecord? block, int bytes,
+        TimeSpan elapsed, bool late, ChainRulesMismatch? gap = null, bool isQueued = false)
     {
         record.Ended[outcome] = record.Ended.GetValueOrDefault(outcome) + 1;
         world.Trace.Add(world.Agenda.Now, outcome.ToString(), _peer.Value, request.Item.Number, request.Item.RequestId);
-        world.Reports.Post(request.Range, new FetchReply(request.Item.RequestId, _peer, request.Item.Number, outcome, block, gap, isQueued));
+        world.Reports.Post(
+            request.Range, new FetchReply(request.Item.RequestId, _peer, request.Item.Number, outcome, block, gap, isQueued));
         world.Reports.Post(_peer, new CompletedRequest(
             outcome, bytes, elapsed, request.FirstByte, late, request.Range.ChainId, request.Item.Number, gap,
             AwaitsVerification: outcome == FetchOutcome.Good));

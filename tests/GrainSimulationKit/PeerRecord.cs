@@ -51,7 +51,9 @@ public sealed class PeerRecord(PeerPlan plan, Random random)
     /// <summary>What it is and what became of its requests.</summary>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Plan.Name}: {Requests} requests, {string.Join(", ", Ended.Select(e => $"{e.Value} {e.Key}"))}, {Charges} charges; {Plan.Latency.TotalMilliseconds} ms, {Plan.BytesPerSecond / 1e6:0} MB/s, refused {Server.Refused}, delayed {Server.Delayed}");
+        $"{Plan.Name}: {Requests} requests, {string.Join(", ", Ended.Select(e => $"{e.Value} {e.Key}"))}, {Charges} charges; "
+            + $"{Plan.Latency.TotalMilliseconds} ms, {Plan.BytesPerSecond / 1e6:0} MB/s, "
+            + $"refused {Server.Refused}, delayed {Server.Delayed}");
 
     /// <summary>Lies proven, by the range or by its bytes.</summary>
     public int Bad => Charges + Ended.GetValueOrDefault(FetchOutcome.Malformed);

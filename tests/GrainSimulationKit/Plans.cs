@@ -3,8 +3,10 @@ using OpSync.Sync.Ranges;
 namespace OpSync.GrainSimulationKit;
 
 /// <summary>Makes a world from a seed.</summary>
-/// <remarks>Every third world is calm: nothing of ours fails and honest peers stay, so that the time it takes can be judged. In the
-/// others messages get lost, processes die, disks fill, ranges pause and even the honest come and go.</remarks>
+/// <remarks>
+/// Every third world is calm: nothing of ours fails and honest peers stay, so that the time it takes can be judged. In the
+/// others messages get lost, processes die, disks fill, ranges pause and even the honest come and go.
+/// </remarks>
 public static class Plans
 {
     private static readonly TrustRank[] Ranks = [TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized];
@@ -19,7 +21,8 @@ public static class Plans
         Random random = new(seed);
         bool calm = IsCalm(seed);
         List<SimChain> chains = [];
-        for (int i = random.Next(4) == 0 ? 2 : 1; i > 0; i--) chains.Add(new SimChain((ulong)(10 * i), Sizes(random), (ulong)random.Next(3) * 550));
+        for (int i = random.Next(4) == 0 ? 2 : 1; i > 0; i--)
+            chains.Add(new SimChain((ulong)(10 * i), Sizes(random), (ulong)random.Next(3) * 550));
 
         List<RangePlan> ranges = [];
         for (int i = random.Next(3) == 0 ? random.Next(2, 4) : 1; i > 0; i--) ranges.Add(Range(random, ranges, chains, calm));
@@ -115,7 +118,9 @@ public static class Plans
                 Configured = random.Next(6) == 0,
                 SpeaksProtocol = random.Next(10) > 0,
             };
-            peers.Add(random.Next(4) > 0 ? peer : peer with { Up = TimeSpan.FromSeconds(random.Next(1, 10)), Down = TimeSpan.FromSeconds(random.Next(1, 4)) });
+            peers.Add(random.Next(4) > 0
+                ? peer
+                : peer with { Up = TimeSpan.FromSeconds(random.Next(1, 10)), Down = TimeSpan.FromSeconds(random.Next(1, 4)) });
         }
 
         return peers;

@@ -24,7 +24,8 @@ internal sealed class SimChains(World world) : IBlockStores, IHeadSourcePoller
     (ChainSpec Spec, FollowOptions Following)? IHeadSourcePoller.Find(ulong chainId) =>
         SpecOf(chainId) is { } spec && world.Plan.Following is { } following ? (spec, following) : null;
 
-    public void KeepPolling(ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)
+    public void KeepPolling(
+        ulong chainId, IReadOnlyList<SourceEndpoint> offered, bool isSignerInDoubt = false, ulong? height = null)
     {
     }
 

@@ -59,7 +59,8 @@ public sealed class SimLinks(World world) : IPeerLinks, IPeerRequestSender
             _ => new PeerResponse(FetchOutcome.Unsupported),
         };
         if (question.MustReport(answer.Outcome))
-            world.Reports.Post(source, new CompletedRequest(answer.Outcome, 0, TimeSpan.Zero, ChainId: chainId, Number: question.Height));
+            world.Reports.Post(
+                source, new CompletedRequest(answer.Outcome, 0, TimeSpan.Zero, ChainId: chainId, Number: question.Height));
         return answer;
     }
 

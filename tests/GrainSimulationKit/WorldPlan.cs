@@ -30,8 +30,10 @@ public sealed record WorldPlan
     /// <summary>The way to a second service; null for none.</summary>
     public IPairLink? Pair { get; init; }
 
-    /// <summary>From this height on the chain has a hard fork that our configuration lacks, until <see cref="DisturbanceKind.CorrectRules"/>; null
-    /// for none.</summary>
+    /// <summary>
+    /// From this height on the chain has a hard fork that our configuration lacks, until
+    /// <see cref="DisturbanceKind.CorrectRules"/>; null for none.
+    /// </summary>
     public ulong? ForkMissingFrom { get; init; }
 
     /// <summary>Bytes of the silo's budget.</summary>

@@ -82,7 +82,8 @@ public static class WorldRun
     /// <summary>Where peers agree on another block at the anchor and the honest could not be heard in time, a range may end with
     /// the question instead of an answer.</summary>
     private static bool MayDoubtAnchors(WorldPlan plan) => !Plans.IsCalm(plan.Seed)
-        && plan.Peers.Any(static p => p.Manner is PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.Garbage or PeerBehavior.NewerFork);
+        && plan.Peers.Any(
+            static p => p.Manner is PeerBehavior.Fork or PeerBehavior.HalfFork or PeerBehavior.Garbage or PeerBehavior.NewerFork);
 
     private static string Describe(WorldPlan plan, World? world, string fault)
     {

@@ -36,7 +36,8 @@ public sealed class BlockArgumentParserTests
     [InlineData("5:0x1234", false)]
     public void Block_is_read(string text, bool expected)
     {
-        Assert.Equal(expected, BlockArgumentParser.TryBlock(text.Replace("HASH", Hash, StringComparison.Ordinal), out BlockId block));
+        Assert.Equal(
+            expected, BlockArgumentParser.TryBlock(text.Replace("HASH", Hash, StringComparison.Ordinal), out BlockId block));
         if (expected) Assert.Equal((5ul, Hash), (block.Number % 1_000, block.Hash.ToString()));
     }
 
@@ -47,5 +48,7 @@ public sealed class BlockArgumentParserTests
     [InlineData("sync --anchor 5 --last 5", "sync|--anchor|5|--last|5")]
     [InlineData("sync --anchor", "sync|--anchor")]
     public void Anchor_that_a_shell_took_apart_is_one_word(string typed, string expected) =>
-        Assert.Equal(expected.Replace("HASH", Hash, StringComparison.Ordinal).Split('|'), BlockArgumentParser.JoinAnchors(typed.Replace("HASH", Hash, StringComparison.Ordinal).Split(' ')));
+        Assert.Equal(
+            expected.Replace("HASH", Hash, StringComparison.Ordinal).Split('|'),
+            BlockArgumentParser.JoinAnchors(typed.Replace("HASH", Hash, StringComparison.Ordinal).Split(' ')));
 }

@@ -126,7 +126,8 @@ public sealed class ConfigDiffTests : IDisposable
     [Fact]
     public void Last_token_stays_while_other_machines_reach_the_gateway()
     {
-        (ConfigSource source, ServiceConfig started) = Start(Config(more: """, "p2p": { "listen": "none" }""", listen: "0.0.0.0:8645"));
+        (ConfigSource source, ServiceConfig started) = Start(
+            Config(more: """, "p2p": { "listen": "none" }""", listen: "0.0.0.0:8645"));
         Write("opsync.json", """{ "dataDir": "data", "chains": [ { "network": "op-mainnet" } ] }""");
         ConfigDiff changes = Find(source, started);
         Assert.Contains("http.tokens", changes.Restart);
@@ -269,7 +270,8 @@ public sealed class ConfigDiffTests : IDisposable
         (ConfigSource source, ServiceConfig running) = Start(config);
         Assert.Equal((chain.Spec.ChainId, "mine"), (running.Chains[0].Spec.ChainId, running.Chains[0].Name));
         Assert.Contains($"{_temp["rollup.json"]}' does not exist", Assert.Single(running.Missing), StringComparison.Ordinal);
-        Assert.Null(new ServiceConfigParser(Values(config.Replace("rollup.json", "other.json", StringComparison.Ordinal)), Role.Up).Parse());
+        Assert.Null(new ServiceConfigParser(
+            Values(config.Replace("rollup.json", "other.json", StringComparison.Ordinal)), Role.Up).Parse());
 
         Write("opsync.json", config);
         Write("rollup.json", rollup);
@@ -378,7 +380,8 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal(Hash("two"), running.Gateway!.Tokens[0].Hash);
         Write("hash", $"sha256:{Convert.ToHexStringLower(Hash("three"))}");
         Assert.True(source.HasChanged());
-        Assert.Equal(Hash("three"), Assert.IsType<ConfigChange.Access>(Find(source, running).Steps.Single()).Current.Tokens[0].Hash);
+        Assert.Equal(
+            Hash("three"), Assert.IsType<ConfigChange.Access>(Find(source, running).Steps.Single()).Current.Tokens[0].Hash);
 
         File.Delete(_temp["hash"]);
         ServiceConfig without = source.Read(out _)!;

@@ -115,7 +115,8 @@ public sealed class DeferredStoreProxyTests : IDisposable
         string pipe = Path.Combine(Directory.CreateDirectory(_temp["late"]).FullName, "chain.json");
         using (Process making = Process.Start("mkfifo", [pipe])) await making.WaitForExitAsync(Token);
         ServiceConfig plan = Plan(("dataDir", _temp["data"]), ("chains[1].dataDir", _temp["late"]));
-        await using ServerStores stores = await Task.Run(() => ServerStores.OpenAsync(plan, Token, gracePeriod: TimeSpan.Zero), Token)
+        await using ServerStores stores = await Task.Run(
+            () => ServerStores.OpenAsync(plan, Token, gracePeriod: TimeSpan.Zero), Token)
             .WaitAsync(TestTime.Max, Token);
         await TestTime.UntilAsync(async () => (await stores.Chains[0].Store.GetUsageAsync(Token)).Problem, static p => p is null);
         await AssertComesAsync(stores, async () =>

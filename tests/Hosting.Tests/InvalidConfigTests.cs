@@ -15,13 +15,21 @@ public sealed class InvalidConfigTests
     [InlineData("""{"chains":["op-mainnet"]}""", "chains[0] (x.json): must be an object")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":"0.0.0.0:1"}""", "http (x.json): must be an object")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"chains":[{"network":"op-sepolia"}]}""", "x.json: names something twice")]
-    [InlineData("""{"chains":[{"network":"op-mainnet","name":"Main"},{"network":"op-sepolia","name":"main"}]}""", "chains[1]: Chain 11155420 'main' has the id or the name of another one")]
-    [InlineData("""{"chains":[{"network":"op-mainnet","dataDir":"d"},{"network":"op-sepolia","dataDir":"d"}]}""", "is the directory of chain 'op-mainnet'")]
-    [InlineData("""{"chains":[{"network":"op-mainnet","anchors":["7:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83"]}]}""", "is none of this chain, whose genesis block is 105235063")]
+    [InlineData(
+        """{"chains":[{"network":"op-mainnet","name":"Main"},{"network":"op-sepolia","name":"main"}]}""",
+        "chains[1]: Chain 11155420 'main' has the id or the name of another one")]
+    [InlineData(
+        """{"chains":[{"network":"op-mainnet","dataDir":"d"},{"network":"op-sepolia","dataDir":"d"}]}""",
+        "is the directory of chain 'op-mainnet'")]
+    [InlineData(
+        """{"chains":[{"network":"op-mainnet","anchors":["7:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83"]}]}""",
+        "is none of this chain, whose genesis block is 105235063")]
     [InlineData("""{"chains":[{"network":"op-mainnet","sourceKind":"geth"}]}""", "'geth' is not opNode, execution or supernode")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":{"listen":["::1:8645"]}}""", "'::1:8645' is not ADDRESS:PORT")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"http":{"listen":["[::1]"]}}""", "'[::1]' is not ADDRESS:PORT")]
-    [InlineData("""{"chains":[{"network":"op-mainnet"}],"p2p":{"listen":["0.0.0.0:9223"]}}""", "p2p.listen (x.json): Address '0.0.0.0:9223' must be a TCP multiaddr")]
+    [InlineData(
+        """{"chains":[{"network":"op-mainnet"}],"p2p":{"listen":["0.0.0.0:9223"]}}""",
+        "p2p.listen (x.json): Address '0.0.0.0:9223' must be a TCP multiaddr")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"p2p":{"key":"x.json"}}""", "x.json' cannot be used")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"url":"10.0.0.6:8645"}}""", "is not an http or https URL")]
     [InlineData("""{"chains":[{"network":"op-mainnet"}],"pair":{"token":"x.json"}}""", "is for pair.url, which is missing")]
@@ -134,7 +142,9 @@ public sealed class InvalidConfigTests
         values.AddText("chains[0].network", "zora-mainnet", "test");
         GatewayChain rpc = new ServiceConfigParser(values, Role.Up).Parse()!.Chains[0].Gateway;
         Assert.Equal(7_777_777ul, rpc.Spec.ChainId);
-        Assert.Equal("0x6f54ca6f6ede96662024ffd61bfd18f3f4e34dff", (string)JsonNode.Parse(rpc.RollupConfigJson!.Value.Span)!["batch_inbox_address"]!);
+        Assert.Equal(
+            "0x6f54ca6f6ede96662024ffd61bfd18f3f4e34dff",
+            (string)JsonNode.Parse(rpc.RollupConfigJson!.Value.Span)!["batch_inbox_address"]!);
     }
 
     [Fact]

@@ -15,13 +15,16 @@ using Xunit;
 
 namespace OpSync.Interop;
 
-/// <summary>payload_by_number with js-libp2p on the other side, in both roles, with both identity types and both protocol ids.</summary>
+/// <summary>
+/// payload_by_number with js-libp2p on the other side, in both roles, with both identity types and both protocol ids.
+/// </summary>
 [Long]
 public sealed class PayloadByNumberTests : IDisposable
 {
     private const ulong Chain = 10;
     private static readonly int[] Sizes = [1_000, 30_000, 65_537, 1_000_000, Rounds.Of(2_000_000, 8_000_000)];
-    private static readonly ExchangeLimits Limits = new() { OpenTimeout = TestTime.Max, WriteTimeout = TestTime.Max, ReadTimeout = TestTime.Max };
+    private static readonly ExchangeLimits Limits =
+        new() { OpenTimeout = TestTime.Max, WriteTimeout = TestTime.Max, ReadTimeout = TestTime.Max };
 
     private readonly string _directory = Directory.CreateTempSubdirectory("opsync-interop-").FullName;
 
@@ -37,7 +40,8 @@ public sealed class PayloadByNumberTests : IDisposable
     [MemberData(nameof(Identities))]
     public async Task Our_client_reads_every_size_from_a_js_server_on_both_ids(string ours, string theirs)
     {
-        for (int i = 0; i < Sizes.Length; i++) await File.WriteAllBytesAsync(Path.Combine(_directory, $"{i}.bin"), Content(Sizes[i]), Token);
+        for (int i = 0; i < Sizes.Length; i++)
+            await File.WriteAllBytesAsync(Path.Combine(_directory, $"{i}.bin"), Content(Sizes[i]), Token);
         await using JsPeer js = await JsPeer.StartAsync(theirs);
         string[] ids = [PayloadByNumber.ProtocolId(Chain), PayloadByNumber.ProtocolIdOfSpec(Chain)];
         await js.CallAsync(new { op = "serve", protocols = ids, dir = _directory });
@@ -97,7 +101,8 @@ public sealed class PayloadByNumberTests : IDisposable
         {
             for (int i = 0; i < Sizes.Length; i++)
             {
-                JsonNode answer = await js.CallAsync(new { op = "fetch", peer = swarm.LocalPeer.ToString(), protocols = new[] { id }, number = i });
+                JsonNode answer = await js.CallAsync(
+                    new { op = "fetch", peer = swarm.LocalPeer.ToString(), protocols = new[] { id }, number = i });
                 Assert.Equal(id, (string?)answer["protocol"]);
                 Assert.Equal(Sizes[i], (int)answer["length"]!);
                 Assert.Equal(Convert.ToHexStringLower(SHA256.HashData(Content(Sizes[i]))), (string?)answer["sha256"]);
@@ -200,7 +205,8 @@ public sealed class PayloadByNumberTests : IDisposable
 
     private sealed class Observer : ISwarmObserver
     {
-        public TaskCompletionSource<(PeerId, IdentifyInfo)> Told { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<(PeerId, IdentifyInfo)> Told { get; } = new(
+            TaskCreationOptions.RunContinuationsAsynchronously);
 
         public void Connected(ConnectionInfo connection)
         {

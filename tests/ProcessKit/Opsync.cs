@@ -50,8 +50,10 @@ internal static class Opsync
         return new Result(process.ExitCode, await output, await error);
     }
 
-    /// <summary>Runs a command that ends incomplete when its time is over, with more and more time until it got as far as is wanted:
-    /// how far a given time leads is the machine's affair. Before each further run, <paramref name="again"/> is done.</summary>
+    /// <summary>
+    /// Runs a command that ends incomplete when its time is over, with more and more time until it got as far as is wanted:
+    /// how far a given time leads is the machine's affair. Before each further run, <paramref name="again"/> is done.
+    /// </summary>
     public static async Task<JsonObject> RunUntilAsync(Func<JsonObject, bool> farEnough, string[] arguments, Action? again = null)
     {
         for (int seconds = 4; ; seconds *= 2)
@@ -63,8 +65,10 @@ internal static class Opsync
         }
     }
 
-    /// <summary>Sends a signal, such as <c>-TERM</c>, to a process that was started here; to one that has ended, none: its number may be
-    /// somebody else's by now.</summary>
+    /// <summary>
+    /// Sends a signal, such as <c>-TERM</c>, to a process that was started here; to one that has ended, none: its number may be
+    /// somebody else's by now.
+    /// </summary>
     public static async Task SignalAsync(Process process, string signal)
     {
         if (process.HasExited) return;

@@ -13,8 +13,10 @@ using Xunit;
 
 namespace OpSync.ProcessKit;
 
-/// <summary>A collector of OTLP over gRPC (opentelemetry-proto 1.x), which reads what the tests ask for. The numbers are those of the
-/// fields in the .proto files.</summary>
+/// <summary>
+/// A collector of OTLP over gRPC (opentelemetry-proto 1.x), which reads what the tests ask for. The numbers are those of the
+/// fields in the .proto files.
+/// </summary>
 internal sealed class OtlpReceiver : IAsyncDisposable
 {
     private readonly TaskCompletionSource _firstSpans = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -23,7 +25,8 @@ internal sealed class OtlpReceiver : IAsyncDisposable
     private OtlpReceiver(WebApplication app) => _app = app;
 
     /// <summary>Where it listens.</summary>
-    public string Address => _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
+    public string Address =>
+        _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
 
     /// <summary>Unit by the name of the metric.</summary>
     public ConcurrentDictionary<string, string> Units { get; } = new();
@@ -31,7 +34,9 @@ internal sealed class OtlpReceiver : IAsyncDisposable
     /// <summary>Spans heard of.</summary>
     public ConcurrentBag<Span> Spans { get; } = [];
 
-    /// <summary>Ends with the first spans: what comes after them finds both sides warm, within the two seconds that an export may take.</summary>
+    /// <summary>
+    /// Ends with the first spans: what comes after them finds both sides warm, within the two seconds that an export may take.
+    /// </summary>
     public Task FirstSpans => _firstSpans.Task.WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
 
     /// <summary>Values of the attribute service.name.</summary>
@@ -40,7 +45,8 @@ internal sealed class OtlpReceiver : IAsyncDisposable
     public static async Task<OtlpReceiver> StartAsync()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0").ConfigureKestrel(o => o.ConfigureEndpointDefaults(e => e.Protocols = HttpProtocols.Http2));
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0")
+            .ConfigureKestrel(o => o.ConfigureEndpointDefaults(e => e.Protocols = HttpProtocols.Http2));
         OtlpReceiver receiver = new(builder.Build());
         receiver._app.Run(receiver.TakeAsync);
         await receiver._app.StartAsync();
@@ -62,7 +68,8 @@ internal sealed class OtlpReceiver : IAsyncDisposable
         bool metrics = context.Request.Path == "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
         foreach (Field resource in Field.Of(message, 1))
         {
-            foreach (Field name in resource.All(1, 1).Where(a => a.Text(1) == "service.name")) Services[name.All(2).Single().Text(1)] = true;
+            foreach (Field name in resource.All(1, 1).Where(a => a.Text(1) == "service.name"))
+                Services[name.All(2).Single().Text(1)] = true;
             foreach (Field item in resource.All(2, 2))
             {
                 if (metrics) Units[item.Text(1)] = item.Text(3);

@@ -35,10 +35,12 @@ internal sealed class Server : IAsyncDisposable
             isServe: true);
 
     /// <summary>A serving peer of the demo without limits.</summary>
-    public static Task<Server> StartHonestAsync(params string[] arguments) => StartAsync(Opsync.Start(["demo-peer", "--role", "Honest", .. arguments]));
+    public static Task<Server> StartHonestAsync(params string[] arguments) =>
+        StartAsync(Opsync.Start(["demo-peer", "--role", "Honest", .. arguments]));
 
     /// <summary>A serving peer of the demo that gives forged blocks and headers.</summary>
-    public static Task<Server> StartLyingAsync(params string[] arguments) => StartAsync(Opsync.Start(["demo-peer", "--role", "Lying", .. arguments]));
+    public static Task<Server> StartLyingAsync(params string[] arguments) =>
+        StartAsync(Opsync.Start(["demo-peer", "--role", "Lying", .. arguments]));
 
     private static async Task<Server> StartAsync(Process process, bool isServe = false)
     {

@@ -34,7 +34,8 @@ internal sealed class Service : IAsyncDisposable
 
     /// <summary>Most memory it ever held, in bytes.</summary>
     public long MemoryPeak => 1024 * long.Parse(
-        File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
+        File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal))
+            .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
         System.Globalization.CultureInfo.InvariantCulture);
 
     /// <summary>Starts it on a free port unless the arguments name one.</summary>
@@ -57,7 +58,8 @@ internal sealed class Service : IAsyncDisposable
     public async Task<string> PostRangeAsync(ulong first, ulong last, string hash, string? name = null)
     {
         name ??= $"{(await Http.GetFromJsonAsync<JsonNode>("/v1/chains"))!["items"]![0]!["chainId"]}";
-        using HttpResponseMessage posted = await Http.PostAsJsonAsync("/v1/ranges", new { chain = name, first, last, anchor = new { number = last, hash } });
+        using HttpResponseMessage posted = await Http.PostAsJsonAsync(
+            "/v1/ranges", new { chain = name, first, last, anchor = new { number = last, hash } });
         JsonNode body = (await posted.Content.ReadFromJsonAsync<JsonNode>())!;
         Assert.True(posted.IsSuccessStatusCode, body.ToJsonString());
         return (string)body["id"]!;

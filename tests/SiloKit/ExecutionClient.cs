@@ -69,7 +69,8 @@ internal sealed class ExecutionClient : IEthBlocks, IAsyncDisposable
         return Headers(query, answer, cancellationToken);
     }
 
-    public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken)
+    public ValueTask ReadBodiesAsync(
+        ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken)
     {
         if (Bodies is null) return _truth.ReadBodiesAsync(hashes, answer, cancellationToken);
         _asked.TrySetResult();

@@ -4,8 +4,10 @@ using Orleans.Concurrency;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Makes Orleans as unkind as it may be: calls arrive in any order, one-way calls get lost, and activations end between turns.
-/// Each grain draws from a stream of its own, so the same calls of a grain meet the same fate, whatever the threads do.</summary>
+/// <summary>
+/// Makes Orleans as unkind as it may be: calls arrive in any order, one-way calls get lost, and activations end between turns.
+/// Each grain draws from a stream of its own, so the same calls of a grain meet the same fate, whatever the threads do.
+/// </summary>
 internal sealed class HostileCalls(int seed) : IOutgoingGrainCallFilter, IIncomingGrainCallFilter
 {
     private const double LostShare = 0.1, EndedShare = 0.01, LateShare = 0.2;
@@ -42,7 +44,8 @@ internal sealed class HostileCalls(int seed) : IOutgoingGrainCallFilter, IIncomi
 
     private double Draw(GrainId grain)
     {
-        Random stream = _streams.GetOrAdd(grain, static (id, seed) => new Random(seed ^ unchecked((int)id.GetUniformHashCode())), seed);
+        Random stream = _streams.GetOrAdd(
+            grain, static (id, seed) => new Random(seed ^ unchecked((int)id.GetUniformHashCode())), seed);
         lock (stream) return stream.NextDouble();
     }
 }

@@ -1,7 +1,9 @@
 namespace OpSync.SiloKit;
 
-/// <summary>Lets so many answers through, of all peers that share it, and keeps the others back until it is opened further: what a test does
-/// in the middle of a range happens in the middle, however late it comes.</summary>
+/// <summary>
+/// Lets so many answers through, of all peers that share it, and keeps the others back until it is opened further: what a test
+/// does in the middle of a range happens in the middle, however late it comes.
+/// </summary>
 internal sealed class ResponseGate(int open)
 {
     private readonly Lock _gate = new();

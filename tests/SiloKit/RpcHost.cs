@@ -86,7 +86,13 @@ internal sealed class RpcHost : IAsyncDisposable
             ],
             State = host._directories[0].State,
             Identity = host._identity,
-            Listen = listen is null ? [] : [Multiaddr.TryParse(listen, out Multiaddr? address) ? address : throw new ArgumentException(listen, nameof(listen))],
+            Listen = listen is null
+                ? []
+                : [
+                    Multiaddr.TryParse(listen, out Multiaddr? address)
+                        ? address
+                        : throw new ArgumentException(listen, nameof(listen))
+                ],
         });
         builder.Services.AddSingleton(settings);
         if (over is not null)
@@ -117,7 +123,8 @@ internal sealed class RpcHost : IAsyncDisposable
 
     /// <summary>Posts a body as it is.</summary>
     public async Task<(HttpStatusCode Status, string Body)> SendAsync(
-        ulong chainId, string body, string? token = null, string contentType = "application/json", bool chunked = false, string? path = null)
+        ulong chainId, string body, string? token = null,
+        string contentType = "application/json", bool chunked = false, string? path = null)
     {
         using HttpRequestMessage request = new(HttpMethod.Post, new Uri(Url, path ?? $"/rpc/{chainId}"))
         {
@@ -156,7 +163,8 @@ internal sealed class RpcHost : IAsyncDisposable
     }
 
     /// <summary>The error of a call that must fail.</summary>
-    public async Task<(int Code, string Message)> ErrorAsync(ulong chainId, string method, string parameters = "[]", string? token = null)
+    public async Task<(int Code, string Message)> ErrorAsync(
+        ulong chainId, string method, string parameters = "[]", string? token = null)
     {
         JsonObject answer = await CallAsync(chainId, method, parameters, token);
         Assert.False(answer.ContainsKey("result"), answer.ToJsonString());

@@ -9,12 +9,17 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.SiloKit;
 
-/// <summary>Connections of one life of a silo to the crowd. Does with answers what the silo's own links do, without a network.</summary>
+/// <summary>
+/// Connections of one life of a silo to the crowd. Does with answers what the silo's own links do, without a network.
+/// </summary>
 internal sealed class ScriptedPeerLinks(
-    ScriptedPeers crowd, IGrainFactory grains, PeerRequestSender asker, FetchReporter reports, TimeProvider time) : IPeerLinks, IPeerRequestSender, IDisposable
+    ScriptedPeers crowd, IGrainFactory grains, PeerRequestSender asker, FetchReporter reports, TimeProvider time)
+    : IPeerLinks, IPeerRequestSender, IDisposable
 {
     private readonly ConcurrentDictionary<PeerKey, ScriptedPeer> _connected = new();
-    private readonly ConcurrentDictionary<(PeerKey Peer, ulong ChainId, string RangeId), (long Generation, CancellationTokenSource Source)> _tokens = new();
+    private readonly ConcurrentDictionary<
+        (PeerKey Peer, ulong ChainId, string RangeId), (long Generation, CancellationTokenSource Source)> _tokens =
+        new();
     private readonly PeerEpochs _epochs = new();
     private readonly CancellationTokenSource _stopping = new();
 
@@ -54,7 +59,9 @@ internal sealed class ScriptedPeerLinks(
 
         scripted.Count(items.Count);
         CancellationToken token = TokenOf(peer, range);
-        foreach (BlockRequest[] some in scripted.Spans is null ? items.Select(i => new[] { i }) : SpanPlan.Cut(items, new PeerLinkOptions()).Select(s => s.ToArray()))
+        foreach (BlockRequest[] some in scripted.Spans is null
+            ? items.Select(i => new[] { i })
+            : SpanPlan.Cut(items, new PeerLinkOptions()).Select(s => s.ToArray()))
         {
             asker.Start(SourceOf(scripted), range, some, timeout, token);
         }
@@ -69,7 +76,8 @@ internal sealed class ScriptedPeerLinks(
     public void Cancel(PeerKey peer, RangeKey range)
     {
         var key = (peer, range.ChainId, range.RangeId);
-        if (_tokens.TryGetValue(key, out var known) && known.Generation <= range.Generation && _tokens.TryRemove(key, out _)) known.Source.Cancel();
+        if (_tokens.TryGetValue(key, out var known) && known.Generation <= range.Generation && _tokens.TryRemove(key, out _))
+            known.Source.Cancel();
     }
 
     public void Cancel(PeerKey peer, RangeKey range, IReadOnlyList<ulong> requestIds) => asker.Cancel(peer, range, requestIds);
@@ -105,7 +113,10 @@ internal sealed class ScriptedPeerLinks(
         try
         {
             await grains.GetPeer(peer.Value).LinkChanged(
-                new LinkState(connected, connected ? "" : "cannot be reached", chains is not null, chains ?? [], "scripted", HeaderChains: headers ? [TestChain.Id] : null), _epochs.Get(peer));
+                new LinkState(
+                    connected, connected ? "" : "cannot be reached", chains is not null,
+                    chains ?? [], "scripted", HeaderChains: headers ? [TestChain.Id] : null),
+                _epochs.Get(peer));
         }
         catch (OrleansException)
         {

@@ -45,7 +45,8 @@ internal sealed class ScriptedPeers
     public string[] AskedTwice() =>
     [
         .. Log.GroupBy(a => a.Number).Where(g => g.Count() > 1).OrderBy(g => g.Key)
-            .Select(g => $"{g.Key}: {string.Join(", ", g.Select(a => $"{a.Peer} by {a.Range.RangeId[^4..]}/{a.Range.Generation}"))}"),
+            .Select(
+                g => $"{g.Key}: {string.Join(", ", g.Select(a => $"{a.Peer} by {a.Range.RangeId[^4..]}/{a.Range.Generation}"))}"),
     ];
 
     public IEnumerable<Asked> AskedOf(string peer) => Log.Where(a => a.Peer == peer);

@@ -1,7 +1,9 @@
 namespace OpSync.SiloKit;
 
-/// <summary>A clock, the real one if none is given, which a test can put forward. Timers that run already do not notice: so looks the
-/// world to a process that was frozen.</summary>
+/// <summary>
+/// A clock, the real one if none is given, which a test can put forward. Timers that run already do not notice: so looks the
+/// world to a process that was frozen.
+/// </summary>
 internal sealed class ShiftedTime(TimeProvider? inner = null) : TimeProvider
 {
     private readonly TimeProvider _inner = inner ?? System;

@@ -31,7 +31,10 @@ internal sealed class StateHolder : IAsyncDisposable
         foreach (KeyValuePair<StateItemKey, byte[]>[] part in state.Items.Chunk(4_096))
         {
             await store.AppendAsync(
-                [.. part.Select(i => new TrieItem(i.Key.StoreKey, i.Value, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
+                [
+                    .. part.Select(
+                        i => new TrieItem(i.Key.StoreKey, i.Value, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))
+                ],
                 CancellationToken.None);
         }
 

@@ -17,7 +17,8 @@ internal sealed class TestSilos
     private readonly Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> _add;
     private InProcessTestCluster? _cluster;
 
-    private TestSilos(WorldOptions options, Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> add) => (_options, _add) = (options, add);
+    private TestSilos(WorldOptions options, Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> add) =>
+        (_options, _add) = (options, add);
 
     /// <summary>Calls grains as the first silo does.</summary>
     public IGrainFactory Grains => Services[0].GetRequiredService<IGrainFactory>();
@@ -29,12 +30,16 @@ internal sealed class TestSilos
     public IReadOnlyList<IServiceProvider> Services => [.. Cluster.Silos.Where(s => s.IsActive).Select(s => s.SiloHost.Services)];
 
     /// <summary>The cluster of this life.</summary>
-    public InProcessTestCluster Cluster => _cluster ?? throw new InvalidOperationException("The silos were killed; start them first.");
+    public InProcessTestCluster Cluster =>
+        _cluster ?? throw new InvalidOperationException("The silos were killed; start them first.");
 
     /// <summary>Starts the silos of a world.</summary>
     /// <param name="options">How they differ from the usual ones.</param>
-    /// <param name="add">Adds what a silo consists of, with Orleans as given, to a host; done anew for each life of a silo.</param>
-    public static async Task<TestSilos> StartAsync(WorldOptions options, Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> add)
+    /// <param name="add">
+    /// Adds what a silo consists of, with Orleans as given, to a host; done anew for each life of a silo.
+    /// </param>
+    public static async Task<TestSilos> StartAsync(
+        WorldOptions options, Action<IHostApplicationBuilder, Action<IHostApplicationBuilder, SiloSettings>> add)
     {
         TestSilos silos = new(options, add);
         await silos.StartAgainAsync();

@@ -65,7 +65,8 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         Release();
     }
 
-    public async ValueTask<IReadOnlyList<AppendResult>> AppendAsync(IReadOnlyList<AppendItem> items, CancellationToken cancellationToken)
+    public async ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
+        IReadOnlyList<AppendItem> items, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _appendsTried);
         if (_gate is { } gate) await gate.Task.WaitAsync(cancellationToken);
@@ -86,7 +87,8 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     public ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) =>
         Alive().ReadChangesAsync(after, cancellationToken);
 
-    public ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
+    public ValueTask<bool> SetCanonicalAsync(
+        IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
         Alive().SetCanonicalAsync(blocks, rank, cancellationToken);
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken) =>
@@ -106,7 +108,8 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
     public ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken) =>
         Alive().GetAsync(number, rankMin, cancellationToken);
 
-    public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) => Alive().GetAsync(hash, cancellationToken);
+    public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) =>
+        Alive().GetAsync(hash, cancellationToken);
 
     public ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken) =>
         Alive().GetCanonicalAsync(number, cancellationToken);
@@ -122,7 +125,8 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) =>
         inner.ReadHeadersAsync(from, rankMin, countMax, cancellationToken);
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken) =>
         FailIslands?.Invoke(range) is { } failure ? throw failure : Alive().GetIslandsAsync(range, rankMin, cancellationToken);
 
     /// <summary>Whoever asks for the room waits for this first, and fails with it.</summary>
@@ -145,7 +149,8 @@ internal sealed class TestStore(IBlockStore inner) : IBlockStore
 
     public ValueTask<long> CountAsync(CancellationToken cancellationToken) => Alive().CountAsync(cancellationToken);
 
-    public ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken) => Alive().PruneBelowAsync(number, cancellationToken);
+    public ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken) =>
+        Alive().PruneBelowAsync(number, cancellationToken);
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 

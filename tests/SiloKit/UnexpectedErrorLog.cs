@@ -22,9 +22,13 @@ internal sealed class UnexpectedErrorLog : ILoggerProvider, ILogger
 
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning && !_isClosed;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        if (!IsEnabled(logLevel) || exception is null or TimeoutException or OrleansException or IOException or DbException or OperationCanceledException or ObjectDisposedException) return;
+        if (!IsEnabled(logLevel)
+            || exception is null or TimeoutException or OrleansException or IOException
+                or DbException or OperationCanceledException or ObjectDisposedException)
+            return;
         _all.Enqueue($"{formatter(state, exception)}: {exception}");
     }
 

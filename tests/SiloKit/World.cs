@@ -25,8 +25,10 @@ using Xunit;
 
 namespace OpSync.SiloKit;
 
-/// <summary>All silos of a service on a data directory of its own, with a crowd in place of the network. Can be killed and started
-/// again.</summary>
+/// <summary>
+/// All silos of a service on a data directory of its own, with a crowd in place of the network. Can be killed and started
+/// again.
+/// </summary>
 internal sealed class World : IAsyncDisposable
 {
     /// <summary>A call that a busy machine answers late is no reason to ask somebody else, where tests count requests.</summary>
@@ -98,8 +100,10 @@ internal sealed class World : IAsyncDisposable
         return world;
     }
 
-    /// <summary>Starts other silos over the same state, blocks and crowd, whose grains know nothing of the first ones': as if those
-    /// were frozen. They must end before the first do.</summary>
+    /// <summary>
+    /// Starts other silos over the same state, blocks and crowd, whose grains know nothing of the first ones': as if those
+    /// were frozen. They must end before the first do.
+    /// </summary>
     public async Task<World> StartBesideAsync(WorldOptions? options = null)
     {
         World world = new(options ?? new WorldOptions(), other: this);
@@ -127,7 +131,8 @@ internal sealed class World : IAsyncDisposable
     {
         foreach (ScriptedPeer peer in peers) await IntroduceAsync(peer);
         string[] expected = [.. peers.Where(p => p.IsReachable).Select(p => p.Id)];
-        await UntilAsync(async () => expected.All((await Chain.GetReport()).UsablePeerIds.Contains), "The peers did not become usable.");
+        await UntilAsync(
+            async () => expected.All((await Chain.GetReport()).UsablePeerIds.Contains), "The peers did not become usable.");
     }
 
     /// <summary>Brings a peer into the crowd and makes it known to the silo.</summary>
@@ -155,7 +160,8 @@ internal sealed class World : IAsyncDisposable
         RangeReport report = await Range(rangeId).GetReport();
         await UntilAsync(
             async () => condition(report = await Range(rangeId).GetReport()),
-            () => $"State {report.State}, stored {report.Stored}, in flight {report.InFlight}, {report.StallCode}: {report.StallText}");
+            () => $"State {report.State}, stored {report.Stored}, in flight {report.InFlight}, {report.StallCode}: "
+                + $"{report.StallText}");
         return report;
     }
 
@@ -173,12 +179,16 @@ internal sealed class World : IAsyncDisposable
     }
 
     /// <summary>Waits until no payload is accounted for any more.</summary>
-    public Task BudgetReturnsAsync() => UntilAsync(() => Task.FromResult(BudgetUsed == 0), () => $"{BudgetUsed} bytes are still accounted.");
+    public Task BudgetReturnsAsync() =>
+        UntilAsync(() => Task.FromResult(BudgetUsed == 0), () => $"{BudgetUsed} bytes are still accounted.");
 
-    /// <summary>The store holds exactly these blocks of the right chain as canonical, each linked to the next and intact.</summary>
+    /// <summary>
+    /// The store holds exactly these blocks of the right chain as canonical, each linked to the next and intact.
+    /// </summary>
     public async Task AssertHoldsAsync(ulong first, ulong last, TrustRank rankMin = TrustRank.Configured)
     {
-        IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(new BlockRange(first, last), rankMin, int.MaxValue, long.MaxValue, Token);
+        IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(
+            new BlockRange(first, last), rankMin, int.MaxValue, long.MaxValue, Token);
         Assert.Equal((int)(last - first + 1), blocks.Count);
         ulong number = first;
         foreach (StoredBlock block in blocks)
@@ -312,8 +322,10 @@ internal sealed record WorldOptions
     /// <summary>Without second copies: a busy machine is no reason for one where tests count requests.</summary>
     public RangeSyncOptions Ranges { get; init; } = new() { NobodyHasRetry = TimeSpan.FromMilliseconds(200), HedgeShareMax = 0 };
 
-    /// <summary>Whether a request has a time limit besides what the peer's script says: only where a test is about that, since a busy
-    /// machine is no reason to ask again.</summary>
+    /// <summary>
+    /// Whether a request has a time limit besides what the peer's script says: only where a test is about that, since a busy
+    /// machine is no reason to ask again.
+    /// </summary>
     public bool RepliesTimeOut { get; init; }
 
     public BlocklistOptions Access { get; init; } = new();

@@ -1,4 +1,3 @@
-using OpSync.GrainSimulationKit;
 using OpSync.Sync.Peers;
 
 namespace OpSync.Simulation;

@@ -1,6 +1,5 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Ranges;
 
@@ -12,7 +11,14 @@ public sealed class PoolTests
     [Fact]
     public void Basic_ten_peers_of_which_each_has_a_part_complete_a_range_without_an_error()
     {
-        PeerPlan[] peers = [.. Enumerable.Range(0, 10).Select(i => Scenario.Honest($"p{i}") with { HoldsFrom = i < 2 ? 42UL : (ulong)(42 + (i * 20)), HoldsTo = (ulong)(300 + (i * 70)) })];
+        PeerPlan[] peers =
+        [
+            .. Enumerable.Range(0, 10).Select(i => Scenario.Honest($"p{i}") with
+            {
+                HoldsFrom = i < 2 ? 42UL : (ulong)(42 + (i * 20)),
+                HoldsTo = (ulong)(300 + (i * 70))
+            })
+        ];
         World world = Scenario.Plan(peers, 42, 300).Run();
         world.IsComplete();
         world.NobodySuffers();
@@ -22,7 +28,9 @@ public sealed class PoolTests
         FetchOutcome[] expected = [FetchOutcome.Good, FetchOutcome.NotFound, FetchOutcome.OurFault];
         Assert.All(world.Records, r => Assert.All(r.Ended, e => Assert.Contains(e.Key, expected)));
         Assert.InRange(world.Records.Sum(r => r.Ended.GetValueOrDefault(FetchOutcome.OurFault)), 0, 2);
-        Assert.True(world.Seconds() < (IdealSchedule.Of(world.Plan).TotalSeconds * 1.5) + 2, $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
+        Assert.True(
+            world.Seconds() < (IdealSchedule.Of(world.Plan).TotalSeconds * 1.5) + 2,
+            $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
     }
 
     [Fact]
@@ -43,7 +51,9 @@ public sealed class PoolTests
     public void Remove_max_peer_stalls_the_range_at_what_only_it_has_until_it_is_back()
     {
         PeerPlan[] peers = [Scenario.Honest("low") with { HoldsTo = 1_049 }, Scenario.Honest("high")];
-        World world = new(Scenario.Plan(peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.Disconnect, "high"), Scenario.At(90, DisturbanceKind.Reconnect, "high")));
+        World world = new(Scenario.Plan(
+            peers, 1_000, 1_100, Scenario.At(1, DisturbanceKind.Disconnect, "high"),
+            Scenario.At(90, DisturbanceKind.Reconnect, "high")));
         world.Run(TimeSpan.FromSeconds(80));
         RangeReport stalled = world.Range();
         Assert.Equal(StallReason.NobodyHasHeight, stalled.Stall);
@@ -58,7 +68,10 @@ public sealed class PoolTests
     public void Liar_adds_tail_of_forged_blocks_and_is_the_only_one_blamed()
     {
         SimChain chain = new(Scenario.ChainId, _ => 20_000, forkPoint: 1_095);
-        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.Fork)]) with { Chains = [chain] }).Run();
+        World world = (Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("liar", PeerBehavior.Fork)]) with
+        {
+            Chains = [chain]
+        }).Run();
         world.IsComplete();
         Assert.True(world.Record("liar").Charges > 0);
         Assert.Equal(0, world.Record("a").Charges + world.Record("b").Charges);
@@ -79,7 +92,9 @@ public sealed class PoolTests
     [Fact]
     public void Bad_block_peer_among_four_is_put_aside_and_the_newcomer_syncs()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", PeerBehavior.Fork)]).Run();
+        World world = Scenario.Plan(
+            [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Honest("c"), Scenario.Bad("other chain", PeerBehavior.Fork)])
+            .Run();
         world.IsComplete();
         PeerReport bad = world.Peer("other chain");
         Assert.True(bad.RestingUntil is not null || bad.BannedUntil is not null);
@@ -100,8 +115,15 @@ public sealed class PoolTests
     public void Throttle_by_a_full_disk_keeps_bytes_within_their_budget_and_resumes_without_fetching_again()
     {
         SimChain chain = new(Scenario.ChainId, _ => 500_000);
-        WorldPlan plan = Scenario.Plan([Scenario.Open("a"), Scenario.Open("b")], 1_000, 1_200, Scenario.At(0, DisturbanceKind.StoreFails), Scenario.At(60, DisturbanceKind.StoreWorks));
-        World world = new((plan with { Chains = [chain], Budget = 32L << 20, RangeOptions = new RangeSyncOptions { WindowBytesMax = 16L << 20, SizeExpectedFirst = 500_000 } }).Unhurried());
+        WorldPlan plan = Scenario.Plan(
+            [Scenario.Open("a"), Scenario.Open("b")], 1_000, 1_200,
+            Scenario.At(0, DisturbanceKind.StoreFails), Scenario.At(60, DisturbanceKind.StoreWorks));
+        World world = new((plan with
+        {
+            Chains = [chain],
+            Budget = 32L << 20,
+            RangeOptions = new RangeSyncOptions { WindowBytesMax = 16L << 20, SizeExpectedFirst = 500_000 }
+        }).Unhurried());
         world.Run(TimeSpan.FromSeconds(50));
         Assert.Equal(StallReason.StoreStalled, world.Range().Stall);
         Assert.InRange(world.Budget.Used, 1, (16L << 20) + 500_000);
@@ -121,7 +143,8 @@ public sealed class PoolTests
     [InlineData(20)]
     public void Cancel_in_each_phase_leaves_no_request_no_byte_and_no_timer(double seconds)
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("liar", PeerBehavior.HalfFork)];
+        PeerPlan[] peers =
+            [Scenario.Honest("a"), Scenario.Bad("silent", PeerBehavior.Silent), Scenario.Bad("liar", PeerBehavior.HalfFork)];
         WorldPlan plan = Scenario.Plan(peers, 1_000, 1_200, Scenario.At(seconds, DisturbanceKind.Cancel, "r0"));
         World world = plan.Run();
         Assert.Equal(RangeState.Cancelled, world.Range().State);
@@ -139,7 +162,11 @@ public sealed class PoolTests
         {
             TimeSpan at = TimeSpan.FromMicroseconds(step * 100);
             WorldPlan plan = Scenario.Plan(
-                [Scenario.Open("a"), Scenario.Open("b") with { Up = TimeSpan.FromMilliseconds(1), Down = TimeSpan.FromMilliseconds(1) }], 1_000, 1_020);
+                [
+                    Scenario.Open("a"),
+                    Scenario.Open("b") with { Up = TimeSpan.FromMilliseconds(1), Down = TimeSpan.FromMilliseconds(1) }
+                ],
+                1_000, 1_020);
             World world = (plan with { Seed = step, Ranges = [plan.Ranges[0] with { PostAt = at }] }).Unhurried().Run();
             world.IsComplete();
             world.NobodySuffers();

@@ -1,5 +1,4 @@
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 
 namespace OpSync.Simulation;
 
@@ -27,7 +26,8 @@ public sealed class RetrieverTests
     [Fact]
     public void All_peers_failing_are_asked_once_each_and_named()
     {
-        World world = new(Scenario.Plan([.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", PeerBehavior.Absent))], 1_000, 1_000));
+        World world = new(Scenario.Plan(
+            [.. Enumerable.Range(0, 4).Select(i => Scenario.Bad($"absent{i}", PeerBehavior.Absent))], 1_000, 1_000));
         world.Run(TimeSpan.FromSeconds(1));
         Assert.All(world.Records, r => Assert.Equal(1, r.Requests));
         RangeReport status = world.Range();
@@ -68,7 +68,8 @@ public sealed class RetrieverTests
     {
         for (int i = 1; i <= 40; i++)
         {
-            World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_060, Scenario.At(i * 0.15, DisturbanceKind.Restart)).Run();
+            World world = Scenario.Plan(
+                [Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_060, Scenario.At(i * 0.15, DisturbanceKind.Restart)).Run();
             world.IsComplete();
             world.NobodySuffers();
 
@@ -89,7 +90,11 @@ public sealed class RetrieverTests
     public void Moving_target_of_ranges_posted_as_the_chain_grows_is_reached_without_fetching_twice()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_040);
-        RangePlan[] ranges = [.. Enumerable.Range(0, 5).Select(i => plan.Ranges[0] with { Id = $"r{i}", Last = 1_040 + (ulong)(i * 10), PostAt = TimeSpan.FromSeconds(i * 0.7) })];
+        RangePlan[] ranges =
+        [
+            .. Enumerable.Range(0, 5).Select(
+                i => plan.Ranges[0] with { Id = $"r{i}", Last = 1_040 + (ulong)(i * 10), PostAt = TimeSpan.FromSeconds(i * 0.7) })
+        ];
         World world = (plan with { Ranges = ranges }).Run();
         Assert.All(ranges, r => world.IsComplete(r.Id));
         Assert.Equal(81, world.Records.Sum(r => r.Blocks));

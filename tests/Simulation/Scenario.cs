@@ -1,6 +1,5 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Peers;
 
@@ -22,19 +21,23 @@ internal static class Scenario
     public static PeerPlan Bad(string name, PeerBehavior manner) =>
         new() { Name = name, Manner = manner, Latency = TimeSpan.FromMilliseconds(5), Limits = ServerLimits.None };
 
-    public static WorldPlan Plan(PeerPlan[] peers, ulong first = 1_000, ulong last = 1_100, params InjectedFault[] disturbances) => new()
-    {
-        Seed = 1,
-        Chains = [Chain],
-        Peers = peers,
-        Ranges = [new RangePlan { Id = "r0", Chain = ChainId, First = first, Last = last }],
-        Disturbances = disturbances,
-    };
+    public static WorldPlan Plan(
+        PeerPlan[] peers, ulong first = 1_000, ulong last = 1_100, params InjectedFault[] disturbances) =>
+        new()
+        {
+            Seed = 1,
+            Chains = [Chain],
+            Peers = peers,
+            Ranges = [new RangePlan { Id = "r0", Chain = ChainId, First = first, Last = last }],
+            Disturbances = disturbances,
+        };
 
     /// <summary>As fast as peers that are limited by nothing: for scenarios in which rates play no part.</summary>
-    public static WorldPlan Unhurried(this WorldPlan plan) => plan with { PeerOptions = new PeerPolicyOptions { Rate = 1_000, Burst = 1_000 } };
+    public static WorldPlan Unhurried(this WorldPlan plan) =>
+        plan with { PeerOptions = new PeerPolicyOptions { Rate = 1_000, Burst = 1_000 } };
 
-    public static InjectedFault At(double seconds, DisturbanceKind kind, string target = "") => new(TimeSpan.FromSeconds(seconds), kind, target);
+    public static InjectedFault At(double seconds, DisturbanceKind kind, string target = "") =>
+        new(TimeSpan.FromSeconds(seconds), kind, target);
 
     /// <summary>Runs a plan to its end.</summary>
     public static World Run(this WorldPlan plan)

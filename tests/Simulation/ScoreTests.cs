@@ -1,6 +1,5 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
@@ -32,7 +31,9 @@ public sealed class ScoreTests
     public void Batch_fetched_again_with_the_same_content_punishes_nobody()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), Scenario.Honest("b")];
-        World world = Scenario.Plan(peers, 1_000, 1_100, Scenario.At(0.5, DisturbanceKind.LoseQuarantine), Scenario.At(3, DisturbanceKind.LoseQuarantine)).Run();
+        World world = Scenario.Plan(
+            peers, 1_000, 1_100, Scenario.At(0.5, DisturbanceKind.LoseQuarantine), Scenario.At(3, DisturbanceKind.LoseQuarantine))
+            .Run();
         world.IsComplete();
         world.NobodySuffers();
     }
@@ -51,7 +52,8 @@ public sealed class ScoreTests
     public void Priority_range_overtakes_a_long_backfill()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b")], 1_000, 1_600);
-        RangePlan urgent = plan.Ranges[0] with { Id = "r1", First = 2_000, Last = 2_009, Priority = 10, PostAt = TimeSpan.FromSeconds(10) };
+        RangePlan urgent =
+            plan.Ranges[0] with { Id = "r1", First = 2_000, Last = 2_009, Priority = 10, PostAt = TimeSpan.FromSeconds(10) };
         World world = (plan with { Ranges = [plan.Ranges[0], urgent] }).Run();
         world.IsComplete();
         world.IsComplete("r1");
@@ -64,8 +66,22 @@ public sealed class ScoreTests
     public void Ban_keeps_a_liar_away_over_restarts_and_ends()
     {
         WorldPlan plan = Scenario.Plan([Scenario.Honest("a"), Scenario.Bad("liar", PeerBehavior.Fork)], 1_000, 1_200);
-        RangePlan[] later = [.. Enumerable.Range(1, 9).Select(i => plan.Ranges[0] with { Id = $"r{i}", First = (ulong)(2_000 * i), Last = (ulong)(2_000 * i) + 60, PostAt = TimeSpan.FromMinutes(11 * i) })];
-        World world = new(plan with { Ranges = [.. plan.Ranges, .. later], Disturbances = [Scenario.At(3_000, DisturbanceKind.Restart)], Limit = TimeSpan.FromHours(3) });
+        RangePlan[] later =
+        [
+            .. Enumerable.Range(1, 9).Select(i => plan.Ranges[0] with
+            {
+                Id = $"r{i}",
+                First = (ulong)(2_000 * i),
+                Last = (ulong)(2_000 * i) + 60,
+                PostAt = TimeSpan.FromMinutes(11 * i)
+            })
+        ];
+        World world = new(plan with
+        {
+            Ranges = [.. plan.Ranges, .. later],
+            Disturbances = [Scenario.At(3_000, DisturbanceKind.Restart)],
+            Limit = TimeSpan.FromHours(3)
+        });
         world.Run(TimeSpan.FromMinutes(45));
         PeerReport snapshot = world.Peer("liar");
         Assert.NotNull(snapshot.BannedUntil);
@@ -96,11 +112,14 @@ public sealed class ScoreTests
     [Fact]
     public void Peer_that_cannot_serve_a_height_does_not_block_those_behind_it()
     {
-        PeerPlan[] peers = [Scenario.Honest("no tens") with { HoldsTo = 1_049 }, Scenario.Honest("all") with { HoldsFrom = 1_050 }];
+        PeerPlan[] peers =
+            [Scenario.Honest("no tens") with { HoldsTo = 1_049 }, Scenario.Honest("all") with { HoldsFrom = 1_050 }];
         World world = Scenario.Plan(peers, 1_000, 1_099).Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.True(world.Seconds() < (IdealSchedule.Of(world.Plan).TotalSeconds * 2.5) + 2, $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
+        Assert.True(
+            world.Seconds() < (IdealSchedule.Of(world.Plan).TotalSeconds * 2.5) + 2,
+            $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
     }
 
     [Fact]
@@ -124,7 +143,11 @@ public sealed class ScoreTests
     [Fact]
     public void Colluding_majority_does_not_outvote_an_anchor()
     {
-        PeerPlan[] peers = [Scenario.Honest("a", 0.2), .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })];
+        PeerPlan[] peers =
+        [
+            Scenario.Honest("a", 0.2),
+            .. Enumerable.Range(0, 8).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })
+        ];
         World world = Scenario.Plan(peers, 1_000, 1_080).Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges);
@@ -133,8 +156,14 @@ public sealed class ScoreTests
     [Fact]
     public void Two_colluders_do_not_end_a_range_while_the_honest_peer_is_away_or_silent()
     {
-        PeerPlan[] peers = [Scenario.Honest("a"), .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })];
-        World world = Scenario.Plan(peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a")).Run();
+        PeerPlan[] peers =
+        [
+            Scenario.Honest("a"),
+            .. Enumerable.Range(0, 2).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.Fork) with { Fork = 4 })
+        ];
+        World world = Scenario.Plan(
+            peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a"))
+            .Run();
         world.IsComplete();
         Assert.Equal(0, world.Record("a").Charges);
         Assert.All(world.Records.Where(r => r.Plan.IsLiar), r => Assert.True(r.Charges > 0));
@@ -144,9 +173,12 @@ public sealed class ScoreTests
     [Fact]
     public void Cursor_stalls_while_others_flow_and_its_holder_is_replaced()
     {
-        World world = Scenario.Plan([Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", PeerBehavior.Silent)], 1_000, 1_150).Run();
+        World world = Scenario.Plan(
+            [Scenario.Honest("a"), Scenario.Honest("b"), Scenario.Bad("silent", PeerBehavior.Silent)], 1_000, 1_150).Run();
         world.IsComplete();
         world.NobodySuffers();
-        Assert.True(world.Seconds() < IdealSchedule.Of(world.Plan).TotalSeconds + 12, $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
+        Assert.True(
+            world.Seconds() < IdealSchedule.Of(world.Plan).TotalSeconds + 12,
+            $"{world.Seconds()} s, ideal {IdealSchedule.Of(world.Plan)}");
     }
 }

@@ -1,7 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.GrainSimulationKit.Hosting;
 using OpSync.SimulationKit;
 
@@ -31,7 +30,8 @@ internal static class Service
     public static PeerPlan Honest(string name = "honest") => Scenario.Open(name);
 
     /// <summary>A peer that follows another branch.</summary>
-    public static PeerPlan Forked(string name = "forked") => Scenario.Open(name) with { Manner = PeerBehavior.Fork, Fork = Other };
+    public static PeerPlan Forked(string name = "forked") =>
+        Scenario.Open(name) with { Manner = PeerBehavior.Fork, Fork = Other };
 
     public static BlockId Id(ulong number, ulong fork = 0) => Chain.IdAt(number, fork);
 

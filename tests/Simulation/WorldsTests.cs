@@ -1,4 +1,3 @@
-using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 
 namespace OpSync.Simulation;
@@ -12,8 +11,10 @@ public sealed class WorldsTests
         Assert.True(faults.Length == 0, faults);
     }
 
-    /// <summary>They took up to three times the ideal: useless peers asked in the place of good ones, speeds compared at different sizes, rates
-    /// cut by chance, a cursor held by two slow answers, a window filled by who contradicts a caller's anchor.</summary>
+    /// <summary>
+    /// They took up to three times the ideal: useless peers asked in the place of good ones, speeds compared at different sizes,
+    /// rates cut by chance, a cursor held by two slow answers, a window filled by who contradicts a caller's anchor.
+    /// </summary>
     [Theory]
     [InlineData(3_057)]
     [InlineData(3_891)]
@@ -41,7 +42,11 @@ public sealed class WorldsTests
     [Fact]
     public void World_that_cannot_hold_is_reported_with_the_way_back_to_it()
     {
-        WorldPlan plan = Plans.FromSeed(6) with { Peers = [new PeerPlan { Name = "liar", Manner = PeerBehavior.Fork }], Limit = TimeSpan.FromMinutes(2) };
+        WorldPlan plan = Plans.FromSeed(6) with
+        {
+            Peers = [new PeerPlan { Name = "liar", Manner = PeerBehavior.Fork }],
+            Limit = TimeSpan.FromMinutes(2)
+        };
         string? fault = WorldRun.Run(plan, out _);
         Assert.NotNull(fault);
         Assert.Contains($"{SeedRun.SeedVariable}=6 dotnet test", fault);

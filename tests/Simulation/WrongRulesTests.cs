@@ -1,5 +1,4 @@
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 
 namespace OpSync.Simulation;
 
@@ -19,7 +18,10 @@ public sealed class WrongRulesTests
 
         RangeReport status = world.Range();
         Assert.Equal(StallReason.RulesMismatch, status.Stall);
-        Assert.Matches("^From block 1(0[5-9][0-9]|100) on, all 3 peers send payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing\\?$", status.StallText);
+        Assert.Matches(
+            "^From block 1(0[5-9][0-9]|100) on, all 3 peers send payloads of a newer fork than rollup.json knows. "
+                + "Is `isthmus_time` missing\\?$",
+            status.StallText);
         world.NobodySuffers();
         Assert.All(world.Records, r => Assert.InRange(r.Requests, 1, 100));   // one a minute each, and those before it was known
 
@@ -44,7 +46,9 @@ public sealed class WrongRulesTests
     public void Three_liars_of_one_subnet_end_no_range_before_the_honest_peer_comes_and_are_charged_then()
     {
         PeerPlan[] peers = [Scenario.Honest("a"), .. Liars(3)];
-        World world = new(Scenario.Plan(peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"), Scenario.At(60, DisturbanceKind.Reconnect, "a")));
+        World world = new(Scenario.Plan(
+            peers, 1_000, 1_040, Scenario.At(0, DisturbanceKind.Disconnect, "a"),
+            Scenario.At(60, DisturbanceKind.Reconnect, "a")));
         world.Run(TimeSpan.FromSeconds(55));
         Assert.All(peers, p => Assert.Equal(0, world.Peer(p.Name).Score));
         world.Run();
@@ -54,5 +58,6 @@ public sealed class WrongRulesTests
     }
 
     private static IEnumerable<PeerPlan> Liars(int count) =>
-        Enumerable.Range(0, count).Select(i => Scenario.Bad($"liar{i}", PeerBehavior.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
+        Enumerable.Range(0, count)
+            .Select(i => Scenario.Bad($"liar{i}", PeerBehavior.NewerFork) with { Fork = 4, Site = "192.0.2.0" });
 }

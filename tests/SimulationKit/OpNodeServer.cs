@@ -32,7 +32,8 @@ public sealed class OpNodeServer(ServerLimits limits, double background, Random 
         TimeSpan deadline = now + limits.ThrottleMax;
         if (!_total.TryReserve(1, now, limits.ThrottleMax, out TimeSpan wait)) return Refuse(now);
         TimeSpan at = Max(now + wait, _lockFree);
-        if (!_askers.TryGetValue(asker, out TokenBucket? own)) _askers.Add(asker, own = new TokenBucket(limits.PeerRate, limits.PeerBurst, at));
+        if (!_askers.TryGetValue(asker, out TokenBucket? own))
+            _askers.Add(asker, own = new TokenBucket(limits.PeerRate, limits.PeerBurst, at));
         if (at > deadline || !own.TryReserve(1, at, deadline - at, out TimeSpan ownWait)) return Refuse(at);
         _lockFree = at + ownWait;
         if (_lockFree - now >= TimeSpan.FromMilliseconds(100)) Delayed++;

@@ -10,7 +10,8 @@ public sealed class Trace(int kept)
     /// <summary>Kept unless more are wanted.</summary>
     public const int Usual = 48;
 
-    private readonly (TimeSpan At, string What, string Who, ulong Number, object? Detail)[] _ring = new (TimeSpan, string, string, ulong, object?)[kept];
+    private readonly (TimeSpan At, string What, string Who, ulong Number, object? Detail)[] _ring =
+        new (TimeSpan, string, string, ulong, object?)[kept];
     private long _count;
 
     public void Add(TimeSpan at, string what, string who = "", ulong number = 0, object? detail = null) =>

@@ -63,7 +63,11 @@ public abstract class BlockStoreContract : IAsyncLifetime
     {
         Assert.Null(await Store.GetHeadAsync(TrustRank.None, Token));
         await Store.AppendAsync(
-            [new(Chain.Block(7), TrustRank.Safe), new(Chain.Block(900), TrustRank.Signed), new(Chain.Block(901), TrustRank.Caller)], Token);
+            [
+                new(Chain.Block(7), TrustRank.Safe), new(Chain.Block(900), TrustRank.Signed),
+                new(Chain.Block(901), TrustRank.Caller)
+            ],
+            Token);
         await Store.AppendAsync([new(Chain.Block(8), TrustRank.Configured)], Token);
         Assert.Equal(Chain.Block(901).Id, await Store.GetHeadAsync(TrustRank.None, Token));
         Assert.Equal(Chain.Block(900).Id, await Store.GetHeadAsync(TrustRank.Signed, Token));
@@ -311,7 +315,8 @@ public abstract class BlockStoreContract : IAsyncLifetime
     public async Task Read_gives_the_canonical_blocks_whole()
     {
         await Store.AppendAsync([.. Fork.Items(10, 12, TrustRank.Caller), .. Chain.Items(10, 12)], Token);
-        IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(new BlockRange(10, 12), TrustRank.None, 10, long.MaxValue, Token);
+        IReadOnlyList<StoredBlock> blocks = await Store.ReadAsync(
+            new BlockRange(10, 12), TrustRank.None, 10, long.MaxValue, Token);
         Assert.Equal(3, blocks.Count);
         Assert.All(blocks, b => Assert.True(TestChain.Same(Chain.Block(b.Number), b)));
     }
@@ -320,7 +325,8 @@ public abstract class BlockStoreContract : IAsyncLifetime
     public async Task Islands_are_parted_by_gaps_and_clipped_to_the_range()
     {
         // In an order that is neither up nor down.
-        await Store.AppendAsync([.. Chain.Items(30, 34), .. Chain.Items(10, 12).Reverse(), .. Chain.Items(13, 15), Chain.Item(20)], Token);
+        await Store.AppendAsync(
+            [.. Chain.Items(30, 34), .. Chain.Items(10, 12).Reverse(), .. Chain.Items(13, 15), Chain.Item(20)], Token);
         Assert.Equal([Linked(10, 15), Linked(20, 20), Linked(30, 34)], await Islands(Everything));
         Assert.Equal([Linked(11, 14)], await Islands(new BlockRange(11, 14)));
         Assert.Equal([Linked(14, 15), Linked(20, 20), Linked(30, 31)], await Islands(new BlockRange(14, 31)));
@@ -475,7 +481,8 @@ public abstract class BlockStoreContract : IAsyncLifetime
     [Fact]
     public async Task Prune_deletes_blocks_below_the_height_canonical_or_not()
     {
-        await Store.AppendAsync([.. Chain.Items(10, 20), Fork.Item(11, TrustRank.Caller), Fork.Item(15, TrustRank.Caller)], Token);
+        await Store.AppendAsync(
+            [.. Chain.Items(10, 20), Fork.Item(11, TrustRank.Caller), Fork.Item(15, TrustRank.Caller)], Token);
         Assert.Equal(6, await Store.PruneBelowAsync(15, Token));
         Assert.Equal(7, await Store.CountAsync(Token));
         Assert.Null(await Store.GetAsync(14, TrustRank.None, Token));

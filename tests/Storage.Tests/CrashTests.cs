@@ -187,7 +187,8 @@ public sealed class CrashTests : IDisposable
     {
         StoreProbe probe = new(directory.Blocks);
         Assert.Null(await directory.Blocks.CheckIntegrityAsync(Token));
-        IReadOnlyList<BlockRun> islands = await directory.Blocks.GetIslandsAsync(new BlockRange(0, Top + 10), TrustRank.Caller, Token);
+        IReadOnlyList<BlockRun> islands = await directory.Blocks.GetIslandsAsync(
+            new BlockRange(0, Top + 10), TrustRank.Caller, Token);
         BlockRun island = Assert.Single(islands);
         Assert.Equal(Top, island.Range.Last);
         if (lowestPossible is { } possible) Assert.Contains(island.Range.First, (ulong[])[lowest, possible]);
@@ -235,7 +236,8 @@ public sealed class CrashTests : IDisposable
         {
             for (ulong next = range.First; next <= range.Last;)
             {
-                IReadOnlyList<StoredBlock> page = await store.ReadAsync(new BlockRange(next, range.Last), TrustRank.None, 256, long.MaxValue, token);
+                IReadOnlyList<StoredBlock> page = await store.ReadAsync(
+                    new BlockRange(next, range.Last), TrustRank.None, 256, long.MaxValue, token);
                 Assert.NotEmpty(page);
                 foreach (StoredBlock block in page)
                 {

@@ -73,7 +73,8 @@ public sealed class DataDirectoryTests : IDisposable
 
     [Theory]
     [InlineData("")]
-    [InlineData("this is no database, whatever its name says; it is long enough to have a header, though, to be read as one.....")]
+    [InlineData(
+        "this is no database, whatever its name says; it is long enough to have a header, though, to be read as one.....")]
     public async Task Directory_with_a_file_that_is_not_ours_is_refused_and_not_changed(string content)
     {
         await MakeAsync();
@@ -162,7 +163,8 @@ public sealed class DataDirectoryTests : IDisposable
             await writer.Blocks.AppendAsync([_chain.Item(n)], Token);
             Assert.True(TestChain.Same(_chain.Block(n), await reader.Blocks.GetAsync(n, TrustRank.None, Token)));
         }
-        await Assert.ThrowsAsync<InvalidOperationException>(async () => await reader.Blocks.AppendAsync([_chain.Item(30)], Token));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            async () => await reader.Blocks.AppendAsync([_chain.Item(30)], Token));
         await Assert.ThrowsAsync<InvalidOperationException>(async () => await reader.Blocks.PruneBelowAsync(30, Token));
     }
 
@@ -261,12 +263,15 @@ public sealed class DataDirectoryTests : IDisposable
         database.Execute(sql);
     }
 
-    /// <summary>Opening must fail for the reason and leave every file, its bytes, its time and the directory as they were.</summary>
+    /// <summary>
+    /// Opening must fail for the reason and leave every file, its bytes, its time and the directory as they were.
+    /// </summary>
     /// <param name="open">What is tried.</param>
     /// <param name="reason">Expected.</param>
     /// <param name="sharedIndexMayAppear">After a crash SQLite must rebuild the shared index (-shm) to read the log at all;
     /// it is scratch space that holds no data.</param>
-    private DataDirectoryException Refused(Func<DataDirectory> open, DataDirectoryReason reason, bool sharedIndexMayAppear = false)
+    private DataDirectoryException Refused(
+        Func<DataDirectory> open, DataDirectoryReason reason, bool sharedIndexMayAppear = false)
     {
         Dictionary<string, (long, DateTime, string)> before = Snapshot(sharedIndexMayAppear);
         DataDirectoryException e = Assert.Throws<DataDirectoryException>(() => open());

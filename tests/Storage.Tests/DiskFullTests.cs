@@ -95,7 +95,10 @@ public sealed class DiskFullTests : IDisposable
     }
 
     private AppendItem[] Large(ulong first) =>
-        [.. Enumerable.Range(0, (int)Group).Select(i => new AppendItem(_chain.Block(first + (ulong)i, 60_000), TrustRank.Configured))];
+    [
+        .. Enumerable.Range(0, (int)Group)
+            .Select(i => new AppendItem(_chain.Block(first + (ulong)i, 60_000), TrustRank.Configured))
+    ];
 
     private static async Task<bool> CommandAsync(string program, params string[] arguments)
     {

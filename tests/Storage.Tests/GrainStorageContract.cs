@@ -41,7 +41,9 @@ public abstract class GrainStorageContract : IAsyncLifetime
 
         GrainState<Persisted> read = New(version: 1, json: [1]);
         await Storage.ReadStateAsync(Name, Grain, read);
-        Assert.Equal((-3, "{}", written.ETag, true), (read.State!.Version, System.Text.Encoding.UTF8.GetString(read.State.Json), read.ETag, read.RecordExists));
+        Assert.Equal(
+            (-3, "{}", written.ETag, true),
+            (read.State!.Version, System.Text.Encoding.UTF8.GetString(read.State.Json), read.ETag, read.RecordExists));
     }
 
     [Fact]
@@ -59,7 +61,11 @@ public abstract class GrainStorageContract : IAsyncLifetime
     {
         (string Name, GrainId Grain)[] all =
         [
-            .. new[] { "10", "0010", "a", "A", "beef", "BEEF", "0", "/", "10/beef", "10+x", "1|2", "c2fcd4a8b29c4ab8a7a4e3f1d2c3b4a5", "C2FCD4A8B29C4AB8A7A4E3F1D2C3B4A5" }
+            .. new[]
+            {
+                "10", "0010", "a", "A", "beef", "BEEF", "0", "/", "10/beef", "10+x", "1|2",
+                "c2fcd4a8b29c4ab8a7a4e3f1d2c3b4a5", "C2FCD4A8B29C4AB8A7A4E3F1D2C3B4A5"
+            }
                 .Select(key => (Name, GrainId.Create("peer", key))),
             ("score", GrainId.Create("peer", "10")), (Name, GrainId.Create("range", "10")),
         ];
@@ -75,7 +81,8 @@ public abstract class GrainStorageContract : IAsyncLifetime
         GrainState<Persisted> stale = await ReadAsync(Name, Grain);
         await Storage.WriteStateAsync(Name, Grain, mine);
 
-        InconsistentStateException write = await Assert.ThrowsAsync<InconsistentStateException>(() => Storage.WriteStateAsync(Name, Grain, stale));
+        InconsistentStateException write = await Assert.ThrowsAsync<InconsistentStateException>(
+            () => Storage.WriteStateAsync(Name, Grain, stale));
         Assert.Equal((mine.ETag, stale.ETag), (write.StoredEtag, write.CurrentEtag));
         await Assert.ThrowsAsync<InconsistentStateException>(() => Storage.ClearStateAsync(Name, Grain, stale));
         await Assert.ThrowsAsync<InconsistentStateException>(() => Storage.WriteStateAsync(Name, Grain, New(1, [3])));
@@ -125,7 +132,8 @@ public abstract class GrainStorageContract : IAsyncLifetime
     public async Task Writes_that_wait_together_are_all_kept_over_a_restart()
     {
         const int count = 1_000;   // more than there are connections, or places in a queue
-        await Task.WhenAll(Enumerable.Range(0, count).Select(i => Storage.WriteStateAsync(Name, GrainId.Create("peer", $"{i}"), New(i, []))));
+        await Task.WhenAll(
+            Enumerable.Range(0, count).Select(i => Storage.WriteStateAsync(Name, GrainId.Create("peer", $"{i}"), New(i, []))));
         await ReopenAsync();
         for (int i = 0; i < count; i++) Assert.Equal(i, (await ReadAsync(Name, GrainId.Create("peer", $"{i}"))).State!.Version);
     }
@@ -142,7 +150,8 @@ public abstract class GrainStorageContract : IAsyncLifetime
         Assert.IsType<NotSupportedException>(e.GetBaseException());
     }
 
-    protected static GrainState<Persisted> New(int version, byte[] json) => new() { State = new Persisted { Version = version, Json = json } };
+    protected static GrainState<Persisted> New(int version, byte[] json) =>
+        new() { State = new Persisted { Version = version, Json = json } };
 
     protected async Task<GrainState<Persisted>> ReadAsync(string name, GrainId grain)
     {

@@ -55,5 +55,6 @@ public sealed class SqliteReminderTableTests
     private static ReminderEntry Poke(GrainId grain, int minutes) =>
         new() { GrainId = grain, ReminderName = "poke", StartAt = s_start, Period = TimeSpan.FromMinutes(minutes) };
 
-    private static (GrainId, DateTime, int)[] Facts(ReminderTableData data) => [.. data.Reminders.Select(r => (r.GrainId, r.StartAt, r.Period.Minutes))];
+    private static (GrainId, DateTime, int)[] Facts(ReminderTableData data) =>
+        [.. data.Reminders.Select(r => (r.GrainId, r.StartAt, r.Period.Minutes))];
 }

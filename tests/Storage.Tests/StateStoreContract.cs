@@ -109,7 +109,8 @@ public abstract class StateStoreContract : IAsyncLifetime
     {
         StoredReminder a = new(Key, Start, Period), b = new(OtherName, Start, Period * 2);
         StoredReminder c = new(new StateKey("range", "10/abc", "poke"), Start, Period);
-        foreach (StoredReminder reminder in (StoredReminder[])[a, b, c]) Assert.True(await Store.WriteReminderAsync(reminder, Token));
+        foreach (StoredReminder reminder in (StoredReminder[])[a, b, c])
+            Assert.True(await Store.WriteReminderAsync(reminder, Token));
         await ReopenAsync();
         Assert.Equal([b, a], await Store.ReadRemindersAsync(Key.GrainType, Key.GrainKey, Token));
         Assert.Equal([b, a, c], await Store.ReadRemindersAsync(Token));

@@ -6,7 +6,9 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.StorageCrashHost;
 
-/// <summary>A chain of blocks with random content, the same for the same seed in every process. Stores do not look inside.</summary>
+/// <summary>
+/// A chain of blocks with random content, the same for the same seed in every process. Stores do not look inside.
+/// </summary>
 /// <param name="trunk">Seed of the chain that it leaves.</param>
 /// <param name="splitAt">Its first height of its own.</param>
 public sealed class TestChain(int seed, int trunk = 0, ulong splitAt = 0)
@@ -45,7 +47,8 @@ public sealed class TestChain(int seed, int trunk = 0, ulong splitAt = 0)
         actual is not null
         && expected.Id == actual.Id && expected.ParentHash == actual.ParentHash && expected.Timestamp == actual.Timestamp
         && expected.Wire.Span.SequenceEqual(actual.Wire.Span)
-        && expected.Signature.AsSpan().SequenceEqual(actual.Signature) && (expected.Signature is null) == (actual.Signature is null);
+        && expected.Signature.AsSpan().SequenceEqual(actual.Signature)
+        && (expected.Signature is null) == (actual.Signature is null);
 
     private static Hash32 HashOf(int seed, ulong number)
     {

@@ -38,7 +38,8 @@ internal static class ClientAnswer
         bool isDeposit = (string?)expected["type"] == "0x7e";
         foreach ((string key, JsonNode? value) in expected)
         {
-            // The nonce of a deposit stands in its receipt, which is not here; some clients gave every type the fields of deposits.
+            // The nonce of a deposit stands in its receipt, which is not here;
+            // some clients gave every type the fields of deposits.
             if (key == "nonce" && isDeposit)
             {
                 Assert.Equal("0x0", (string?)ours[key]);
@@ -51,6 +52,7 @@ internal static class ClientAnswer
         }
 
         // Both came later than the older of these clients.
-        Assert.DoesNotContain(ours, field => !expected.ContainsKey(field.Key) && field.Key is not ("yParity" or "blockTimestamp"));
+        Assert.DoesNotContain(
+            ours, field => !expected.ContainsKey(field.Key) && field.Key is not ("yParity" or "blockTimestamp"));
     }
 }

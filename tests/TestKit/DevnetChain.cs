@@ -26,12 +26,15 @@ public static class DevnetChain
         foreach (string line in Lines("payload_by_number.jsonl.gz"))
         {
             using JsonDocument json = JsonDocument.Parse(line);
-            yield return (json.RootElement.GetProperty("number").GetUInt64(), Convert.FromHexString(json.RootElement.GetProperty("answer").GetString()!));
+            yield return (
+                json.RootElement.GetProperty("number").GetUInt64(),
+                Convert.FromHexString(json.RootElement.GetProperty("answer").GetString()!));
         }
     }
 
     /// <summary>The answers of eth_getBlockByNumber for block 1 and all above, ascending.</summary>
-    public static IEnumerable<JsonObject> Answers() => Lines("eth_getBlockByNumber.jsonl.gz").Skip(1).Select(line => JsonNode.Parse(line)!.AsObject());
+    public static IEnumerable<JsonObject> Answers() =>
+        Lines("eth_getBlockByNumber.jsonl.gz").Skip(1).Select(line => JsonNode.Parse(line)!.AsObject());
 
     private static IEnumerable<string> Lines(string file)
     {

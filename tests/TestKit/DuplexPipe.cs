@@ -1,6 +1,8 @@
 namespace OpSync.TestKit;
 
-/// <summary>One direction of an <see cref="InMemoryDuplex"/>: a ring of bytes with a waiting reader and a waiting writer.</summary>
+/// <summary>
+/// One direction of an <see cref="InMemoryDuplex"/>: a ring of bytes with a waiting reader and a waiting writer.
+/// </summary>
 internal sealed class DuplexPipe(int capacity, int readSizeMax)
 {
     private readonly Lock _gate = new();

@@ -4,20 +4,27 @@ using Xunit;
 
 namespace OpSync.TestKit;
 
-/// <summary>Finds node and npm and installs the pinned packages of a folder once per machine, into the build's artifacts.</summary>
+/// <summary>
+/// Finds node and npm and installs the pinned packages of a folder once per machine, into the build's artifacts.
+/// </summary>
 internal static class JsEnvironment
 {
     /// <summary>A registry far away has bad moments.</summary>
     private const int TriesMax = 3;
 
-    private static readonly ConcurrentDictionary<(string Project, string Folder), Lazy<Task<(string? Directory, string? Missing)>>> Ready = new();
+    private static readonly ConcurrentDictionary<
+        (string Project, string Folder), Lazy<Task<(string? Directory, string? Missing)>>> Ready =
+        new();
 
-    /// <summary>The directory with the installed packages. Skips the calling test where node, npm or the registry is absent.</summary>
+    /// <summary>
+    /// The directory with the installed packages. Skips the calling test where node, npm or the registry is absent.
+    /// </summary>
     /// <param name="folder">Folder of the test project, with package.json, package-lock.json and scripts.</param>
     /// <param name="project">Folder of the test project below tests.</param>
     public static async Task<string> RequireAsync(string folder = "js", string project = "Interop")
     {
-        (string? directory, string? missing) = await Ready.GetOrAdd((project, folder), k => new(() => PrepareAsync(k.Project, k.Folder))).Value;
+        (string? directory, string? missing) = await Ready.GetOrAdd(
+            (project, folder), k => new(() => PrepareAsync(k.Project, k.Folder))).Value;
         Assert.SkipUnless(directory is not null, missing ?? "");
         return directory!;
     }
@@ -27,7 +34,8 @@ internal static class JsEnvironment
         string root = RepositoryRoot.Directory;
         string source = Path.Combine(root, "tests", project, folder);
         string target = Path.Combine(root, "artifacts", $"{project.ToLowerInvariant()}-{folder}");
-        if (await RunAsync("node", ["--version"], root) is { ExitCode: not 0 } node) return (null, $"node cannot be started: {node.Output}");
+        if (await RunAsync("node", ["--version"], root) is { ExitCode: not 0 } node)
+            return (null, $"node cannot be started: {node.Output}");
         Directory.CreateDirectory(target);
         foreach (string file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
         {
@@ -40,7 +48,9 @@ internal static class JsEnvironment
         string stamp = Path.Combine(target, "installed.lock");
         string lockFile = await File.ReadAllTextAsync(Path.Combine(source, "package-lock.json"));
         if (File.Exists(stamp) && await File.ReadAllTextAsync(stamp) == lockFile) return (target, null);
-        for (int tries = 1; await RunAsync("npm", ["ci", "--no-audit", "--no-fund", "--ignore-scripts"], target) is { ExitCode: not 0 } npm; tries++)
+        for (int tries = 1;
+            await RunAsync("npm", ["ci", "--no-audit", "--no-fund", "--ignore-scripts"], target) is { ExitCode: not 0 } npm;
+            tries++)
         {
             if (tries == TriesMax) return (null, $"npm could not install the packages of {folder}: {npm.Output}");
         }

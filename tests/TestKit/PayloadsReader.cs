@@ -2,7 +2,9 @@ using OpSync.Codec.Bulk;
 
 namespace OpSync.TestKit;
 
-/// <summary>Reads a whole answer of payloads item by item (<see cref="PayloadsFrames"/>); the service itself reads them as they arrive.</summary>
+/// <summary>
+/// Reads a whole answer of payloads item by item (<see cref="PayloadsFrames"/>); the service itself reads them as they arrive.
+/// </summary>
 public ref struct PayloadsReader
 {
     private PayloadsFrames _frames;

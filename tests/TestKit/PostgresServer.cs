@@ -3,12 +3,16 @@ using System.Globalization;
 
 namespace OpSync.TestKit;
 
-/// <summary>A PostgreSQL server of its own, on a socket in a directory of its own. Nobody else can reach it; it goes with this process,
-/// however that ends.</summary>
+/// <summary>
+/// A PostgreSQL server of its own, on a socket in a directory of its own. Nobody else can reach it; it goes with this process,
+/// however that ends.
+/// </summary>
 /// <remarks>The server refuses to run as root, so root starts it as the user "postgres".</remarks>
 public sealed class PostgresServer : IAsyncDisposable
 {
-    /// <summary>Names a server to use in place of one of our own, as a connection string of a user who may create schemas.</summary>
+    /// <summary>
+    /// Names a server to use in place of one of our own, as a connection string of a user who may create schemas.
+    /// </summary>
     public const string Variable = "OPSYNC_TEST_POSTGRES";
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
@@ -45,8 +49,13 @@ public sealed class PostgresServer : IAsyncDisposable
         string[] durability = isDurable ? [] : ["-c", "fsync=off", "-c", "full_page_writes=off"];
         string[] settings = ["-c", $"listen_addresses={address}", "-c", "max_connections=150", .. durability];
         PostgresServer server = new(FindBinaries()!, await MakeDirectoryAsync(), settings);
-        await RunAsync(AsServerUser([Path.Combine(server._binaries, "initdb"), "-D", server._data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]));
-        if (address is not null) await File.AppendAllTextAsync(Path.Combine(server._data, "pg_hba.conf"), $"host all all {address}/24 trust\n");
+        await RunAsync(AsServerUser(
+            [
+                Path.Combine(server._binaries, "initdb"), "-D", server._data, "-U",
+                "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"
+            ]));
+        if (address is not null)
+            await File.AppendAllTextAsync(Path.Combine(server._data, "pg_hba.conf"), $"host all all {address}/24 trust\n");
         await server.StartAgainAsync();
         return server;
     }
@@ -70,13 +79,15 @@ public sealed class PostgresServer : IAsyncDisposable
         // The shell ends the server when its input ends: nothing outlives this process.
         const string script = "\"$@\" & pid=$!; read -r signal; kill -\"${signal:-QUIT}\" $pid; wait $pid";
         string[] command = AsServerUser([Path.Combine(_binaries, "postgres"), "-D", _data, "-k", Directory, .. _settings]);
-        ProcessStartInfo start = new("sh", ["-c", script, "sh", .. command]) { RedirectStandardInput = true, RedirectStandardError = true };
+        ProcessStartInfo start =
+            new("sh", ["-c", script, "sh", .. command]) { RedirectStandardInput = true, RedirectStandardError = true };
         _guard = Process.Start(start)!;
         _ = _guard.StandardError.ReadToEndAsync();
         long started = TimeProvider.System.GetTimestamp();
         while (!await SucceedsAsync(Path.Combine(_binaries, "pg_isready"), "-q", "-h", Directory))
         {
-            if (_guard.HasExited || TimeProvider.System.GetElapsedTime(started) > Patience) throw new InvalidOperationException("PostgreSQL did not start.");
+            if (_guard.HasExited || TimeProvider.System.GetElapsedTime(started) > Patience)
+                throw new InvalidOperationException("PostgreSQL did not start.");
             await Task.Delay(PollPeriod);   // each question is a process, which a busy machine could spend on the server
         }
     }
@@ -100,7 +111,8 @@ public sealed class PostgresServer : IAsyncDisposable
         foreach (string path in System.IO.Directory.GetDirectories("/proc"))
         {
             string pid = Path.GetFileName(path);
-            if (!int.TryParse(pid, NumberStyles.None, CultureInfo.InvariantCulture, out _) || ParentOf(path) != postmaster) continue;
+            if (!int.TryParse(pid, NumberStyles.None, CultureInfo.InvariantCulture, out _) || ParentOf(path) != postmaster)
+                continue;
             await SucceedsAsync("kill", on ? "-STOP" : "-CONT", pid);   // one that just ended is none to freeze
         }
     }
@@ -147,7 +159,8 @@ public sealed class PostgresServer : IAsyncDisposable
     {
         try
         {
-            return File.ReadLines(Path.Combine(process, "status")).FirstOrDefault(l => l.StartsWith("PPid:", StringComparison.Ordinal))?[5..].Trim();
+            return File.ReadLines(Path.Combine(process, "status"))
+                .FirstOrDefault(l => l.StartsWith("PPid:", StringComparison.Ordinal))?[5..].Trim();
         }
         catch (IOException)
         {
@@ -166,22 +179,27 @@ public sealed class PostgresServer : IAsyncDisposable
     }
 
     private static string[] AsServerUser(string[] command) =>
-        Environment.UserName == "root" ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", .. command] : command;
+        Environment.UserName == "root"
+            ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", .. command]
+            : command;
 
     private static Task RunAsync(params string[] command) => OutputAsync(command);
 
     private static async Task<string> OutputAsync(params string[] command)
     {
-        using Process process = Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using Process process = Process.Start(
+            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         Task<string> output = process.StandardOutput.ReadToEndAsync(), error = process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync();
-        if (process.ExitCode != 0) throw new InvalidOperationException($"{string.Join(' ', command)}: {await output}{await error}");
+        if (process.ExitCode != 0)
+            throw new InvalidOperationException($"{string.Join(' ', command)}: {await output}{await error}");
         return await output;
     }
 
     private static async Task<bool> SucceedsAsync(params string[] command)
     {
-        using Process process = Process.Start(new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using Process process = Process.Start(
+            new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         await process.WaitForExitAsync();
         return process.ExitCode == 0;
     }

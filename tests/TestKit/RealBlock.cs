@@ -34,7 +34,9 @@ public sealed class RealBlock
     }
 
     public static TheoryData<string> Names =>
-        [.. Directory.GetFiles(Path.Combine(Folder, "blocks"), "*.json").Select(f => Path.GetFileNameWithoutExtension(f)).Order()];
+    [
+        .. Directory.GetFiles(Path.Combine(Folder, "blocks"), "*.json").Select(f => Path.GetFileNameWithoutExtension(f)).Order()
+    ];
 
     public static string HeaderFolder { get; } = Path.Combine(Folder, "headers");
 

@@ -9,8 +9,11 @@ using OpSync.Codec.Transactions;
 
 namespace OpSync.Bench.Micro.Codec;
 
-/// <summary>Writes one real block as JSON, again and again on one thread. Arguments: a file of SSZ in hex, named as those in
-/// tests/Vectors/real-blocks/ssz, and optionally the seconds per form. Times are of the processor, so other programs do not count.</summary>
+/// <summary>
+/// Writes one real block as JSON, again and again on one thread. Arguments: a file of SSZ in hex, named as those in
+/// tests/Vectors/real-blocks/ssz, and optionally the seconds per form. Times are of the processor, so other
+/// programs do not count.
+/// </summary>
 internal static class BlockJsonRun
 {
     public static int Run(string[] args)
@@ -21,7 +24,8 @@ internal static class BlockJsonRun
             return 2;
         }
 
-        if (!Hex.TryDecode(File.ReadAllText(args[0]).Trim(), out byte[]? ssz)) throw new InvalidDataException($"{args[0]}: no hex");
+        if (!Hex.TryDecode(File.ReadAllText(args[0]).Trim(), out byte[]? ssz))
+            throw new InvalidDataException($"{args[0]}: no hex");
         PayloadVersion version = (PayloadVersion)(args[0][args[0].LastIndexOf(".v", StringComparison.Ordinal) + 2] - '0');
         TimeSpan time = TimeSpan.FromSeconds(args.Length > 1 ? double.Parse(args[1], CultureInfo.InvariantCulture) : 3);
         PayloadFault fault = ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload);
@@ -62,7 +66,8 @@ internal static class BlockJsonRun
         allocated = (GC.GetAllocatedBytesForCurrentThread() - allocated) / rounds;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{name,-18} {seconds / rounds * 1e6,9:0.0} us CPU a block {rounds / seconds,8:0}/s per core {buffer.WrittenCount,8} bytes of JSON {allocated,6} bytes allocated"));
+            $"{name,-18} {seconds / rounds * 1e6,9:0.0} us CPU a block {rounds / seconds,8:0}/s per core {buffer.WrittenCount,8} "
+                + $"bytes of JSON {allocated,6} bytes allocated"));
     }
 
     private static long Repeat(TimeSpan time, ExecutionPayloadView payload, Work work, ArrayBufferWriter<byte> buffer)

@@ -38,7 +38,8 @@ public static class PipelineRun
         long ssz = blocks.Sum(b => (long)b.Ssz.Length);
         int passes = (int)Math.Max(1, BytesPerRound / ssz);
 
-        KeccakBackend[] backends = [.. Enum.GetValues<KeccakBackend>().Where(b => b != KeccakBackend.Auto && KeccakBackends.IsSupported(b))];
+        KeccakBackend[] backends =
+            [.. Enum.GetValues<KeccakBackend>().Where(b => b != KeccakBackend.Auto && KeccakBackends.IsSupported(b))];
         PayloadResponseReader[] readers = [.. backends.Select(b => new PayloadResponseReader(chain.Spec, backend: b))];
         byte[] scratch = new byte[PayloadByNumber.SizeMax];
         double[][] seconds = [.. backends.Select(_ => new double[rounds])];
@@ -57,7 +58,8 @@ public static class PipelineRun
         {
             double speed = Speed(seconds[i]);
             Print($"  pipeline {backends[i],-9} {speed,8:F0} MB/s of SSZ   {speed / Speed(seconds[0]):F2} x scalar   "
-                + $"{1e6 * Fastest(seconds[i]) / (passes * blocks.Length):F1} us per block   Keccak alone {HashSpeed(backends[i]):F0} MB/s");
+                + $"{1e6 * Fastest(seconds[i]) / (passes * blocks.Length):F1} us per block   Keccak "
+                + $"alone {HashSpeed(backends[i]):F0} MB/s");
         }
 
         return 0;

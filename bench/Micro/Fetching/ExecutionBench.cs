@@ -155,9 +155,11 @@ internal static class ExecutionBench
     {
         public ServedBlockRange Served => new(0, 0, chain.Spec.Genesis.Hash, chain.Spec.GenesisTime);
 
-        public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken) => default;
+        public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken) =>
+            default;
 
-        public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken) =>
+        public ValueTask ReadBodiesAsync(
+            ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken) =>
             default;
 
         public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) => default;

@@ -15,8 +15,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Bench.Micro.Serving;
 
-/// <summary>Requests per second against the serve protocol over a SQLite store, client and server on the same cores, over loopback TCP,
-/// noise and yamux: one connection, 1, 8 and 32 streams at a time.</summary>
+/// <summary>
+/// Requests per second against the serve protocol over a SQLite store, client and server on the same cores, over loopback TCP,
+/// noise and yamux: one connection, 1, 8 and 32 streams at a time.
+/// </summary>
 internal static class ServeBench
 {
     private const int Blocks = 2_000;
@@ -32,14 +34,17 @@ internal static class ServeBench
             foreach (SampleBlock[] group in chain.Blocks(Blocks).Chunk(256))
             {
                 AppendItem[] items = Array.ConvertAll(group, b => new AppendItem(
-                    new StoredBlock(b.Facts.Number, b.Facts.Hash, b.Facts.ParentHash, b.Facts.Timestamp, b.ToWire()), TrustRank.Configured));
+                    new StoredBlock(b.Facts.Number, b.Facts.Hash, b.Facts.ParentHash, b.Facts.Timestamp, b.ToWire()),
+                    TrustRank.Configured));
                 await store.Blocks.AppendAsync(items, CancellationToken.None);
             }
 
-            ServeOptions unlimited = new() { PeerRate = 1e9, PeerBurst = 1_000_000_000, TotalRate = 1e9, TotalBurst = 1_000_000_000 };
+            ServeOptions unlimited =
+                new() { PeerRate = 1e9, PeerBurst = 1_000_000_000, TotalRate = 1e9, TotalBurst = 1_000_000_000 };
             using PeerIdentity server = PeerIdentity.Create(KeyType.Secp256k1), client = PeerIdentity.Create(KeyType.Secp256k1);
             await using ServeNode node = await ServeNode.StartAsync(
-                new ChainRegistry([new ServedChain(chain.Spec, store.Blocks)]), server, [Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Loopback, 0))],
+                new ChainRegistry([new ServedChain(chain.Spec, store.Blocks)]), server,
+                [Multiaddr.FromEndPoint(new IPEndPoint(IPAddress.Loopback, 0))],
                 unlimited, new SwarmOptions(), TimeProvider.System, NullLogger.Instance, CancellationToken.None);
             await using Swarm swarm = new(new SwarmOptions(), client, NullLogger.Instance, TimeProvider.System, null);
             DialResult dial = await swarm.DialAsync(server.Id, node.Addresses, CancellationToken.None);
@@ -50,7 +55,8 @@ internal static class ServeBench
             foreach (int streams in (int[])[1, 8, 32])
             {
                 (double requests, double megabytes) = await MeasureAsync(swarm, server.Id, protocols, streams, Duration);
-                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{streams,2} streams: {requests,8:F0} requests/s  {megabytes,7:F1} MB/s"));
+                Console.WriteLine(string.Create(
+                    CultureInfo.InvariantCulture, $"{streams,2} streams: {requests,8:F0} requests/s  {megabytes,7:F1} MB/s"));
             }
 
             return 0;
@@ -73,7 +79,8 @@ internal static class ServeBench
             while (Stopwatch.GetElapsedTime(started) < duration)
             {
                 PayloadByNumber.WriteRequest((ulong)random.Next(1, Blocks + 1), request);
-                ExchangeResult result = await Exchange.RequestAsync(swarm, peer, protocols, request, limits, CancellationToken.None);
+                ExchangeResult result = await Exchange.RequestAsync(
+                    swarm, peer, protocols, request, limits, CancellationToken.None);
                 if (result.Outcome != ExchangeOutcome.Ok) throw new IOException($"A request failed: {result.Outcome}");
                 Interlocked.Add(ref bytes, result.Response!.Memory.Length);
                 Interlocked.Increment(ref requests);

@@ -67,7 +67,10 @@ internal sealed class GivingSide : IAsyncDisposable
         foreach ((StateItemKey Key, byte[] Bytes)[] part in state.Items().Chunk(4_096))
         {
             await store.AppendAsync(
-                [.. part.Select(i => new TrieItem(i.Key.StoreKey, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))],
+                [
+                    .. part.Select(
+                        i => new TrieItem(i.Key.StoreKey, i.Bytes, i.Key.IsCode ? TrieItemKind.Code : TrieItemKind.Node))
+                ],
                 default);
         }
 

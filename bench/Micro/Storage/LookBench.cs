@@ -20,7 +20,8 @@ internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32
     public async Task BeginAsync()
     {
         FollowOptions following = new() { Depth = FollowOptions.All };
-        _look = new HeadReconciler(_chain, following, new Unranked(store, _chain), this, static _ => default, new PersistedHeadState(), _now);
+        _look = new HeadReconciler(
+            _chain, following, new Unranked(store, _chain), this, static _ => default, new PersistedHeadState(), _now);
         await _look.OnSignedBlockAsync(Block(tip), _now);
         await LookAsync();
     }
@@ -33,7 +34,8 @@ internal sealed class LookBench(IBlockStore store, ulong tip, Func<ulong, Hash32
             throw new InvalidOperationException($"The look has found {_look.Heads}");
     }
 
-    ValueTask<(string Id, Gap Gap)?> IBackfillRanges.PostAsync(Gap gap) => throw new InvalidOperationException($"{gap} is missing");
+    ValueTask<(string Id, Gap Gap)?> IBackfillRanges.PostAsync(Gap gap) =>
+        throw new InvalidOperationException($"{gap} is missing");
 
     ValueTask<BackfillProgress> IBackfillRanges.FindAsync(string rangeId) => default;
 

@@ -16,8 +16,10 @@ public static class StorageBench
 {
     private const int Group = 256, RawRounds = 3;
 
-    /// <summary>Arguments: <c>[--blocks N] [--bytes N] [--dir D] [--ascending] [--postgres]</c>. Prints a table; with <c>--postgres</c>
-    /// one for PostgreSQL too, on a server of its own with default settings, on the disk of temporary files.</summary>
+    /// <summary>
+    /// Arguments: <c>[--blocks N] [--bytes N] [--dir D] [--ascending] [--postgres]</c>. Prints a table; with <c>--postgres</c>
+    /// one for PostgreSQL too, on a server of its own with default settings, on the disk of temporary files.
+    /// </summary>
     public static async Task<int> Run(string[] args)
     {
         int blocks = Number(args, "--blocks", 20_000), bytes = Number(args, "--bytes", 30_000);
@@ -50,7 +52,8 @@ public static class StorageBench
         if (PostgresServer.Obstacle is { } obstacle) throw new InvalidOperationException(obstacle);
         Report("raw write + sync, between", blocks, bytes, RawWrite(root, blocks, bytes));
         await using PostgresServer server = await PostgresServer.StartAsync(isDurable: true);
-        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(new PostgresOptions { ConnectionString = server.ConnectionString });
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(
+            new PostgresOptions { ConnectionString = server.ConnectionString });
         Console.WriteLine(await server.VersionAsync());
         PostgresBlockStore store = await database.OpenBlocksAsync(chain, default);
         await AppendAsync(store, blocks, bytes, ascending);
@@ -103,7 +106,8 @@ public static class StorageBench
             {
                 ulong number = (ulong)(ascending ? done + i : blocks + Group - done - i);
                 group[i] = new AppendItem(
-                    new StoredBlock(number, Hash(number), Hash(number - 1), number, wires[i % wires.Length]), TrustRank.Configured);
+                    new StoredBlock(number, Hash(number), Hash(number - 1), number, wires[i % wires.Length]),
+                    TrustRank.Configured);
             }
             await store.AppendAsync(group, default);
         }
@@ -117,7 +121,8 @@ public static class StorageBench
         int read = 0;
         for (ulong next = all.First; next <= all.Last;)
         {
-            IReadOnlyList<StoredBlock> page = await store.ReadAsync(new BlockRange(next, all.Last), TrustRank.None, 128, 4 << 20, default);
+            IReadOnlyList<StoredBlock> page = await store.ReadAsync(
+                new BlockRange(next, all.Last), TrustRank.None, 128, 4 << 20, default);
             if (page.Count == 0) throw new InvalidOperationException($"block {next} is not stored");
             read += page.Count;
             next += (ulong)page.Count;
@@ -132,7 +137,8 @@ public static class StorageBench
             for (int i = 0; i < lookups / inFlight; i++)
             {
                 ulong number = (ulong)random.NextInt64((long)all.First, (long)all.Last);
-                if (await store.GetAsync(number, TrustRank.None, default) is null) throw new InvalidOperationException($"block {number} is not stored");
+                if (await store.GetAsync(number, TrustRank.None, default) is null)
+                    throw new InvalidOperationException($"block {number} is not stored");
             }
         }));
         Report($"read by number, {inFlight} in flight", lookups, bytes, time.Elapsed);

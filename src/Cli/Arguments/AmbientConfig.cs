@@ -6,15 +6,15 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Arguments;
 
-/// <summary>What is set where a command runs: by the configuration file, and over it by the environment.</summary>
+/// <summary>The configuration in effect where a command runs: the configuration file, overridden by the environment.</summary>
 internal static class AmbientConfig
 {
     public const string DefaultFile = "opsync.json";
 
-    /// <summary>Names the configuration file where no flag does.</summary>
+    /// <summary>Environment variable that specifies the configuration file if no flag does.</summary>
     public const string ConfigVariable = "OPSYNC_CONFIG";
 
-    /// <summary>True if a service is set up here by a file.</summary>
+    /// <summary>True if a local configuration file exists or is specified.</summary>
     public static bool HasFile => Variables.Get(ConfigVariable) is not null || Path.Exists(DefaultFile);
 
     public static SettingValues Read(string? file = null)
@@ -23,7 +23,7 @@ internal static class AmbientConfig
         file ??= Variables.Get(ConfigVariable);
         if (file is null && Path.Exists(DefaultFile))
         {
-            // Nobody named it, so it says itself that it counts.
+            // The file was not specified explicitly, so report that it is used.
             file = DefaultFile;
             values.Note = $"Settings are taken from {Path.GetFullPath(file)}.";
         }
@@ -33,16 +33,22 @@ internal static class AmbientConfig
         return values;
     }
 
-    /// <summary>Where the service that is set up here keeps its blocks: a directory, unless there is a database.</summary>
+    /// <summary>
+    /// Returns where the locally configured service stores its blocks: the database if there is one, otherwise the directory.
+    /// </summary>
     public static (string DataDir, string? Postgres) Stores()
     {
         SettingValues values = Read();
         if (values.Note is { } note) Terminal.WriteError(note);
-        return values.HasUnreadFile ? throw new UsageException(string.Join('\n', values.FormatErrors())) : (values.DataDir, values.Text("postgres"));
+        return values.HasUnreadFile
+            ? throw new UsageException(string.Join('\n', values.FormatErrors()))
+            : (values.DataDir, values.Text("postgres"));
     }
 
-    /// <summary>Every directory of the service whose data directory this is: as it has noted them, and as they are configured
-    /// here if that is the same service.</summary>
+    /// <summary>
+    /// Returns all directories of the service that owns a data directory: those it recorded, plus those in the local
+    /// configuration if that is for the same service.
+    /// </summary>
     public static DataPaths Paths(string dataDir)
     {
         DataPaths recorded = DataPaths.Read(dataDir);
@@ -50,7 +56,8 @@ internal static class AmbientConfig
         return values.HasUnreadFile || values.Has("postgres") || !IsSame(values.DataDir, recorded.Root)
             ? recorded
             : new DataPaths(
-                dataDir, [.. recorded.ExternalChains, .. Configured(values, recorded)], values.Text("p2p.key") ?? recorded.KeyFile,
+                dataDir, [.. recorded.ExternalChains, .. Configured(values, recorded)],
+                values.Text("p2p.key") ?? recorded.KeyFile,
                 values.ConfigFile ?? recorded.ConfigFile);
     }
 
@@ -61,7 +68,7 @@ internal static class AmbientConfig
         return values.Has("postgres") && IsSame(values.DataDir, dataDir);
     }
 
-    /// <summary>The file with the identity of the service that is set up here; for a cluster, the directory with all.</summary>
+    /// <summary>Returns the identity file of the locally configured service, or the key directory for a cluster.</summary>
     public static string Identity()
     {
         SettingValues values = Read();
@@ -72,7 +79,7 @@ internal static class AmbientConfig
     private static bool IsSame(string one, string other) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(one)) == Path.TrimEndingDirectorySeparator(Path.GetFullPath(other));
 
-    /// <summary>The chains that have a directory of their own, and those that came back from one.</summary>
+    /// <summary>Returns the chains that have a separate directory, and those that were moved back from one.</summary>
     private static IEnumerable<KeyValuePair<ulong, string>> Configured(SettingValues values, DataPaths recorded)
     {
         foreach (string at in values.Entries("chains").Select(static i => $"chains[{i}]"))

@@ -5,14 +5,15 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Arguments;
 
-/// <summary>The chain that a local command works on and the directory of its blocks: as the command line names them, or else as the directory
-/// tells.</summary>
-/// <param name="Directory">Where its blocks are, or will be.</param>
-/// <param name="Rollup">Its rollup file; null for a known network.</param>
+/// <summary>
+/// The chain and block directory of a local command, taken from the command line or inferred from the directory.
+/// </summary>
+/// <param name="Directory">The block directory, which may not exist yet.</param>
+/// <param name="Rollup">Content of the rollup file, or null for a known network.</param>
 internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnlyMemory<byte>? Rollup)
 {
-    /// <param name="dataDir">Value of --data-dir; null for the directory of the service that is configured here.</param>
-    /// <exception cref="UsageException">Nothing tells the chain.</exception>
+    /// <param name="dataDir">Value of --data-dir; null for the directory of the locally configured service.</param>
+    /// <exception cref="UsageException">The chain cannot be determined.</exception>
     public static ChainLocation Find(string? dataDir, string? network, string? rollup)
     {
         string root = dataDir ?? OwnRoot();
@@ -31,10 +32,13 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
     private static string OwnRoot()
     {
         (string dataDir, string? postgres) = AmbientConfig.Stores();
-        return postgres is null ? dataDir : throw new UsageException("Give --data-dir DIR or --gateway URL: the service that is set up here keeps its blocks in PostgreSQL.");
+        return postgres is null
+            ? dataDir
+            : throw new UsageException(
+                "Give --data-dir DIR or --gateway URL: the service that is set up here keeps its blocks in PostgreSQL.");
     }
 
-    /// <summary>Opens it for writing; it need not exist.</summary>
+    /// <summary>Opens the directory for writing, creating it if necessary.</summary>
     public DataDirectory OpenWriter()
     {
         if (NetworkDisk.Warning(Directory) is { } warning) Console.Error.WriteLine($"warning: {warning}");
@@ -48,14 +52,17 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
         }
     }
 
-    /// <summary>Says whom to ask where another process writes to a directory.</summary>
+    /// <summary>Creates the error for a directory locked by another process, suggesting --gateway.</summary>
     public static IOException InUseError(DataDirectoryException inUse) =>
         new($"{inUse.Message} If that is a service, --gateway URL lets it do the work.", inUse);
 
-    /// <summary>Refuses a height that no block of the chain has.</summary>
+    /// <summary>Rejects a height below the chain's genesis block.</summary>
     public void CheckHeight(string option, ulong height)
     {
-        if (height < Chain.Genesis.Number) throw new UsageException($"{option} {height} is below the genesis block {Chain.Genesis.Number} of chain {Chain.ChainId}: its blocks begin there.");
+        if (height < Chain.Genesis.Number)
+            throw new UsageException(
+                $"{option} {height} is below the genesis block {Chain.Genesis.Number} of chain {Chain.ChainId}: "
+                + $"its blocks begin there.");
     }
 
     public DataDirectory OpenReader() => DataDirectory.OpenReader(Directory, ChainIdentity.Of(Chain));

@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace OpSync.Cli.Arguments;
 
-/// <summary>Times as people write them: <c>90s</c>, <c>10m</c>, <c>2h</c>, <c>1d</c>.</summary>
+/// <summary>Parses human-readable durations: <c>90s</c>, <c>10m</c>, <c>2h</c>, <c>1d</c>.</summary>
 internal static class Durations
 {
-    /// <summary>Far more than anybody means, and a time that every clock can add.</summary>
+    /// <summary>Upper bound of 100 years: beyond any practical use, yet safe to add to any timestamp.</summary>
     private const double SecondsMax = 36_500.0 * 86_400;
 
     public static Option<TimeSpan?> Option(string name, string description) => new(name)

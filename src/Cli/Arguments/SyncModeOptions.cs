@@ -4,7 +4,7 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Arguments;
 
-/// <summary>How an execution client is brought to the tip, by op-node's flags too.</summary>
+/// <summary>Options for an execution client's sync mode, including op-node-compatible flag names.</summary>
 internal sealed class SyncModeOptions
 {
     private readonly Option<string?> _mode = Flag.Of<string?>("--sync-mode", "MODE",

@@ -5,11 +5,19 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Arguments;
 
-/// <summary>The flags of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>, made of the table of settings.</summary>
+/// <summary>The flags of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>, generated from the settings table.</summary>
 internal sealed class UpOptions
 {
-    private readonly Option<string?> _config = new("--config") { Description = "Configuration file; without it opsync.json of this directory, if there is one", HelpName = "FILE" };
-    private readonly Option<string[]> _set = new("--set") { Description = "Any setting by its path, for instance --set chains[1].network=op-sepolia", HelpName = "PATH=VALUE" };
+    private readonly Option<string?> _config = new("--config")
+    {
+        Description = "Configuration file; without it opsync.json of this directory, if there is one",
+        HelpName = "FILE"
+    };
+    private readonly Option<string[]> _set = new("--set")
+    {
+        Description = "Any setting by its path, for instance --set chains[1].network=op-sepolia",
+        HelpName = "PATH=VALUE"
+    };
     private readonly List<(string Path, Option Option)> _flags = [];
     private readonly SyncModeOptions _mode = new();
     private readonly (string Path, Option Option)[] _firstChain =
@@ -25,7 +33,12 @@ internal sealed class UpOptions
             "--source", "URL", "Trusted op-node or execution client of the first chain; may be given several times")),
         ("chains[0].keep", Flag.Of<string?>("--keep", "AMOUNT",
             "How much of the first chain is kept: blocks (100000), days (30d) or a size (50GB); the oldest goes")),
-        ("chains[0].anchors", new Option<string[]>("--anchor") { Description = "Trusted block of the first chain; may be given several times", HelpName = "NUMBER:HASH" }),
+        ("chains[0].anchors",
+            new Option<string[]>("--anchor")
+            {
+                Description = "Trusted block of the first chain; may be given several times",
+                HelpName = "NUMBER:HASH"
+            }),
         ("nodes[0].engine", Flag.Of<string?>("--engine", "URL",
             "Engine API of an execution client to keep at the tip; more of them go into the configuration", "--l2")),
         ("nodes[0].jwtSecret", Flag.Of<string?>(
@@ -41,7 +54,13 @@ internal sealed class UpOptions
             {
                 SettingKind.List => new Option<string[]>(setting.Flag) { Description = description, HelpName = "TEXT" },
                 SettingKind.Switch => new Option<bool?>(setting.Flag) { Description = description },
-                _ => new Option<string?>(setting.Flag) { Description = description, HelpName = setting.Kind is SettingKind.Whole or SettingKind.Decimal ? "N" : setting.Kind == SettingKind.Path ? "FILE" : "TEXT" },
+                _ => new Option<string?>(setting.Flag)
+                {
+                    Description = description,
+                    HelpName = setting.Kind is SettingKind.Whole or SettingKind.Decimal ? "N"
+                        : setting.Kind == SettingKind.Path ? "FILE"
+                        : "TEXT"
+                },
             }));
         }
     }
@@ -55,7 +74,7 @@ internal sealed class UpOptions
         command.Options.Add(_set);
     }
 
-    /// <summary>File, environment and flags, the later over the earlier.</summary>
+    /// <summary>Reads settings from the file, the environment and flags, in increasing precedence.</summary>
     public SettingValues Read(ParseResult parsed)
     {
         SettingValues values = AmbientConfig.Read(parsed.GetValue(_config));

@@ -5,21 +5,23 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Backup;
 
-/// <summary>The checksums of a backup's files, which are its last file: what a disk or a line has changed is noticed before
-/// anybody relies on it. <c>sha256sum --check SHA256SUMS</c> reads them, too.</summary>
+/// <summary>
+/// Checksums of a backup's files, written as its last file, to detect corruption on disk or in transit. Compatible with
+/// <c>sha256sum --check SHA256SUMS</c>.
+/// </summary>
 internal sealed class BackupChecksums
 {
     private const string Separator = "  ";
 
     private readonly SortedDictionary<string, string> _sums = new(StringComparer.Ordinal);
 
-    /// <summary>The file as <c>sha256sum</c> writes it.</summary>
+    /// <summary>The checksum file in <c>sha256sum</c> format.</summary>
     public byte[] Text => Encoding.UTF8.GetBytes(string.Concat(_sums.Select(static s => $"{Line(s)}\n")));
 
-    /// <summary>Reads a file on its way into the copy or out of it.</summary>
-    /// <param name="name">Its path below the copy.</param>
-    /// <param name="copy">Passes what it is given on to its target.</param>
-    /// <param name="count">Told how many bytes were read.</param>
+    /// <summary>Hashes a file while it is copied to or from the backup.</summary>
+    /// <param name="name">The file's path relative to the backup.</param>
+    /// <param name="copy">Copies the given stream to its destination.</param>
+    /// <param name="count">Receives the number of bytes read.</param>
     public async Task ReadAsync(string name, Stream content, Action<int> count, Func<Stream, Task> copy)
     {
         await using HashedStream hashed = new(content, count);
@@ -27,9 +29,9 @@ internal sealed class BackupChecksums
         _sums[name.Replace(Path.DirectorySeparatorChar, '/')] = hashed.Sum;
     }
 
-    /// <summary>Compares what came with the list that came with it, which is no part of the data.</summary>
-    /// <returns>False if it has no list, as backups of the first version that made some.</returns>
-    /// <exception cref="IOException">A file is damaged or missing.</exception>
+    /// <summary>Verifies the restored files against the checksum file, then deletes that file.</summary>
+    /// <returns>False if there is no checksum file, as in backups from the first version that supported them.</returns>
+    /// <exception cref="IOException">A file is corrupt or missing.</exception>
     public bool Check(string directory)
     {
         string list = Path.Combine(directory, DirectorySnapshot.SumsFile);
@@ -47,14 +49,14 @@ internal sealed class BackupChecksums
 
     private static string Line(KeyValuePair<string, string> file) => file.Value + Separator + file.Key;
 
-    /// <summary>Takes the checksum of what is read through it.</summary>
+    /// <summary>Hashes the bytes read through it.</summary>
     private sealed class HashedStream(Stream source, Action<int> count) : ReadStream(source)
     {
         private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
         public string Sum => Convert.ToHexStringLower(_hash.GetCurrentHash());
 
-        public override bool CanSeek => Source.CanSeek;   // so that its length can be asked
+        public override bool CanSeek => Source.CanSeek;   // so that callers can read its length
 
         protected override void OnRead(ReadOnlySpan<byte> bytes)
         {

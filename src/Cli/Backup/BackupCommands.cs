@@ -9,7 +9,7 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Backup;
 
-/// <summary><c>opsync backup</c> and <c>restore</c>: the data directory of a service, copied while it runs.</summary>
+/// <c>opsync backup</c> and <c>restore</c>: online backup and restore of a service's data directory.
 internal static class BackupCommands
 {
     private const string Pipe = "-";
@@ -63,14 +63,16 @@ internal static class BackupCommands
                     Terminal.WriteError($"Chain {chain} came from {directory}.");
                 if (config.Missing is { } missing) Terminal.WriteError(missing);
                 if (!hasSecrets)
-                    Terminal.WriteError("Not copied: the identity. A new one opens no secret of nodes that were added by command.");
+                    Terminal.WriteError(
+                        "Not copied: the identity. A new one opens no secret of nodes that were added by command.");
                 else if (paths.KeyFile is { } key)
                 {
                     Terminal.WriteError(File.Exists(key)
                         ? $"The identity came from {key}." : $"Not copied: the identity. {key} is missing.");
                 }
 
-                if (AmbientConfig.HasDatabase(from)) Terminal.WriteError("Not copied: what lies in PostgreSQL. Use pg_dump for that.");
+                if (AmbientConfig.HasDatabase(from))
+                    Terminal.WriteError("Not copied: what lies in PostgreSQL. Use pg_dump for that.");
                 Terminal.WriteError(
                     $"{progress.Done} copied. 'opsync restore {to}' on another machine goes on with it; " +
                     "stop the service here first.");
@@ -112,7 +114,8 @@ internal static class BackupCommands
             Terminal.WriteError($"{progress.Done} restored to {Path.GetFullPath(to)}. {BackupConfig.HowToStart(to)}");
             foreach (string chain in copy.Elsewhere) Terminal.WriteError($"{chain} has its chain, as it is configured here.");
             if (copy.KeyNote is { } note) Terminal.WriteError(note);
-            if (!isChecked) Terminal.WriteError("This backup is without checksums, as of an older version: see 'opsync blocks verify'.");
+            if (!isChecked)
+                Terminal.WriteError("This backup is without checksums, as of an older version: see 'opsync blocks verify'.");
             return ExitCode.Done;
 
             Task ReadAsync(string name, Stream content) => sums.ReadAsync(
@@ -138,7 +141,7 @@ internal static class BackupCommands
 
     private static bool IsData(string directory)
     {
-        // To those who may not look into it, it would seem to be empty.
+        // Throw if the directory is unreadable; otherwise it would appear to be empty.
         if (Directory.Exists(directory)) Directory.GetFileSystemEntries(directory);
         if (StagingMarkers.IsPartlyRestored(directory))
         {
@@ -156,12 +159,12 @@ internal static class BackupCommands
     private static string NewIn(string directory, string name) =>
         Directory.CreateDirectory(Path.Combine(directory, name)).FullName;
 
-    /// <summary>The files of a backup; not what a file system or an unfinished copy has there.</summary>
+    /// <summary>Lists the files of a backup, excluding file system metadata and leftovers of unfinished backups.</summary>
     private static string[] Files(string directory) =>
         [.. Directory.GetFiles(directory).Where(static f => Path.GetFileName(f) != StagingMarkers.Running),
             .. Directory.GetDirectories(directory).Where(static d => !DirectorySnapshot.IsForeign(d)).SelectMany(Files)];
 
-    /// <summary>Writes each file of a backup, and at last their checksums.</summary>
+    /// <summary>Writes each file of a backup, followed by the checksum file.</summary>
     private static async Task CopyAsync(
         DirectorySnapshot snapshot, BackupConfig config, Progress progress, Func<string, Stream, Task> write)
     {
@@ -177,7 +180,7 @@ internal static class BackupCommands
             if (!config.Includes(file.Name)) continue;
             await using Stream content = file.Read();
             await sums.ReadAsync(file.Name, content, progress.Add, c => write(file.Name, c));
-            file.Dispose();   // what the service has deleted meanwhile takes space as long as it is open here
+            file.Dispose();   // a file that the service has deleted occupies disk space while it is open here
         }
 
         using MemoryStream list = new(sums.Text);
@@ -202,7 +205,7 @@ internal static class BackupCommands
         {
             while (await tar.GetNextEntryAsync(copyData: false, cancellationToken) is { } entry)
             {
-                // A backup has plain files below its root. Whatever leads elsewhere is none.
+                // A backup contains only regular files under its root. Reject any other entry.
                 string path = Path.GetFullPath(Path.Combine(directory, entry.Name));
                 if (entry.EntryType != TarEntryType.RegularFile ||
                     !path.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal))
@@ -231,14 +234,14 @@ internal static class BackupCommands
             Options = FileOptions.Asynchronous,
         };
 
-        // Keys are for their owner alone, and the copy has them too.
+        // The backup contains keys, so only the owner may read it.
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         await using FileStream file = new(path, options);
         await content.CopyToAsync(file, 1 << 20, cancellationToken);
         DiskSync.Flush(file);
     }
 
-    /// <summary>How much is copied, in one live line.</summary>
+    /// <summary>Shows the number of bytes copied in a progress line.</summary>
     private sealed class Progress(long all) : IDisposable
     {
         private readonly LiveLine _line = new();

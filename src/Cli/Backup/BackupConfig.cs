@@ -10,14 +10,16 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Backup;
 
-/// <summary>The configuration of a service as a backup has it: a directory with all files that it names, from which another
-/// machine can start.</summary>
+/// <summary>
+/// The configuration in a backup: a directory with the configuration file and all referenced files, from which another machine
+/// can start.
+/// </summary>
 internal sealed class BackupConfig
 {
-    /// <summary>The directory in a backup, and so in the data directory that it becomes.</summary>
+    /// <summary>Name of the directory in the backup and in the restored data directory.</summary>
     public const string Directory = "configuration";
 
-    /// <summary>Files that anybody may read.</summary>
+    /// <summary>Settings whose files contain no secrets.</summary>
     private static readonly string[] s_public = ["chains[].rollup", "cluster.tls.certificate", "cluster.tls.ca"];
 
     private readonly List<(string Name, byte[] Content)> _files = [];
@@ -27,13 +29,13 @@ internal sealed class BackupConfig
 
     private BackupConfig(DataPaths paths, bool hasSecrets) => (_paths, _hasSecrets) = (paths, hasSecrets);
 
-    /// <summary>Its files, by their names in a backup.</summary>
+    /// <summary>The files, by their names in the backup.</summary>
     public IReadOnlyList<(string Name, byte[] Content)> Files => _files;
 
-    /// <summary>What the backup lacks, for people; null if nothing.</summary>
+    /// <summary>A message listing what the backup omits, or null if it omits nothing.</summary>
     public string? Missing => _missing.Count == 0 ? null : "Not copied: " + string.Join(", ", _missing.Distinct()) + ".";
 
-    /// <summary>What to do with a data directory that came from a backup.</summary>
+    /// <summary>Returns instructions for starting from a restored data directory.</summary>
     public static string HowToStart(string directory)
     {
         string file = Path.GetFullPath(Path.Combine(directory, Directory, AmbientConfig.DefaultFile));
@@ -43,8 +45,10 @@ internal sealed class BackupConfig
             : $"Its configuration is {file}, with its files beside it. Start the service: opsync up --config {file}";
     }
 
-    /// <summary>Whether a file of the data directory goes into the backup. A configuration that came from an earlier backup
-    /// does not. Without secrets only what a store wrote does: any other file may be a key, whatever its name.</summary>
+    /// <summary>
+    /// Returns whether a file of the data directory is backed up. A configuration restored from an earlier backup is superseded
+    /// by the current one. Without secrets, only store files are included, because any other file may be a key.
+    /// </summary>
     public bool Includes(string name)
     {
         if (name.StartsWith(Directory + "/", StringComparison.Ordinal)) return _hasSecrets && _files.Count == 0;
@@ -53,8 +57,8 @@ internal sealed class BackupConfig
         return false;
     }
 
-    /// <param name="paths">Of the service. They name its configuration.</param>
-    /// <param name="hasSecrets">False to leave out files with secrets.</param>
+    /// <param name="paths">The service's paths, including its configuration file.</param>
+    /// <param name="hasSecrets">False to omit files with secrets.</param>
     public static BackupConfig Read(DataPaths paths, bool hasSecrets)
     {
         BackupConfig copy = new(paths, hasSecrets);
@@ -69,45 +73,47 @@ internal sealed class BackupConfig
     {
         try
         {
-            // Comments may have keys, too.
+            // Strip comments, which may also contain secrets.
             if (!_hasSecrets) text = JsonSerializer.SerializeToUtf8Bytes(JsonMerge.Parse(text.Span), JsonMerge.Indented);
 
-            // The directory is the one above, wherever it will be.
+            // The data directory is the parent of this directory, wherever it is restored.
             string own = JsonMerge.Apply(text, new JsonObject { ["dataDir"] = ".." }, static (_, _) => false);
             own = JsonMerge.Replace(Encoding.UTF8.GetBytes(own), (path, value) =>
             {
                 if (path == "dataDir" || value.Length == 0) return null;
-                // What is no setting may be a key with a wrong name. The items of a list have its path and an index.
+                // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
                 Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
                 if (setting is { Kind: SettingKind.Path })
                     return Relocate(setting.Path, Path.GetFullPath(value, directory));
                 if (_hasSecrets || setting is not null && !MayBeSecret(path, value)) return null;
                 _missing.Add(path);
-                return "";   // as if it was not given
+                return "";   // treated as unset
             });
             _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", Encoding.UTF8.GetBytes(own)));
         }
         catch (JsonException)
         {
-            // The service goes on with what it read before.
+            // The file is invalid; the service is running with the configuration that it read earlier.
             if (_hasSecrets) _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", text.ToArray()));
             else _missing.Add($"{_paths.ConfigFile}, which has a mistake: nobody can tell its keys from the rest");
         }
     }
 
-    /// <summary>Keys stand in some settings, and in the users, paths and queries of URLs.</summary>
+    /// <summary>True for settings that hold secrets, and for URLs with user info, a path or a query.</summary>
     private static bool MayBeSecret(string path, string value) =>
         path is "postgres" or "cluster.secret" || path.StartsWith("alerts.", StringComparison.Ordinal)
         || value.Split(',').Any(static t => Uri.TryCreate(t.Trim(), UriKind.Absolute, out Uri? url)
             && url.Scheme is "http" or "https" or "ws" or "wss" && (url.UserInfo.Length > 0 || url.PathAndQuery != "/"));
 
-    /// <summary>Where a file or directory that a setting names will be; null if that stays to be said.</summary>
+    /// <summary>
+    /// Returns the path in the backup of a file or directory that a setting references, or null to leave the setting unchanged.
+    /// </summary>
     private string? Relocate(string setting, string full)
     {
         switch (setting)
         {
             case "p2p.key":
-                // One within the data directory keeps its name there.
+                // A key inside the data directory keeps its relative path.
                 string within = Path.GetRelativePath(_paths.Root, full);
                 bool isWithin = _paths.KeyFile is null && !within.StartsWith("../", StringComparison.Ordinal);
                 return $"../{(isWithin ? within : DataPaths.KeyName)}";

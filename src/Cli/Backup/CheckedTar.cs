@@ -3,8 +3,10 @@ using System.Text;
 
 namespace OpSync.Cli.Backup;
 
-/// <summary>A tar file on its way to its reader. <see cref="System.Formats.Tar.TarReader"/> looks at no checksum: a damaged
-/// header would make a file of another name or length.</summary>
+/// <summary>
+/// Validates tar header checksums while the stream is read. <see cref="System.Formats.Tar.TarReader"/> ignores them, so a corrupt
+/// header would produce a file with the wrong name or length.
+/// </summary>
 internal sealed class CheckedTar(Stream source) : ReadStream(source)
 {
     private const int BlockSize = 512, ExtendedMax = 1 << 20;
@@ -12,9 +14,9 @@ internal sealed class CheckedTar(Stream source) : ReadStream(source)
     private readonly byte[] _header = new byte[BlockSize];
     private int _filled;
     private long _left;                  // bytes up to the next header
-    private MemoryStream? _extended;     // what stands before a header, and may have its size
+    private MemoryStream? _extended;     // pax extended header, which may hold the size of the next entry
 
-    /// <summary>True once the mark came that ends such a file.</summary>
+    /// <summary>True once the end-of-archive marker has been read.</summary>
     public bool HasEnded { get; private set; }
 
     protected override void OnRead(ReadOnlySpan<byte> bytes)
@@ -38,8 +40,8 @@ internal sealed class CheckedTar(Stream source) : ReadStream(source)
         }
     }
 
-    /// <summary>Checks a header (POSIX.1, "ustar Interchange Format").</summary>
-    /// <returns>Bytes of content behind it.</returns>
+    /// <summary>Validates a header (POSIX.1, "ustar Interchange Format").</summary>
+    /// <returns>The size of the content that follows.</returns>
     private long ReadHeader()
     {
         ReadOnlySpan<byte> header = _header;
@@ -50,7 +52,7 @@ internal sealed class CheckedTar(Stream source) : ReadStream(source)
         }
 
         ReadOnlySpan<byte> sum = header[148..156];
-        int expected = 8 * ' ';   // stands for the checksum itself
+        int expected = 8 * ' ';   // the checksum field is summed as spaces
         foreach (byte b in header) expected += b;
         foreach (byte b in sum) expected -= b;
         if (Number(sum) != expected) throw new InvalidDataException("one of its headers is damaged");
@@ -60,7 +62,7 @@ internal sealed class CheckedTar(Stream source) : ReadStream(source)
         return size;
     }
 
-    /// <summary>Files above 8 GiB say their size in a record of their own: <c>22 size=10000000000</c> and a line feed.</summary>
+    /// <summary>Reads the size of a file above 8 GiB from its pax record: <c>22 size=10000000000</c> and a line feed.</summary>
     private static long? SizeOf(MemoryStream? extended)
     {
         const string key = " size=";
@@ -70,7 +72,7 @@ internal sealed class CheckedTar(Stream source) : ReadStream(source)
         return long.TryParse(number, CultureInfo.InvariantCulture, out long size) ? size : null;
     }
 
-    /// <summary>A number in octal digits, or behind a byte with its highest bit set, in bytes.</summary>
+    /// <summary>Parses a numeric field: octal, or base-256 if the high bit of the first byte is set.</summary>
     private static long Number(ReadOnlySpan<byte> field)
     {
         bool isBinary = (field[0] & 0x80) != 0;

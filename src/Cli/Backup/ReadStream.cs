@@ -1,6 +1,6 @@
 namespace OpSync.Cli.Backup;
 
-/// <summary>Passes on what is read from another stream, once it was looked at.</summary>
+/// <summary>A pass-through stream that lets subclasses inspect the bytes read.</summary>
 internal abstract class ReadStream(Stream source) : Stream
 {
     protected Stream Source => source;

@@ -6,8 +6,9 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Backup;
 
-/// <summary>Where the files of a backup go: to the data directory of a service, and those of a chain to its own directory, if the
-/// service has one for it elsewhere. So does the identity.</summary>
+/// <summary>
+/// Routes restored files to the service's data directory, or to separately configured locations for chains and the identity.
+/// </summary>
 internal sealed class RestoreTargets : IDisposable
 {
     private readonly DataPaths _paths;
@@ -17,17 +18,17 @@ internal sealed class RestoreTargets : IDisposable
     /// <exception cref="UsageException">The data directory is not empty.</exception>
     public RestoreTargets(DataPaths paths) => (_paths, _root) = (paths, StagingDirectory.For(paths.Root));
 
-    /// <summary>The directory in which the data directory grows.</summary>
+    /// <summary>The staging directory for the data directory.</summary>
     public string Root => _root.Location;
 
-    /// <summary>The other directories that got a chain.</summary>
+    /// <summary>The separate directories to which a chain was restored.</summary>
     public IEnumerable<string> Elsewhere => _elsewhere.Keys;
 
-    /// <summary>What to know of the identity; null if it lies in the data directory and belongs there.</summary>
+    /// <summary>A message about the identity's location, or null if it is correctly located in the data directory.</summary>
     public string? KeyNote { get; private set; }
 
-    /// <summary>Where a file of the backup is to be written.</summary>
-    /// <exception cref="UsageException">The directory of its chain is not empty.</exception>
+    /// <summary>Returns the destination path for a file of the backup.</summary>
+    /// <exception cref="UsageException">The chain's directory is not empty.</exception>
     public string PathOf(string name)
     {
         string[] parts = name.Split(Path.DirectorySeparatorChar, 2);
@@ -38,7 +39,7 @@ internal sealed class RestoreTargets : IDisposable
         return Path.Combine(copy.Location, parts[1]);
     }
 
-    /// <summary>Puts everything in its place. The data directory comes last: without it, nothing counts as restored.</summary>
+    /// <summary>Moves everything into place. The data directory is last, so that its presence marks a complete restore.</summary>
     public void Finish()
     {
         foreach (StagingDirectory copy in _elsewhere.Values) copy.Finish();
@@ -52,7 +53,9 @@ internal sealed class RestoreTargets : IDisposable
         _root.Dispose();
     }
 
-    /// <summary>Another identity that is there already stays: somebody may need it.</summary>
+    /// <summary>
+    /// Restores the identity. A different existing identity is not overwritten, because it may still be needed.
+    /// </summary>
     private void PutKey(string key)
     {
         string restoredKey = Path.Combine(Root, DataPaths.KeyName);

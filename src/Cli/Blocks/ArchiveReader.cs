@@ -4,7 +4,7 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>Reads a file that <c>opsync export</c> or a stream of a service wrote.</summary>
+/// <summary>Reads an archive written by <c>opsync export</c> or by a block stream.</summary>
 internal sealed class ArchiveReader : BlockReader
 {
     private ArchiveHeader _header;
@@ -13,10 +13,10 @@ internal sealed class ArchiveReader : BlockReader
     {
     }
 
-    /// <summary>A stream without an end names the highest height there is.</summary>
+    /// <summary>True if the header announces more blocks. An open-ended stream has the maximum height in its header.</summary>
     protected override bool ExpectsMore => Next <= _header.Last && _header.Last != long.MaxValue;
 
-    /// <summary>Begins with a file of this chain.</summary>
+    /// <summary>Opens an archive and checks that it belongs to this chain.</summary>
     public static ArchiveReader Open(Stream stream, string name, ChainSpec chain, PayloadResponseReader payloads)
     {
         ArchiveReader reader = new(stream, payloads);
@@ -45,7 +45,7 @@ internal sealed class ArchiveReader : BlockReader
             throw Broken("a record is malformed");
         if (record.Number != Next) throw Broken($"the file has height {record.Number} in its place");
 
-        // A signature is not kept: nothing here can verify it yet.
+        // Skip the signature, because it cannot be verified here yet.
         return (!record.HasSignature || TryTake(ArchiveRecord.SignatureSize, out _)) && TryTake(record.PayloadSize, out response);
     }
 }

@@ -4,8 +4,9 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>Blocks as people have them: in a file or a pipe, plain or gzip, as <c>opsync export</c> and the streams of a service
-/// write them or as execution clients do.</summary>
+/// <summary>
+/// A block file or pipe, plain or gzip, written by <c>opsync export</c>, a block stream or an execution client.
+/// </summary>
 internal sealed class BlockFile : IDisposable
 {
     public const string Stdin = "-";
@@ -21,10 +22,11 @@ internal sealed class BlockFile : IDisposable
     private BlockFile(string name, Stream bytes, ChainSpec chain) =>
         (_name, _bytes, _chain, _payloads) = (name, bytes, chain, new PayloadResponseReader(chain));
 
-    /// <summary>Opens a file of this chain.</summary>
-    /// <param name="path">A file or a pipe, or <see cref="Stdin"/>.</param>
-    /// <param name="scratch">Directory where the bytes of a pipe are kept until it is disposed, to be read more than
-    /// once.</param>
+    /// <summary>Opens a block file of this chain.</summary>
+    /// <param name="path">A file, a pipe or <see cref="Stdin"/>.</param>
+    /// <param name="scratch">
+    /// Directory in which a pipe's content is buffered until disposal, so that it can be read repeatedly.
+    /// </param>
     public static async Task<BlockFile> OpenAsync(
         string path, ChainSpec chain, string scratch, CancellationToken cancellationToken)
     {
@@ -50,8 +52,8 @@ internal sealed class BlockFile : IDisposable
         }
     }
 
-    /// <summary>Opens what somebody names: a file, a pipe, or <see cref="Stdin"/>.</summary>
-    /// <param name="stdin">What stdin is called in errors.</param>
+    /// <summary>Opens a file, a pipe or <see cref="Stdin"/>.</summary>
+    /// <param name="stdin">Name for stdin in error messages.</param>
     public static (string Name, Stream Content) Open(string path, string stdin)
     {
         if (path == Stdin) return (stdin, Console.OpenStandardInput());
@@ -60,10 +62,10 @@ internal sealed class BlockFile : IDisposable
         return ($"'{path}'", new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, BufferSize));
     }
 
-    /// <summary>Reads from the first block on. A former reader is of no use then.</summary>
+    /// <summary>Returns a reader positioned at the first block, invalidating any previous reader.</summary>
     public BlockReader Read()
     {
-        // The first byte tells what it is.
+        // The first byte identifies the format.
         const int GZip = 0x1f;
         bool isPacked = Begin(isPacked: false).ReadByte() == GZip;
         return ClientBlockReader.CanRead(Begin(isPacked))

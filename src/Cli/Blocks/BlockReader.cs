@@ -4,8 +4,8 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>Reads blocks one after the other; each is decoded, hashed and linked to the one before it.</summary>
-/// <param name="stream">Where they come from; the caller closes it.</param>
+/// <summary>Reads blocks sequentially. Each is decoded, hashed and checked against its predecessor.</summary>
+/// <param name="stream">The input, which the caller closes.</param>
 internal abstract class BlockReader(Stream stream, PayloadResponseReader payloads)
 {
     private const int BufferSizeMin = 1 << 16;
@@ -14,16 +14,16 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
     private long _taken;
     private Hash32? _parent;
 
-    /// <summary>After the last block: whether more should have come.</summary>
+    /// <summary>After the last block, true if the file is truncated.</summary>
     public bool IsTruncated { get; private set; }
 
     public ulong Next { get; protected set; }
 
-    /// <summary>Whether the file says that a further block comes.</summary>
+    /// <summary>True if the file's header announces another block.</summary>
     protected virtual bool ExpectsMore => false;
 
-    /// <summary>The next block, or null after the last whole one.</summary>
-    /// <exception cref="IOException">What follows is no such block.</exception>
+    /// <summary>Returns the next block, or null after the last complete one.</summary>
+    /// <exception cref="IOException">The next block is invalid or does not link.</exception>
     public StoredBlock? Read()
     {
         _taken = 0;
@@ -44,22 +44,22 @@ internal abstract class BlockReader(Stream stream, PayloadResponseReader payload
             Header: payloads.Header.ToArray());
     }
 
-    /// <summary>Reads the next block, which has to be of height <see cref="Next"/>.</summary>
-    /// <param name="response">Gets it as a success response of payload_by_number.</param>
-    /// <param name="isPlain">Gets whether nobody has packed it yet.</param>
-    /// <returns>False if the stream ends before or within it.</returns>
+    /// <summary>Reads the next block, which must have height <see cref="Next"/>.</summary>
+    /// <param name="response">The block, as a payload_by_number success response.</param>
+    /// <param name="isPlain">True if the response is uncompressed.</param>
+    /// <returns>False if the stream ends before or within the block.</returns>
     protected abstract bool TryReadNext(out ReadOnlySpan<byte> response, out bool isPlain);
 
     protected IOException Broken(string problem) => new($"Height {Next} of the file: {problem}. Nothing of the file was taken.");
 
-    /// <summary>The next bytes, valid until the next call.</summary>
-    /// <returns>False if the stream ends before.</returns>
+    /// <summary>Reads the next bytes, which are valid until the next call.</summary>
+    /// <returns>False if the stream ends first.</returns>
     protected bool TryTake(int count, out ReadOnlySpan<byte> bytes)
     {
         int read = 0;
         while (read < count)
         {
-            // Grown as bytes come: a broken length is not worth 10 MiB.
+            // Grow as bytes arrive, so that a corrupt length does not allocate 10 MiB.
             if (read == _buffer.Length) Array.Resize(ref _buffer, 2 * read);
             int more = ReadSome(_buffer.AsSpan(read, Math.Min(count, _buffer.Length) - read));
             if (more == 0) break;

@@ -9,7 +9,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary><c>opsync blocks</c>: looks at and trims what is stored.</summary>
+/// <c>opsync blocks</c>: inspects and prunes stored blocks.
 internal static class BlocksCommand
 {
     public static readonly BlockRange AllHeights = new(0, long.MaxValue);
@@ -22,7 +22,9 @@ internal static class BlocksCommand
         {
             await using StoredBlocks store = await stores.OpenAsync(parsed, ct);
             long blocks = await store.Blocks.CountAsync(ct);
-            Print(parsed.GetValue(stores.Json), new StoreJson { ChainId = store.Blocks.ChainId, Blocks = blocks }, blocks.ToString(System.Globalization.CultureInfo.InvariantCulture));
+            Print(
+                parsed.GetValue(stores.Json), new StoreJson { ChainId = store.Blocks.ChainId, Blocks = blocks },
+                blocks.ToString(System.Globalization.CultureInfo.InvariantCulture));
             return ExitCode.Done;
         });
 
@@ -77,9 +79,14 @@ internal static class BlocksCommand
                 Console.Out.WriteLine(JsonSerializer.Serialize(result, CliJson.Default.StoredBlockJson));
             else
             {
-                Console.Out.WriteLine($"number       {result.Number}\nhash         {result.Hash}\nparent       {result.ParentHash}\ntimestamp    {result.Timestamp}");
-                Console.Out.WriteLine($"fork         {result.Fork} (payload V{result.PayloadVersion})\ntransactions {result.Transactions}\nSSZ bytes    {result.SszBytes}");
-                Console.Out.WriteLine($"wire bytes   {result.WireBytes}\ntrust        {result.Rank}\nL1 origin    {result.L1Origin ?? "none"}");
+                Console.Out.WriteLine(
+                    $"number       {result.Number}\nhash         {result.Hash}\nparent       {result.ParentHash}\n"
+                    + $"timestamp    {result.Timestamp}");
+                Console.Out.WriteLine(
+                    $"fork         {result.Fork} (payload V{result.PayloadVersion})\ntransactions {result.Transactions}\n"
+                    + $"SSZ bytes    {result.SszBytes}");
+                Console.Out.WriteLine(
+                    $"wire bytes   {result.WireBytes}\ntrust        {result.Rank}\nL1 origin    {result.L1Origin ?? "none"}");
             }
 
             return ExitCode.Done;

@@ -9,7 +9,7 @@ namespace OpSync.Cli.Blocks;
 internal sealed class ClientBlockReader(Stream stream, ChainSpec chain, PayloadResponseReader payloads)
     : BlockReader(stream, payloads)
 {
-    /// <summary>A list of more than 55 bytes begins with 0xf7 and the bytes that its length has.</summary>
+    /// <summary>An RLP list longer than 55 bytes starts with 0xf7 plus the size of its length field.</summary>
     private const int LongList = 0xf7, LengthSizeMax = 4;
 
     private bool _hasBegun;
@@ -23,7 +23,7 @@ internal sealed class ClientBlockReader(Stream stream, ChainSpec chain, PayloadR
         }
         catch (InvalidDataException)
         {
-            return false;   // it cannot even be unpacked
+            return false;   // decompression failed
         }
     }
 

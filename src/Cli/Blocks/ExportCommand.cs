@@ -41,7 +41,8 @@ internal static class ExportCommand
         {
             ulong from = parsed.GetValue(first), to = parsed.GetValue(last);
             if (from > to) throw new UsageException($"--first {from} is above --last {to}.");
-            ChainLocation location = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            ChainLocation location = ChainLocation.Find(
+                parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             location.CheckHeight("--first", from);
             await using DataDirectory store = location.OpenReader();
             string target = parsed.GetValue(file)!;

@@ -12,8 +12,8 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary><c>opsync blocks missing</c> and <c>fill</c>: the gaps between stored blocks, and their end.</summary>
-/// <remarks>The block above a gap names the hash of the highest block in it, so a gap needs no other anchor.</remarks>
+/// <c>opsync blocks missing</c> and <c>fill</c>: list and backfill the gaps between stored blocks.
+/// <remarks>The parent hash of the block above a gap identifies the gap's highest block, so no other anchor is needed.</remarks>
 internal static class GapCommands
 {
     public static Command Missing(StoreOptions stores)
@@ -27,13 +27,17 @@ internal static class GapCommands
             if (remote.IsGiven(parsed, stores.Local))
             {
                 using GatewayClient client = remote.Connect(parsed);
-                RemoteGaps remoteGaps = await RemoteGaps.FindAsync(client, await stores.FindChainAsync(parsed, client, cancellationToken), parsed.GetValue(first), cancellationToken);
+                RemoteGaps remoteGaps = await RemoteGaps.FindAsync(
+                    client, await stores.FindChainAsync(parsed, client, cancellationToken),
+                    parsed.GetValue(first), cancellationToken);
                 await PrintAsync(parsed.GetValue(stores.Json), remoteGaps.ChainId, remoteGaps.Gaps);
                 return ExitCode.Done;
             }
 
             await using StoredBlocks store = await stores.OpenAsync(parsed, cancellationToken);
-            await PrintAsync(parsed.GetValue(stores.Json), store.Blocks.ChainId, await FindAsync(store.Blocks, parsed.GetValue(first), cancellationToken));
+            await PrintAsync(
+                parsed.GetValue(stores.Json), store.Blocks.ChainId,
+                await FindAsync(store.Blocks, parsed.GetValue(first), cancellationToken));
             return ExitCode.Done;
         });
         return command;
@@ -49,20 +53,23 @@ internal static class GapCommands
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
+            await Task.Yield();   // the command must have started before a signal arrives, or the signal just kills it
             string[] addresses = ValueParser.Items(parsed.GetValue(peers));
             if (remote.IsGiven(parsed, stores.Local))
             {
                 using GatewayClient client = remote.Connect(parsed);
                 string chain = await stores.FindChainAsync(parsed, client, cancellationToken);
                 await RemoteSync.AddPeersAsync(client, chain, addresses, cancellationToken);
-                return await (await RemoteGaps.FindAsync(client, chain, parsed.GetValue(first), cancellationToken)).FillAsync(client, parsed.GetValue(stores.Json), cancellationToken);
+                return await (await RemoteGaps.FindAsync(client, chain, parsed.GetValue(first), cancellationToken))
+                    .FillAsync(client, parsed.GetValue(stores.Json), cancellationToken);
             }
 
             NamedPeer[] known = [.. addresses.Select(static p => NamedPeer.Read("--peer", p))];
             ChainLocation location = stores.FindSite(parsed);
             if (parsed.GetValue(first) is { } lowest) location.CheckHeight("--first", lowest);
-            return await FillAsync(location, parsed.GetValue(first), known, parsed.GetValue(peerRate), parsed.GetValue(stores.Json), cancellationToken);
+            return await FillAsync(
+                location, parsed.GetValue(first), known, parsed.GetValue(peerRate),
+                parsed.GetValue(stores.Json), cancellationToken);
         });
         return command;
     }
@@ -70,7 +77,8 @@ internal static class GapCommands
     private static Option<ulong?> First() =>
         CommonOptions.HeightOrNone("--first", "Lowest height wanted; without it the lowest that is stored");
 
-    private static async Task<IReadOnlyList<StoreJson.Span>> FindAsync(IBlockStore store, ulong? first, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<StoreJson.Span>> FindAsync(
+        IBlockStore store, ulong? first, CancellationToken cancellationToken)
     {
         IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken);
         Dictionary<ulong, Hash32> below = runs.ToDictionary(static i => i.Range.First, static i => i.FirstParentHash);
@@ -82,7 +90,8 @@ internal static class GapCommands
         ];
     }
 
-    private static async Task<int> FillAsync(ChainLocation location, ulong? first, NamedPeer[] peers, double? peerRate, bool json, CancellationToken cancellationToken)
+    private static async Task<int> FillAsync(
+        ChainLocation location, ulong? first, NamedPeer[] peers, double? peerRate, bool json, CancellationToken cancellationToken)
     {
         await using DataDirectory store = location.OpenWriter();
         using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
@@ -91,24 +100,37 @@ internal static class GapCommands
         foreach (StoreJson.Span gap in await FindAsync(store.Blocks, first, cancellationToken))
         {
             CanonicalEntry above = (await store.Blocks.GetCanonicalAsync(gap.Last + 1, cancellationToken))!.Value;
-            SyncPlan plan = SyncCommand.MakePlan(gap.First, gap.Last, new BlockId(gap.Last, Hash32.Parse(gap.LastHash)), peers, peerRate, timeout: 0) with { AnchorRank = above.Rank };
+            SyncPlan plan = SyncCommand.MakePlan(
+                gap.First, gap.Last, new BlockId(gap.Last, Hash32.Parse(gap.LastHash)), peers, peerRate, timeout: 0) with
+            {
+                AnchorRank = above.Rank
+            };
             using ProgressLine progress = new();
-            SyncOutcome outcome = await new SyncSession(location.Chain, store, identity, plan).RunAsync(progress.Show, cancellationToken);
+            SyncOutcome outcome = await new SyncSession(location.Chain, store, identity, plan)
+                .RunAsync(progress.Show, cancellationToken);
             progress.Clear();
             filled += (long)(outcome.Report.Stored - outcome.StoredBefore);
-            Terminal.WriteError($"{gap.First}..{gap.Last}  {outcome.Result}{(outcome.Reason.Length > 0 ? ": " : "")}{outcome.Reason}");
+            Terminal.WriteError(
+                $"{gap.First}..{gap.Last}  {outcome.Result}{(outcome.Reason.Length > 0 ? ": " : "")}{outcome.Reason}");
             exitCode = outcome.ExitCode;
             if (exitCode != ExitCode.Done) break;
         }
 
         IReadOnlyList<StoreJson.Span> left = await FindAsync(store.Blocks, first, CancellationToken.None);
-        BlocksCommand.Print(json, new StoreJson { ChainId = location.Chain.ChainId, Filled = filled, Missing = left }, $"{filled} blocks filled in, {left.Count} gaps left");
+        BlocksCommand.Print(
+            json, new StoreJson { ChainId = location.Chain.ChainId, Filled = filled, Missing = left },
+            $"{filled} blocks filled in, {left.Count} gaps left");
         return exitCode;
     }
 
     private static async Task PrintAsync(bool json, ulong chainId, IReadOnlyList<StoreJson.Span> gaps)
     {
-        if (json || gaps.Count > 0) BlocksCommand.Print(json, new StoreJson { ChainId = chainId, Missing = gaps }, string.Join('\n', gaps.Select(static g => $"{g.First}..{g.Last}  {g.Last - g.First + 1} blocks")));
-        else Terminal.WriteError("Nothing is missing between the lowest and the highest stored block. --first N looks further down.");
+        if (json || gaps.Count > 0)
+            BlocksCommand.Print(
+                json, new StoreJson { ChainId = chainId, Missing = gaps },
+                string.Join('\n', gaps.Select(static g => $"{g.First}..{g.Last}  {g.Last - g.First + 1} blocks")));
+        else
+            Terminal.WriteError(
+                "Nothing is missing between the lowest and the highest stored block. --first N looks further down.");
     }
 }

@@ -3,10 +3,14 @@ namespace OpSync.Cli.Blocks;
 /// <summary>Finds what is missing between stored blocks.</summary>
 internal static class Gaps
 {
-    /// <summary>The heights between runs of stored blocks, ascending. Above the highest run nobody knows what there is.</summary>
-    /// <param name="first">Lowest height that is wanted; null for the lowest that is stored.</param>
-    /// <param name="genesis">Height of the genesis block, if it is known. It is fetched for whoever asks for it. So where it
-    /// stands alone, nobody wants the chain above it.</param>
+    /// <summary>
+    /// Returns the gaps between runs of stored blocks, in ascending order. Heights above the highest run are unknown and not
+    /// reported.
+    /// </summary>
+    /// <param name="first">Lowest height of interest; null for the lowest stored height.</param>
+    /// <param name="genesis">
+    /// Height of the genesis block, if known. It is fetched on demand, so an isolated genesis block does not start a gap.
+    /// </param>
     public static IReadOnlyList<BlockRange> Between(IEnumerable<BlockRange> stored, ulong? first, ulong? genesis = null)
     {
         List<BlockRange> gaps = [];

@@ -19,7 +19,8 @@ internal static class ImportCommand
         Option<string> dataDir = CommonOptions.DataDir();
         Option<string?> network = CommonOptions.Network();
         Option<string?> rollup = CommonOptions.Rollup();
-        Option<string?> anchor = CommonOptions.Anchor("Trusted block of the file; without it the file must link to a stored trusted block");
+        Option<string?> anchor = CommonOptions.Anchor(
+            "Trusted block of the file; without it the file must link to a stored trusted block");
         Argument<string> file = new("FILE")
         {
             Description = "File that 'opsync export' wrote, or geth or op-reth; plain or gzip; - for stdin",
@@ -32,7 +33,7 @@ internal static class ImportCommand
         {
             BlockId? trusted = parsed.GetValue(anchor) is { } text ? ValueParser.Block("--anchor", text) : null;
 
-            // Twice through the file: the anchor is at its upper end, and nothing is stored that does not link to it.
+            // Read the file twice: the anchor is at its end, and only blocks that link to the anchor are stored.
             ChainLocation site = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             using BlockFile blocks =
                 await BlockFile.OpenAsync(parsed.GetValue(file)!, site.Chain, site.Directory, cancellationToken);
@@ -51,7 +52,7 @@ internal static class ImportCommand
         return command;
     }
 
-    /// <summary>Reads all of it.</summary>
+    /// <summary>Reads and verifies the entire file.</summary>
     /// <returns>The last block.</returns>
     private static StoredBlock Check(BlockReader reader, BlockId? trusted, CancellationToken cancellationToken)
     {
@@ -79,19 +80,26 @@ internal static class ImportCommand
             : $"The anchor's height {anchor.Number} is not in the file: its last block is {top.Id}.");
     }
 
-    /// <summary>The rank under which the blocks may be stored. Trust goes from child to parent: a trusted block below the file
-    /// proves nothing of it.</summary>
+    /// <summary>
+    /// Returns the trust rank for the imported blocks. Trust propagates from child to parent, so a trusted block below the file's
+    /// range does not verify it.
+    /// </summary>
     private static async Task<TrustRank> RankAsync(
         IBlockStore store, StoredBlock top, BlockId? trusted, CancellationToken cancellationToken)
     {
         if (trusted is not null) return TrustRank.Configured;
-        if (await store.GetCanonicalAsync(top.Number, cancellationToken) is { } same && same.Hash == top.Hash && same.Rank >= TrustRank.Signed) return same.Rank;
-        if (await store.GetAsync(top.Number + 1, TrustRank.Signed, cancellationToken) is { } child && child.ParentHash == top.Hash)
+        if (await store.GetCanonicalAsync(top.Number, cancellationToken) is { } same
+            && same.Hash == top.Hash && same.Rank >= TrustRank.Signed)
+            return same.Rank;
+        if (await store.GetAsync(top.Number + 1, TrustRank.Signed, cancellationToken) is { } child
+            && child.ParentHash == top.Hash)
         {
             return (await store.GetCanonicalAsync(child.Number, cancellationToken))!.Value.Rank;
         }
 
-        throw new IOException($"Neither height {top.Number} nor {top.Number + 1} is stored and names the file's last block {top.Hash}: give --anchor NUMBER:HASH.");
+        throw new IOException(
+            $"Neither height {top.Number} nor {top.Number + 1} is stored and names the file's last block {top.Hash}: "
+            + $"give --anchor NUMBER:HASH.");
     }
 
     private static async Task<(long Inserted, long Conflicts)> StoreAsync(

@@ -4,13 +4,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>Reads a range of stored blocks page by page. A service may change its branch between two pages.</summary>
+/// <summary>Reads a range of stored blocks page by page, detecting reorgs between pages.</summary>
 internal static class LinkedBlocks
 {
     private const int PageBlocks = 256;
     private const long PageBytes = 16 << 20;
 
-    /// <exception cref="IOException">A height is not stored, or the chain has left the blocks that were read.</exception>
+    /// <exception cref="IOException">A height is not stored, or blocks already read were reorged out.</exception>
     public static async IAsyncEnumerable<StoredBlock> ReadAsync(
         ChainSpec chain, IBlockStore store, BlockRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -11,7 +11,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary><c>opsync blocks prune</c>: says what goes, asks if somebody is there, and deletes it.</summary>
+/// <c>opsync blocks prune</c>: shows which blocks will be deleted, asks for confirmation if interactive, and deletes them.
 internal static class PruneCommand
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -20,7 +20,7 @@ internal static class PruneCommand
         "Its disk is full, and a prune writes a little before it frees anything. Delete or move another file there first; "
         + "some megabytes will do.";
 
-    /// <summary>Looks at the chain until it must show what is gone.</summary>
+    /// <summary>Maximum number of polls for the chain's status to reflect the deletion.</summary>
     private const int PollsMax = 20;
 
     public static Command Create(StoreOptions stores)
@@ -88,18 +88,20 @@ internal static class PruneCommand
         [.. (await store.Blocks.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Caller, cancellationToken))
             .Select(static i => i.Range)];
 
-    /// <summary>What goes below a height, and what stays.</summary>
+    /// <summary>Describes which blocks are deleted and which are retained when pruning below a height.</summary>
     public static string Describe(IReadOnlyList<BlockRange> stored, ulong below)
     {
         ulong all = CountBelow(stored, ulong.MaxValue), deletedCount = CountBelow(stored, below);
         return deletedCount == 0
             ? $"No block below {below} is stored; all {all} stay."
-            : $"{deletedCount} blocks go, from {stored[0].First} to {Math.Min(stored.Last(r => r.First < below).Last, below - 1)}; "
+            : $"{deletedCount} blocks go, "
+                + $"from {stored[0].First} to {Math.Min(stored.Last(r => r.First < below).Last, below - 1)}; "
                 + $"{all - deletedCount} stay.";
     }
 
-    /// <summary>Has a running service delete, and waits until it has. A script must be sure of itself there: others use these
-    /// blocks.</summary>
+    /// <summary>
+    /// Prunes in a running service and waits for completion. Scripts must confirm with a flag, because the blocks may be in use.
+    /// </summary>
     private static async Task<int> PruneRemoteAsync(
         GatewayClient client, string chain, ulong below, bool isDry, bool isConfirmed, bool isForced, bool json,
         CancellationToken cancellationToken)
@@ -127,7 +129,7 @@ internal static class PruneCommand
         while ((store = await client.WatchAsync<StoreReport>($"{path}/store", live, cancellationToken)).Pruning is not null)
             await Task.Delay(PollInterval, cancellationToken);
 
-        // A disk that is full to the last byte may have refused it. What the service shows of a chain is a few seconds old.
+        // Pruning can fail on a completely full disk. The chain status is a few seconds old, so poll it.
         ulong left = begun.Blocks;
         for (int poll = 0; left > 0 && poll < PollsMax; poll++)
         {
@@ -136,7 +138,7 @@ internal static class PruneCommand
             left = CountBelow(detail.Islands.Select(static i => new BlockRange(i.First, i.Last)), below);
         }
 
-        // Only of its own disk does it know how much is free.
+        // The service knows the free space only for a local disk.
         string reason = store switch
         {
             { Problem: null } => "The log of the service says why.",
@@ -149,7 +151,7 @@ internal static class PruneCommand
     private static ulong CountBelow(IEnumerable<BlockRange> stored, ulong below) =>
         stored.Where(r => r.First < below).Aggregate(0ul, (sum, r) => sum + Math.Min(r.Last + 1, below) - r.First);
 
-    /// <summary>Says what is gone, and fails if some are not.</summary>
+    /// <summary>Prints the number of deleted blocks, and fails if any remain.</summary>
     private static int End(bool json, ulong chainId, ulong all, ulong left, string reason)
     {
         Print(json, chainId, (long)(all - Math.Min(all, left)));

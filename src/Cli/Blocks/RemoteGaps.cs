@@ -8,14 +8,15 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>What is missing between the blocks of a running service.</summary>
+/// <summary>The gaps between the stored blocks of a running service.</summary>
 /// <param name="Gaps">The gaps, each with the hash of its highest block.</param>
 internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> Gaps)
 {
-    /// <summary>Gaps fetched at a time: a chain has room for 256 open ranges, of everybody.</summary>
+    /// <summary>Number of gaps backfilled concurrently. A chain allows 256 open ranges across all callers.</summary>
     private const int BatchSize = 64;
 
-    public static async Task<RemoteGaps> FindAsync(GatewayClient client, string chain, ulong? first, CancellationToken cancellationToken)
+    public static async Task<RemoteGaps> FindAsync(
+        GatewayClient client, string chain, ulong? first, CancellationToken cancellationToken)
     {
         ChainDetailJson detail = await client.GetAsync<ChainDetailJson>(
             $"/v1/chains/{Uri.EscapeDataString(chain)}", cancellationToken);
@@ -31,15 +32,17 @@ internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> G
         IEnumerable<BlockRange> stored = detail.Islands.Select(static i => new BlockRange(i.First, i.Last));
         foreach (BlockRange gap in OpSync.Cli.Blocks.Gaps.Between(stored, first, detail.Genesis.Number))
         {
-            byte[] above = await client.SendAsync(HttpMethod.Get, $"/v1/chains/{detail.Chain.ChainId}/blocks/{gap.Last + 1}?format=json", null, cancellationToken);
+            byte[] above = await client.SendAsync(
+                HttpMethod.Get, $"/v1/chains/{detail.Chain.ChainId}/blocks/{gap.Last + 1}?format=json", null, cancellationToken);
             using JsonDocument block = JsonDocument.Parse(above);
-            gaps.Add(new StoreJson.Span(gap.First, gap.Last, block.RootElement.GetProperty("executionPayload").GetProperty("parentHash").GetString()!));
+            gaps.Add(new StoreJson.Span(
+                gap.First, gap.Last, block.RootElement.GetProperty("executionPayload").GetProperty("parentHash").GetString()!));
         }
 
         return new RemoteGaps(detail.Chain.ChainId, gaps);
     }
 
-    /// <summary>Lets the service fetch them, many at once, and waits for each.</summary>
+    /// <summary>Requests a backfill of the gaps in batches and waits for each.</summary>
     public async Task<int> FillAsync(GatewayClient client, bool json, CancellationToken cancellationToken)
     {
         string chain = ChainId.ToString(System.Globalization.CultureInfo.InvariantCulture);
@@ -53,7 +56,8 @@ internal sealed record RemoteGaps(ulong ChainId, IReadOnlyList<StoreJson.Span> G
                 ranges.Add(await RemoteSync.PostAsync(client, chain, gap.First, gap.Last, anchor, cancellationToken));
             }
 
-            foreach (RangeReport range in ranges) exitCode = Math.Max(exitCode, await RemoteSync.WatchAsync(client, range, 0, json, cancellationToken));
+            foreach (RangeReport range in ranges)
+                exitCode = Math.Max(exitCode, await RemoteSync.WatchAsync(client, range, 0, json, cancellationToken));
         }
 
         if (Gaps.Count == 0) Terminal.WriteError("Nothing is missing between the lowest and the highest stored block.");

@@ -15,7 +15,7 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary><c>opsync serve</c>: serves stored blocks until it is told to stop.</summary>
+/// <c>opsync serve</c>: serves stored blocks until stopped.
 internal static class ServeCommand
 {
     public static Command Create()
@@ -23,9 +23,22 @@ internal static class ServeCommand
         Option<string?> network = CommonOptions.Network();
         Option<string?> rollup = CommonOptions.Rollup();
         Option<string> dataDir = CommonOptions.DataDir();
-        Option<string[]> listen = new("--listen") { Description = "Address to listen on; port 0 takes a free one", HelpName = "MULTIADDR", DefaultValueFactory = _ => ["/ip4/0.0.0.0/tcp/9223"] };
-        Option<string?> key = new("--key") { Description = "Identity of this server; without it the data directory's own, made on first use", HelpName = "FILE" };
-        Option<double?> rate = new("--serve-rate") { Description = "Blocks per second for one peer; all peers together get twenty times that", HelpName = "R" };
+        Option<string[]> listen = new("--listen")
+        {
+            Description = "Address to listen on; port 0 takes a free one",
+            HelpName = "MULTIADDR",
+            DefaultValueFactory = _ => ["/ip4/0.0.0.0/tcp/9223"]
+        };
+        Option<string?> key = new("--key")
+        {
+            Description = "Identity of this server; without it the data directory's own, made on first use",
+            HelpName = "FILE"
+        };
+        Option<double?> rate = new("--serve-rate")
+        {
+            Description = "Blocks per second for one peer; all peers together get twenty times that",
+            HelpName = "R"
+        };
         Option<string?> genesis = Flag.Of<string?>("--genesis", "FILE",
             "genesis.json of any Ethereum chain: serves its execution clients from a file, and no data directory");
         Option<string?> blocks = Flag.Of<string?>(
@@ -39,8 +52,9 @@ internal static class ServeCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
-            List<Multiaddr> addresses = [.. ValueParser.Items(parsed.GetValue(listen)).Select(static t => ValueParser.ListenAddress(t))];
+            await Task.Yield();   // the command must have started before a signal arrives, or the signal just kills it
+            List<Multiaddr> addresses =
+                [.. ValueParser.Items(parsed.GetValue(listen)).Select(static t => ValueParser.ListenAddress(t))];
             if (parsed.GetValue(genesis) is { } genesisFile)
             {
                 await ServeFileAsync(
@@ -58,7 +72,8 @@ internal static class ServeCommand
             using StderrLoggerProvider logs = new(parsed.GetValue(verbose) ? LogLevel.Information : LogLevel.Error);
             ChainRegistry chains = new([new ServedChain(site.Chain, store.Blocks) { Tries = StateTries.In(store) }]);
             ServeNode node = await ServeNode.StartAsync(
-                chains, identity, addresses, options, new SwarmOptions(), TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);
+                chains, identity, addresses, options, new SwarmOptions(),
+                TimeProvider.System, logs.CreateLogger("serve"), cancellationToken);
             await using (node)
             {
                 foreach (Multiaddr address in node.Addresses) await Console.Out.WriteLineAsync(address.ToString());
@@ -73,7 +88,7 @@ internal static class ServeCommand
         return command;
     }
 
-    /// <summary>Serves a chain out of a file, whose blocks need not be of the OP Stack.</summary>
+    /// <summary>Serves a chain from a file. It does not have to be an OP Stack chain.</summary>
     private static async Task ServeFileAsync(
         string genesisFile, string? blocksFile, string? key, List<Multiaddr> listen, bool isVerbose,
         CancellationToken cancellationToken)

@@ -4,27 +4,31 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>Reads stored blocks back and checks them as if a stranger had sent them.</summary>
+/// <summary>Verifies stored blocks as if they came from an untrusted peer.</summary>
 internal static class StoreChecks
 {
     private const int PageBlocks = 256;
     private const long PageBytes = 16 << 20;
 
-    /// <summary>Recomputes every hash and checks every link inside each island, and the anchor if one is given.</summary>
-    /// <returns>The number of blocks checked, and the first problem in words, or null.</returns>
+    /// <summary>
+    /// Recomputes every hash and checks every link within each contiguous run, and checks the anchor if one is given.
+    /// </summary>
+    /// <returns>The number of blocks verified, and a description of the first problem, or null.</returns>
     public static async Task<(long Verified, string? Problem)> VerifyAsync(
         IBlockStore store, ChainSpec chain, BlockId? anchor, CancellationToken cancellationToken)
     {
         PayloadResponseReader reader = new(chain);
         long verified = 0;
-        if (anchor is { } trusted && (await store.GetCanonicalAsync(trusted.Number, cancellationToken))?.Hash is var stored && stored != trusted.Hash)
+        if (anchor is { } trusted && (await store.GetCanonicalAsync(trusted.Number, cancellationToken))?.Hash is var stored
+            && stored != trusted.Hash)
         {
             return (0, stored is null
                 ? $"height {trusted.Number} of the anchor is not stored"
                 : $"height {trusted.Number} is stored as {stored}, the anchor is {trusted.Hash}");
         }
 
-        foreach (BlockRun run in await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.Caller, cancellationToken))
+        foreach (BlockRun run in await store.GetIslandsAsync(
+            new BlockRange(0, long.MaxValue), TrustRank.Caller, cancellationToken))
         {
             Hash32 parent = run.FirstParentHash;
             for (ulong next = run.Range.First; next <= run.Range.Last;)
@@ -36,8 +40,10 @@ internal static class StoreChecks
                 {
                     PayloadFault fault = reader.Read(block.Wire.Span, block.Number, out BlockInfo facts);
                     if (fault != PayloadFault.None) return (verified, $"height {block.Number} does not decode: {fault}");
-                    if (facts.Hash != block.Hash) return (verified, $"height {block.Number} is listed as {block.Hash} but hashes to {facts.Hash}");
-                    if (facts.ParentHash != parent) return (verified, $"height {block.Number} names parent {facts.ParentHash}, below it lies {parent}");
+                    if (facts.Hash != block.Hash)
+                        return (verified, $"height {block.Number} is listed as {block.Hash} but hashes to {facts.Hash}");
+                    if (facts.ParentHash != parent)
+                        return (verified, $"height {block.Number} names parent {facts.ParentHash}, below it lies {parent}");
                     parent = facts.Hash;
                     verified++;
                 }

@@ -5,15 +5,16 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>How the commands of <c>opsync blocks</c> find their blocks.</summary>
+/// <summary>Options that select the block store for <c>opsync blocks</c> commands.</summary>
 internal sealed class StoreOptions
 {
     private readonly Option<string> _dataDir = CommonOptions.DataDir();
-    private readonly Option<string?> _postgres = CommonOptions.Postgres(), _network = CommonOptions.Network(), _rollup = CommonOptions.Rollup();
+    private readonly Option<string?> _postgres = CommonOptions.Postgres(),
+        _network = CommonOptions.Network(), _rollup = CommonOptions.Rollup();
 
     public Option<bool> Json { get; } = CommonOptions.Json();
 
-    /// <summary>What names blocks of this machine.</summary>
+    /// <summary>Options that select a store directly, without a running service.</summary>
     public IEnumerable<Option> Local => [_dataDir, _postgres];
 
     public void AddTo(Command command)
@@ -25,7 +26,7 @@ internal sealed class StoreOptions
         }
     }
 
-    /// <summary>Opens what is named, or else what the service that is set up here has.</summary>
+    /// <summary>Opens the specified store, or by default that of the locally configured service.</summary>
     public Task<StoredBlocks> OpenAsync(ParseResult parsed, CancellationToken cancellationToken, bool isWriter = false)
     {
         string? path = parsed.GetValue(_dataDir), database = parsed.GetValue(_postgres);
@@ -36,15 +37,18 @@ internal sealed class StoreOptions
         }
 
         string? network = parsed.GetValue(_network), rollup = parsed.GetValue(_rollup);
-        return StoredBlocks.OpenAsync(path, database, network is null && rollup is null ? null : ValueParser.Chain(network, rollup), isWriter, cancellationToken);
+        return StoredBlocks.OpenAsync(
+            path, database, network is null && rollup is null ? null : ValueParser.Chain(network, rollup),
+            isWriter, cancellationToken);
     }
 
-    /// <summary>The directory that is named, for a command that fetches into it.</summary>
+    /// <summary>Resolves the data directory for a command that downloads into it.</summary>
     public ChainLocation FindSite(ParseResult parsed) => parsed.GetValue(_postgres) is null
         ? ChainLocation.Find(parsed.GetValue(_dataDir), parsed.GetValue(_network), parsed.GetValue(_rollup))
         : throw new UsageException("A database is filled by its service: give --gateway URL in place of --postgres.");
 
-    /// <summary>The chain that is named, as the service knows it.</summary>
-    public Task<string> FindChainAsync(ParseResult parsed, OpSync.Cli.Remote.GatewayClient client, CancellationToken cancellationToken) =>
+    /// <summary>Resolves the specified chain to its name or ID in the remote service.</summary>
+    public Task<string> FindChainAsync(
+        ParseResult parsed, OpSync.Cli.Remote.GatewayClient client, CancellationToken cancellationToken) =>
         OpSync.Cli.Remote.RemoteChain.FindAsync(client, parsed.GetValue(_network), parsed.GetValue(_rollup), cancellationToken);
 }

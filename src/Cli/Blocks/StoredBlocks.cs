@@ -11,7 +11,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.Blocks;
 
-/// <summary>The blocks of one chain, in a data directory or in PostgreSQL, for commands that look at them or trim them.</summary>
+/// <summary>The blocks of one chain, in a data directory or PostgreSQL, for commands that inspect or prune them.</summary>
 internal sealed class StoredBlocks : IAsyncDisposable
 {
     private readonly IAsyncDisposable _owner;
@@ -23,20 +23,28 @@ internal sealed class StoredBlocks : IAsyncDisposable
 
     public IBlockStore Blocks { get; }
 
-    /// <exception cref="UsageException">Nothing tells; what only counts blocks does without.</exception>
+    /// <exception cref="UsageException">
+    /// The chain cannot be determined. Commands that only count blocks do not need it.
+    /// </exception>
     public ChainSpec Chain => _chain();
 
-    /// <summary>Opens the states of the chain, which are closed with the blocks. Null if none was ever stored.</summary>
+    /// <summary>
+    /// Opens the chain's state store, which is closed with the blocks. Returns null if no state was ever stored.
+    /// </summary>
     public async Task<ITrieStore?> FindStatesAsync(CancellationToken cancellationToken) =>
         await _states.FindAsync(create: false, cancellationToken);
 
-    /// <summary>Opens the states of the chain, and makes their place if it is missing.</summary>
+    /// <summary>Opens the chain's state store, creating it if necessary.</summary>
     public async Task<ITrieStore> OpenStatesAsync(CancellationToken cancellationToken) =>
         (await _states.FindAsync(create: true, cancellationToken))!;
 
-    /// <summary>Opens one of the two. A database is used beside running processes and not migrated; a directory has one writer at a time.</summary>
-    /// <exception cref="UsageException">Neither is named, or both, or not the chain in the database.</exception>
-    public static async Task<StoredBlocks> OpenAsync(string? dataDir, string? postgres, ChainSpec? chain, bool isWriter, CancellationToken cancellationToken)
+    /// <summary>
+    /// Opens a directory or a database. A database can be shared with running processes and is not migrated; a directory allows
+    /// one writer at a time.
+    /// </summary>
+    /// <exception cref="UsageException">Neither or both are specified, or a database is specified without a chain.</exception>
+    public static async Task<StoredBlocks> OpenAsync(
+        string? dataDir, string? postgres, ChainSpec? chain, bool isWriter, CancellationToken cancellationToken)
     {
         ChainIdentity? identity = chain is null ? null : ChainIdentity.Of(chain);
         switch (dataDir, postgres)
@@ -44,10 +52,13 @@ internal sealed class StoredBlocks : IAsyncDisposable
             case ({ } path, null):
                 string found = ChainDirectory.Find(path, identity?.ChainId);
                 if (isWriter) DiskBallast.ReleaseIfDiskFull(found);
-                DataDirectory directory = isWriter ? DataDirectory.OpenWriter(found, identity) : DataDirectory.OpenReader(found, identity);
+                DataDirectory directory = isWriter
+                    ? DataDirectory.OpenWriter(found, identity)
+                    : DataDirectory.OpenReader(found, identity);
                 return new StoredBlocks(directory, directory.Blocks, () => chain ?? Recall(found), StateTries.In(directory));
             case (null, { } connection):
-                if (identity is null) throw new UsageException("A database may hold several chains: give --network NAME or --rollup FILE.");
+                if (identity is null)
+                    throw new UsageException("A database may hold several chains: give --network NAME or --rollup FILE.");
                 PostgresOptions options = ValueParser.Database(connection) with { MigrateAtStart = false };
                 PostgresDatabase database = await PostgresDatabase.OpenAsync(options, null, cancellationToken);
                 try
@@ -62,7 +73,8 @@ internal sealed class StoredBlocks : IAsyncDisposable
                 }
 
             default:
-                throw new UsageException($"Say where the blocks are: --data-dir DIR, or --postgres TEXT or {CommonOptions.PostgresVariable}.");
+                throw new UsageException(
+                    $"Say where the blocks are: --data-dir DIR, or --postgres TEXT or {CommonOptions.PostgresVariable}.");
         }
     }
 

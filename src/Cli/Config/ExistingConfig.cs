@@ -9,25 +9,25 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Config;
 
-/// <summary>The configuration that stands where a command writes one: what the command does not speak of stays in it.</summary>
+/// <summary>Updates an existing configuration file, preserving settings that the command does not change.</summary>
 internal static class ExistingConfig
 {
-    /// <summary>Pauses for which a command waits for others that change the same file.</summary>
+    /// <summary>Maximum retries to acquire the lock held by other commands that edit the file.</summary>
     private const int LockRetriesMax = 600;
 
     private static readonly string[] s_lists = ["source", "peers", "endpoints"];
 
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Where the former file lies once another one has taken its place.</summary>
+    /// <summary>Returns the backup path for a replaced file.</summary>
     public static string BackupOf(string file) => file + ".bak";
 
-    /// <summary>Puts what <c>opsync init</c> found into a configuration.</summary>
-    /// <param name="file">The former one. Chains are known by their ids, nodes by their URLs.</param>
-    /// <param name="made">What would stand in a new one.</param>
-    /// <param name="hasDataDir">True if the operator has named the directory.</param>
-    /// <param name="hasSource">True if he has said whom he trusts: then nobody else is.</param>
-    /// <exception cref="JsonException">The former one is no JSON.</exception>
+    /// <summary>Merges the results of <c>opsync init</c> into an existing configuration.</summary>
+    /// <param name="file">The existing file. Chains are matched by ID and nodes by URL.</param>
+    /// <param name="made">The newly generated configuration.</param>
+    /// <param name="hasDataDir">True if the operator specified the data directory.</param>
+    /// <param name="hasSource">True if the operator specified a trusted source, which then replaces the existing ones.</param>
+    /// <exception cref="JsonException">The existing file is not valid JSON.</exception>
     public static string Merge(string file, string made, bool hasDataDir, bool hasSource)
     {
         if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error))
@@ -48,7 +48,7 @@ internal static class ExistingConfig
                 if (called is not null) node["chain"] = name;
             }
 
-            // Its rules stay where they are said, and its name stays what others call it.
+            // Keep the existing source of the chain's rules, and its name, which other settings may reference.
             if (known.ContainsKey("network")) chain.Remove("rollup");
             if (known.ContainsKey("rollup")) chain.Remove("network");
             if (known.ContainsKey("name") || known.ContainsKey("network")) chain.Remove("name");
@@ -79,7 +79,7 @@ internal static class ExistingConfig
             ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
     }
 
-    /// <summary>The names of the nodes and groups in a configuration, by their places; null for one without a name.</summary>
+    /// <summary>Returns the names of the nodes and groups in list order, with null for an unnamed entry.</summary>
     public static string?[] NodesOf(string file)
     {
         try
@@ -92,10 +92,10 @@ internal static class ExistingConfig
         }
     }
 
-    /// <summary>Puts a node into a configuration, or changes the one of its name.</summary>
-    /// <param name="node">Its settings. Those that it does not have stay as they are.</param>
-    /// <param name="dropped">Settings that go all the same.</param>
-    /// <exception cref="UsageException">The file stays as it was.</exception>
+    /// <summary>Adds a node to a configuration, or updates the node with the same name.</summary>
+    /// <param name="node">The settings to write. Other settings are preserved.</param>
+    /// <param name="dropped">Settings to remove.</param>
+    /// <exception cref="UsageException">The file could not be changed.</exception>
     public static Task AddNodeAsync(
         string file, JsonObject node, CancellationToken cancellationToken, params string[] dropped) => ChangeAsync(
         file, text =>
@@ -106,8 +106,8 @@ internal static class ExistingConfig
                 static (known, entry) => Text(known, "name") == Text(entry, "name"));
         }, cancellationToken);
 
-    /// <summary>Takes a node out of a configuration.</summary>
-    /// <exception cref="UsageException">The file stays as it was.</exception>
+    /// <summary>Removes a node from a configuration.</summary>
+    /// <exception cref="UsageException">The file could not be changed.</exception>
     public static Task RemoveNodeAsync(string file, string name, CancellationToken cancellationToken) => ChangeAsync(
         file, text =>
         {
@@ -131,7 +131,8 @@ internal static class ExistingConfig
             if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error)) throw new IOException($"it {error}");
             string changed = change(text);
 
-            // With a mistake the service would go on, and then refuse its next start. Entries may have moved in their list.
+            // Reject new errors: the service would keep running but fail its next start. Ignore indices, since entries may have
+            // moved.
             ConfigProblem[] added = [.. FindErrors(file, Encoding.UTF8.GetBytes(changed)).ExceptBy(
                 FindErrors(file, text).Select(KindOf), KindOf)];
             if (added.Length > 0) throw new IOException($"it would have a mistake. {string.Join<ConfigProblem>(' ', added)}");
@@ -145,8 +146,10 @@ internal static class ExistingConfig
         static (string, string) KindOf(ConfigProblem problem) => (Setting.Generic(problem.Path), problem.Text);
     }
 
-    /// <summary>Replaces a configuration, and leaves the former one beside it. The file itself stays: the user of the service may
-    /// read it, and a container may have it mounted.</summary>
+    /// <summary>
+    /// Replaces a configuration and keeps a backup. Writes in place, to preserve the service user's access and any container
+    /// mount.
+    /// </summary>
     public static async Task ReplaceAsync(string file, string text, CancellationToken cancellationToken)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(text);
@@ -160,23 +163,28 @@ internal static class ExistingConfig
 
         await OpSync.Cli.Output.NewFile.WriteAsync(
             file, isForced: true, (stream, ct) => stream.WriteAsync(bytes, ct).AsTask(), cancellationToken,
-            isPrivate: true);   // URLs may have passwords
+            isPrivate: true);   // URLs may contain passwords
     }
 
-    /// <summary>What becomes of a new configuration where a service runs with the former one; null where none does.</summary>
+    /// <summary>
+    /// Describes how a running service will apply the new configuration. Returns null if no service is running.
+    /// </summary>
     public static async Task<string?> DescribeReloadAsync(string file, CancellationToken cancellationToken)
     {
         if (!File.Exists(BackupOf(file)) || ParseConfig(file) is not { } now) return null;
         bool isRunning = now.Postgres is { } database
             ? await PostgresSchemaLock.IsTakenAsync(database, cancellationToken) : StateDirectory.IsInUse(now.DataDir);
         if (!isRunning) return null;
-        IReadOnlyList<string> restart = ParseConfig(BackupOf(file)) is { } previous ? ConfigDiff.Find(previous, previous, now).Restart : [];
+        IReadOnlyList<string> restart =
+            ParseConfig(BackupOf(file)) is { } previous ? ConfigDiff.Find(previous, previous, now).Restart : [];
         return "The service that runs here takes it over within seconds"
             + (restart.Count == 0 ? "." : $", but for {string.Join(", ", restart)}: that counts after a restart.");
     }
 
-    /// <summary>Scripts add many nodes at once, and each command has to read what the one before it wrote.</summary>
-    /// <remarks>A lock on the file itself would keep the service from reading it.</remarks>
+    /// <summary>
+    /// Acquires a lock file. Scripts add nodes in parallel, and each command must see the previous one's changes.
+    /// </summary>
+    /// <remarks>Locking the configuration file itself would prevent the service from reading it.</remarks>
     private static async Task<FileStream> AcquireLockAsync(string file, CancellationToken cancellationToken)
     {
         for (int retries = 0; ; retries++)
@@ -197,7 +205,7 @@ internal static class ExistingConfig
         static bool IsLocked(IOException e) => e.HResult is 11 or 35 or unchecked((int)0x8007_0020);
     }
 
-    /// <summary>What a file would be refused for with this text, and the nodes that would be left out.</summary>
+    /// <summary>Returns the errors that the file would have with this content, and warnings about skipped nodes.</summary>
     private static List<ConfigProblem> FindErrors(string file, ReadOnlyMemory<byte> text) => TextFile.ReadWithOverrides(
         new Dictionary<string, ReadOnlyMemory<byte>> { [file] = text }, List<ConfigProblem> () =>
         {
@@ -207,7 +215,7 @@ internal static class ExistingConfig
             return [.. values.Problems, .. values.Warnings.Where(static w => Setting.Generic(w.Path) == "nodes[]")];
         });
 
-    /// <summary>Takes the room first, with spaces: a full disk leaves what the file said.</summary>
+    /// <summary>Overwrites a file, first extending it with spaces so that a full disk leaves the old content intact.</summary>
     private static void Overwrite(string file, byte[] bytes)
     {
         using FileStream stream = new(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, 0);

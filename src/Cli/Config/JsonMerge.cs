@@ -5,7 +5,7 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Config;
 
-/// <summary>Changes a configuration that people wrote. What is not named stays as it is, with comments and layout.</summary>
+/// <summary>Edits a hand-written JSON configuration, preserving other values, comments and layout.</summary>
 /// <example><code>
 /// { "chains": [ ... ],   // ours     { "nodes": [ { "name": "reth" } ] }      { "chains": [ ... ],   // ours
 ///   "keep": "30d" }                  ───────────────────────────────────►       "keep": "30d", "nodes": [ ... ] }
@@ -24,10 +24,10 @@ internal sealed class JsonMerge
 
     private JsonMerge(byte[] text, Func<JsonObject, JsonObject, bool> isSame) => (_text, _isSame) = (text, isSame);
 
-    /// <param name="text">A JSON object, in UTF-8. It may have comments, and commas behind last items.</param>
-    /// <param name="wanted">What it has to say. Lists of objects get what they lack; any other value is replaced.</param>
-    /// <param name="isSame">Whether an entry of such a list is meant by a wanted one.</param>
-    /// <exception cref="JsonException">The text is no JSON.</exception>
+    /// <param name="text">A JSON object in UTF-8. Comments and trailing commas are allowed.</param>
+    /// <param name="wanted">The values to set. Arrays of objects are merged; any other value is replaced.</param>
+    /// <param name="isSame">Returns whether an existing array entry matches a desired one.</param>
+    /// <exception cref="JsonException">The text is not valid JSON.</exception>
     public static string Apply(ReadOnlyMemory<byte> text, JsonObject wanted, Func<JsonObject, JsonObject, bool> isSame)
     {
         JsonMerge merge = new(text.ToArray(), isSame);
@@ -35,9 +35,11 @@ internal sealed class JsonMerge
         return merge.Write();
     }
 
-    /// <summary>Replaces texts in a JSON object.</summary>
-    /// <param name="replace">Gives another text for one at a path such as <c>chains[0].rollup</c>; null to leave it.</param>
-    /// <exception cref="JsonException">The text is no JSON.</exception>
+    /// <summary>Replaces string values in a JSON object.</summary>
+    /// <param name="replace">
+    /// Returns the replacement for the string at a path such as <c>chains[0].rollup</c>, or null to keep it.
+    /// </param>
+    /// <exception cref="JsonException">The text is not valid JSON.</exception>
     public static string Replace(ReadOnlyMemory<byte> text, Func<string, string, string?> replace)
     {
         JsonMerge merge = new(text.ToArray(), static (_, _) => false);
@@ -54,9 +56,9 @@ internal sealed class JsonMerge
         }
     }
 
-    /// <summary>Takes a member or an entry out of a JSON object.</summary>
-    /// <param name="path">The names and indices that lead to it. If they lead to nothing, the text stays as it is.</param>
-    /// <exception cref="JsonException">The text is no JSON.</exception>
+    /// <summary>Removes a property or array entry from a JSON object.</summary>
+    /// <param name="path">Property names and array indices. If the path does not exist, the text is unchanged.</param>
+    /// <exception cref="JsonException">The text is not valid JSON.</exception>
     public static string Remove(ReadOnlyMemory<byte> text, params object[] path)
     {
         JsonMerge merge = new(text.ToArray(), static (_, _) => false);
@@ -73,7 +75,7 @@ internal sealed class JsonMerge
         return merge.Write();
     }
 
-    /// <summary>Takes out a child with one comma, and its line if nothing else stands there.</summary>
+    /// <summary>Removes a child and one comma, and also the line if it becomes empty.</summary>
     private void Cut(Part above, int index)
     {
         Part part = above.Children[index];
@@ -105,7 +107,7 @@ internal sealed class JsonMerge
         return Part.Read(ref reader, 0);
     }
 
-    /// <summary>The text with all changes.</summary>
+    /// <summary>Returns the text with all edits applied.</summary>
     private string Write()
     {
         using MemoryStream result = new();
@@ -121,7 +123,7 @@ internal sealed class JsonMerge
         return Encoding.UTF8.GetString(result.GetBuffer(), 0, (int)result.Length);
     }
 
-    /// <summary>A value as programs read it.</summary>
+    /// <summary>Parses a JSON value, discarding comments and layout.</summary>
     public static JsonNode? Parse(ReadOnlySpan<byte> text) => JsonNode.Parse(text, documentOptions: JsonText.Options);
 
     private void Merge(Part part, JsonObject wanted)
@@ -143,7 +145,8 @@ internal sealed class JsonMerge
         {
             Merge(part, wanted);
         }
-        else if (previous is JsonArray entries && value is JsonArray list && list.Concat(entries).All(static e => e is JsonObject))
+        else if (previous is JsonArray entries && value is JsonArray list
+            && list.Concat(entries).All(static e => e is JsonObject))
         {
             List<string> missing = [];
             foreach (JsonObject entry in list.OfType<JsonObject>())
@@ -161,7 +164,7 @@ internal sealed class JsonMerge
         }
     }
 
-    /// <summary>Puts members or entries behind the last one, on lines of their own if that one has one.</summary>
+    /// <summary>Appends properties or entries, on separate lines if the last existing one is on its own line.</summary>
     private void Append(Part part, List<string> texts)
     {
         if (texts.Count == 0) return;
@@ -185,7 +188,7 @@ internal sealed class JsonMerge
         else _edits.Add((line, line, string.Join(',', texts.Select(t => $"\n{indent}{Indent(t, indent)}"))));
     }
 
-    /// <summary>The comma behind a value, and the end of its line, comments passed over; -1 for each that is not there.</summary>
+    /// <summary>Finds the comma after a value and the end of its line, skipping comments. Each is -1 if absent.</summary>
     private (int Comma, int Line) FindEnd(int at, int close)
     {
         int comma = -1;
@@ -201,7 +204,7 @@ internal sealed class JsonMerge
         return (comma, -1);
     }
 
-    /// <summary>What the line of a value begins with.</summary>
+    /// <summary>Returns the indentation of the line that contains a position.</summary>
     private string IndentAt(int at)
     {
         int line = _text.AsSpan(0, at).LastIndexOf((byte)'\n') + 1, end = line;
@@ -212,8 +215,8 @@ internal sealed class JsonMerge
     private static string Indent(string text, string indent) =>
         text.ReplaceLineEndings("\n").Replace("\n", "\n" + indent, StringComparison.Ordinal);
 
-    /// <summary>Where a value stands.</summary>
-    /// <param name="Begin">Where its name begins, if it has one.</param>
+    /// <summary>The position of a value in the text.</summary>
+    /// <param name="Begin">Start of the property name, if there is one.</param>
     private sealed record Part(string? Name, int Begin, int Start, int End, List<Part> Children)
     {
         public static Part Read(ref Utf8JsonReader reader, int begin, string? name = null)

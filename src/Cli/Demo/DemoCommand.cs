@@ -20,24 +20,39 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Demo;
 
-/// <summary><c>opsync demo</c>: a whole sync on one machine, with peers in other processes.</summary>
+/// <c>opsync demo</c>: runs a complete sync on one machine, with peers in separate processes.
 internal static class DemoCommand
 {
-    /// <summary>Blocks that the next peer fetches from the filled store.</summary>
+    /// <summary>Maximum number of blocks that the downstream peer fetches from the synced store.</summary>
     private const int NextPeerBlocksMax = 200;
 
     public static Command Create()
     {
-        Option<int> blocks = new("--blocks") { Description = "Blocks to make, serve and fill", HelpName = "N", DefaultValueFactory = _ => 2_000 };
-        Option<int> peers = new("--peers") { Description = "Serving peers, each a process: from three on, one is slow and one lies", HelpName = "N", DefaultValueFactory = _ => 4 };
+        Option<int> blocks =
+            new("--blocks") { Description = "Blocks to make, serve and fill", HelpName = "N", DefaultValueFactory = _ => 2_000 };
+        Option<int> peers = new("--peers")
+        {
+            Description = "Serving peers, each a process: from three on, one is slow and one lies",
+            HelpName = "N",
+            DefaultValueFactory = _ => 4
+        };
         Option<SampleProfile> profile = new("--profile")
         {
             Description = "Block size: default 30 kB, small 1 kB, large 60 kB, huge 1 MB",
             DefaultValueFactory = _ => SampleProfile.Default,
         };
         Option<bool> json = CommonOptions.Json();
-        Option<string?> dataDir = new("--data-dir") { Description = "Keep everything here; without it a temporary directory is used and deleted", HelpName = "DIR" };
-        Option<int> spanBlocks = new("--span-blocks") { Description = "Consecutive blocks asked for in one request; 1 asks for each by itself", HelpName = "N", DefaultValueFactory = _ => new PeerLinkOptions().SpanBlocksMax };
+        Option<string?> dataDir = new("--data-dir")
+        {
+            Description = "Keep everything here; without it a temporary directory is used and deleted",
+            HelpName = "DIR"
+        };
+        Option<int> spanBlocks = new("--span-blocks")
+        {
+            Description = "Consecutive blocks asked for in one request; 1 asks for each by itself",
+            HelpName = "N",
+            DefaultValueFactory = _ => new PeerLinkOptions().SpanBlocksMax
+        };
         Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
         Option<bool> tour = new(
             "--tour")
@@ -50,15 +65,19 @@ internal static class DemoCommand
             int count = parsed.GetValue(blocks), peerCount = parsed.GetValue(peers);
             if (count is < 1 or > 10_000_000) throw new UsageException($"--blocks {count} must be between 1 and 10000000.");
             if (peerCount is < 1 or > 64) throw new UsageException($"--peers {peerCount} must be between 1 and 64.");
-            if (parsed.GetValue(spanBlocks) is < 1 or > 1_024) throw new UsageException($"--span-blocks {parsed.GetValue(spanBlocks)} must be between 1 and 1024.");
+            if (parsed.GetValue(spanBlocks) is < 1 or > 1_024)
+                throw new UsageException($"--span-blocks {parsed.GetValue(spanBlocks)} must be between 1 and 1024.");
             PeerLinkOptions links = new() { SpanBlocksMax = parsed.GetValue(spanBlocks) };
             string? kept = parsed.GetValue(dataDir);
             if (kept is not null && Directory.Exists(kept) && Directory.EnumerateFileSystemEntries(kept).Any())
             {
-                throw new UsageException($"--data-dir '{kept}' is not empty: the demo makes a chain of its own and touches no other data.");
+                throw new UsageException(
+                    $"--data-dir '{kept}' is not empty: the demo makes a chain of its own and touches no other data.");
             }
 
-            string directory = kept is not null ? Directory.CreateDirectory(kept).FullName : Directory.CreateTempSubdirectory("opsync-demo-").FullName;
+            string directory = kept is not null
+                ? Directory.CreateDirectory(kept).FullName
+                : Directory.CreateTempSubdirectory("opsync-demo-").FullName;
             try
             {
                 if (parsed.GetValue(tour))
@@ -70,7 +89,9 @@ internal static class DemoCommand
                     return isDone ? ExitCode.Done : ExitCode.Incomplete;
                 }
 
-                return await RunAsync(directory, count, peerCount, parsed.GetValue(profile), links, parsed.GetValue(json), parsed.GetValue(verbose), cancellationToken);
+                return await RunAsync(
+                    directory, count, peerCount, parsed.GetValue(profile), links,
+                    parsed.GetValue(json), parsed.GetValue(verbose), cancellationToken);
             }
             finally
             {
@@ -81,7 +102,8 @@ internal static class DemoCommand
     }
 
     private static async Task<int> RunAsync(
-        string directory, int count, int peerCount, SampleProfile profile, PeerLinkOptions links, bool json, bool verbose, CancellationToken cancellationToken)
+        string directory, int count, int peerCount, SampleProfile profile,
+        PeerLinkOptions links, bool json, bool verbose, CancellationToken cancellationToken)
     {
         string rollup = Path.Combine(directory, "rollup.json"), source = Path.Combine(directory, "source");
         WriteMessage($"Making a chain of {count} blocks ({profile.ToString().ToLowerInvariant()} profile) ...");
@@ -89,7 +111,8 @@ internal static class DemoCommand
         ChainSpec chain = ValueParser.Chain(null, rollup);
 
         DemoRole[] roles = [.. Enumerable.Range(0, peerCount).Select(i => RoleOf(i, peerCount))];
-        WriteMessage($"Starting {peerCount} serving peers: {string.Join(", ", roles.Select(r => r.ToString().ToLowerInvariant()))} ...");
+        WriteMessage(
+            $"Starting {peerCount} serving peers: {string.Join(", ", roles.Select(r => r.ToString().ToLowerInvariant()))} ...");
         List<DemoProcess> processes = [];
         try
         {
@@ -105,7 +128,8 @@ internal static class DemoCommand
                 addresses.Add(NamedPeer.Read("peer", await process.ReadLineAsync(cancellationToken)));
             }
 
-            return await FillAsync(directory, chain, tip, count, sszBytes, profile, roles, addresses, links, json, verbose, cancellationToken);
+            return await FillAsync(
+                directory, chain, tip, count, sszBytes, profile, roles, addresses, links, json, verbose, cancellationToken);
         }
         finally
         {
@@ -117,7 +141,9 @@ internal static class DemoCommand
         string directory, ChainSpec chain, BlockId tip, int count, long sszBytes, SampleProfile profile, DemoRole[] roles,
         List<NamedPeer> addresses, PeerLinkOptions links, bool json, bool verbose, CancellationToken cancellationToken)
     {
-        WriteMessage("Filling the range. The rates here are raised far above the polite defaults (4 blocks/s per peer), since every peer is ours.");
+        WriteMessage(
+            "Filling the range. The rates here are raised far above the polite defaults (4 blocks/s per peer), "
+            + "since every peer is ours.");
         SyncPlan plan = new()
         {
             First = tip.Number - (ulong)count + 1,
@@ -139,7 +165,7 @@ internal static class DemoCommand
             using ProgressLine progress = new();
             outcome = await new SyncSession(chain, store, identity, plan).RunAsync(progress.Show, cancellationToken);
             progress.Clear();
-            sync = SyncPrinter.ToJson(chain, plan, outcome);   // before the check, which takes memory of its own
+            sync = SyncPrinter.ToJson(chain, plan, outcome);   // before verification, which would inflate the peak memory
             (verified, problem) = await StoreChecks.VerifyAsync(store.Blocks, chain, tip, cancellationToken);
         }
 
@@ -148,7 +174,8 @@ internal static class DemoCommand
             ? await NextPeerAsync(directory, target, tip, Math.Min(count, NextPeerBlocksMax), cancellationToken)
             : (null, 0);
         long nextBlocks = (long)(next?.Stored ?? 0), quarantined = next?.Quarantined ?? 0;
-        bool ok = outcome.ExitCode == ExitCode.Done && problem is null && verified == count && nextBlocks == Math.Min(count, NextPeerBlocksMax);
+        bool ok = outcome.ExitCode == ExitCode.Done && problem is null
+            && verified == count && nextBlocks == Math.Min(count, NextPeerBlocksMax);
         DemoJson result = new()
         {
             Profile = profile.ToString().ToLowerInvariant(),
@@ -175,9 +202,17 @@ internal static class DemoCommand
         {
             SyncPrinter.PrintSummary(sync);
             SyncPrinter.PrintPeers(sync.Peers, result.Roles);
-            WriteMessage(problem is null ? $"Verified: {verified} stored blocks decoded, hashed and linked to the anchor." : $"Verification failed: {problem}");
-            WriteMessage(string.Create(CultureInfo.InvariantCulture, $"Durable at {result.StoredMegabytesPerSecond} MB/s in {outcome.Commits} commits ({result.BlocksPerCommit} blocks each); this disk takes {result.RawSyncedWriteMegabytesPerSecond} MB/s of raw synced writes."));
-            WriteMessage(string.Create(CultureInfo.InvariantCulture, $"Served on as an op-node does, one block at a time: another process filled {nextBlocks} blocks from this store in {nextSeconds:F1} s. {quarantined} of them waited in quarantine for the block above."));
+            WriteMessage(problem is null
+                ? $"Verified: {verified} stored blocks decoded, hashed and linked to the anchor."
+                : $"Verification failed: {problem}");
+            WriteMessage(string.Create(
+                CultureInfo.InvariantCulture,
+                $"Durable at {result.StoredMegabytesPerSecond} MB/s in {outcome.Commits} commits ({result.BlocksPerCommit} "
+                    + $"blocks each); this disk takes {result.RawSyncedWriteMegabytesPerSecond} MB/s of raw synced writes."));
+            WriteMessage(string.Create(
+                CultureInfo.InvariantCulture,
+                $"Served on as an op-node does, one block at a time: another process filled {nextBlocks} blocks from this store "
+                    + $"in {nextSeconds:F1} s. {quarantined} of them waited in quarantine for the block above."));
             PrintNextSteps("'opsync demo --tour' shows what a service does by itself.");
         }
 
@@ -196,9 +231,10 @@ internal static class DemoCommand
         return (ValueParser.Block("tip", words[0]), long.Parse(words[1], CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Serves the filled store from a process that only reads it, over payload_by_number alone, and lets another process sync from
-    /// that.</summary>
-    /// <returns>What that process says, or null if it failed.</returns>
+    /// <summary>
+    /// Serves the synced store from a read-only process, over payload_by_number only, and syncs another process from it.
+    /// </summary>
+    /// <returns>The result of that sync, or null if it failed.</returns>
     private static async Task<(SyncJson? Result, double Seconds)> NextPeerAsync(
         string directory, string filled, BlockId tip, int count, CancellationToken cancellationToken)
     {
@@ -210,11 +246,16 @@ internal static class DemoCommand
         using DemoProcess next = DemoProcess.Start(
             directory, "sync", "--rollup", rollup, "--peer", address,
             "--first", (tip.Number - (ulong)count + 1).ToString(CultureInfo.InvariantCulture),
-            "--last", tip.Number.ToString(CultureInfo.InvariantCulture), "--anchor", tip.ToString(), "--data-dir", Path.Combine(directory, "next"),
+            "--last", tip.Number.ToString(CultureInfo.InvariantCulture),
+            "--anchor", tip.ToString(), "--data-dir", Path.Combine(directory, "next"),
             "--peer-rate", "100000", "--timeout", "180", "--json");
         (int exitCode, string output) = await next.FinishAsync(cancellationToken);
         double seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
-        return (exitCode == ExitCode.Done ? JsonSerializer.Deserialize(output.TrimEnd().Split('\n')[^1], CliJson.Default.SyncJson) : null, seconds);
+        return (
+            exitCode == ExitCode.Done
+                ? JsonSerializer.Deserialize(output.TrimEnd().Split('\n')[^1], CliJson.Default.SyncJson)
+                : null,
+            seconds);
     }
 
     private static DemoRole RoleOf(int index, int count) => count < 3

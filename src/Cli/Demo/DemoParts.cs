@@ -11,8 +11,8 @@ namespace OpSync.Cli.Demo;
 /// <summary>Hidden commands: the processes that a demo starts.</summary>
 internal static class DemoParts
 {
-    /// <summary><c>opsync demo-chain</c>: makes the chain that the peers serve. A process of its own, so that the memory of the
-    /// syncing process is its own too.</summary>
+    /// <c>opsync demo-chain</c>: generates the chain that the peers serve. Runs in a separate process so that it does not affect
+    /// the memory usage of the syncing process.
     public static Command Chain()
     {
         Option<string> rollup = new("--rollup") { Description = "Where to write the rollup configuration", Required = true };
@@ -50,7 +50,7 @@ internal static class DemoParts
         return command;
     }
 
-    /// <summary><c>opsync demo-sequencer</c>: makes blocks in their time and gossips them.</summary>
+    /// <c>opsync demo-sequencer</c>: produces and gossips blocks at the block time.
     public static Command Sequencer()
     {
         Option<string> rollup = new("--rollup") { Required = true };

@@ -5,7 +5,7 @@ using OpSync.Silo.Monitoring;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Posts a trial message to everybody who is to hear of incidents.</summary>
+/// <summary>Sends a test notification to each alert receiver.</summary>
 internal static class AlertChecks
 {
     public const string Advice = "Correct alerts.webhook, or nobody hears what is not well.";

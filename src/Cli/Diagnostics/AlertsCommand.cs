@@ -5,7 +5,7 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary><c>opsync alerts</c>: whoever is to hear of incidents.</summary>
+/// <c>opsync alerts</c>: commands for the receivers of incident alerts.
 internal static class AlertsCommand
 {
     public static Command Create()

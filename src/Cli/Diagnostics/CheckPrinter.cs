@@ -4,11 +4,11 @@ using OpSync.Contracts;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Prints what trials showed.</summary>
+/// <summary>Prints check results.</summary>
 internal static class CheckPrinter
 {
-    /// <summary>Prints all of them, and gives the exit code that follows.</summary>
-    /// <param name="healthyText">What is said where nothing is to be changed. Without it, it follows from the trials.</param>
+    /// <summary>Prints all results and returns the corresponding exit code.</summary>
+    /// <param name="healthyText">The summary if no action is required. By default it is derived from the results.</param>
     public static int Print(IReadOnlyList<CheckResult> checks, bool json, string? healthyText = null)
     {
         int bad = checks.Count(static t => t.NeedsAction);

@@ -1,20 +1,22 @@
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>What a trial of one thing showed.</summary>
-/// <param name="About">What was tried, as people name it.</param>
-/// <param name="Level">How bad it is; null if it is well.</param>
-/// <param name="Text">How it stands, in a sentence or two.</param>
-/// <param name="Advice">What to change; null if the text says it, or if there is nothing to do.</param>
+/// <summary>The result of one check.</summary>
+/// <param name="About">Display name of the checked item.</param>
+/// <param name="Level">The severity, or null if healthy.</param>
+/// <param name="Text">A short description of the status.</param>
+/// <param name="Advice">The suggested fix, or null if the text includes it or none is needed.</param>
 internal sealed record CheckResult(string About, Severity? Level, string Text, string? Advice = null)
 {
-    /// <summary>True if somebody has to do something.</summary>
+    /// <summary>True if operator action is required.</summary>
     public bool NeedsAction => Level > Severity.Notice;
 
-    /// <summary>The text and what to do.</summary>
+    /// <summary>The text followed by the advice.</summary>
     public string FullText => Advice is null ? Text : $"{Text} {Advice}";
 
-    /// <summary>The same for a trusted source that is no op-supernode, on a chain whose blocks other chains can make invalid.
-    /// Whether it follows one cannot be seen from outside, so it may be well all the same.</summary>
+    /// <summary>
+    /// Adds a notice that a trusted source on an interop chain is not an op-supernode. It is only a notice, because the source
+    /// may follow an op-supernode, which cannot be detected.
+    /// </summary>
     public CheckResult NoSupernode() => this with
     {
         Level = Level ?? Severity.Notice,

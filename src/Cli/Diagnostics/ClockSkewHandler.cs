@@ -2,15 +2,18 @@ using System.Collections.Concurrent;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Compares this machine's clock with those of the servers that answer: each answer has a date.</summary>
+/// <summary>Measures clock skew against servers, using the Date header of their responses.</summary>
 internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inner) : DelegatingHandler(inner)
 {
-    /// <summary>Blocks from further ahead are refused. Dates have whole seconds, and answers take a while.</summary>
+    /// <summary>
+    /// Maximum tolerated skew. Blocks further in the future are rejected. Date headers have 1 s resolution, and responses add
+    /// latency.
+    /// </summary>
     private const double SkewSecondsMax = 5;
 
     private readonly ConcurrentDictionary<string, double> _ahead = new();
 
-    /// <summary>What the clocks say; null if nobody told a time.</summary>
+    /// <summary>Returns the result of the clock check, or null if no server sent a date.</summary>
     public CheckResult? Evaluate() => Evaluate(_ahead);
 
     /// <param name="ahead">Seconds by which each server is ahead of this machine.</param>
@@ -19,7 +22,7 @@ internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inn
         const string clock = "clock";
         if (ahead.Count == 0) return null;
 
-        // Most of them are right, and if most differ in the same way, it is ours that is wrong.
+        // Use the median: if most servers differ in the same direction, the local clock is wrong.
         double median = ahead.Values.Order().ElementAt(ahead.Count / 2);
         if (Math.Abs(median) > SkewSecondsMax)
         {
@@ -33,7 +36,8 @@ internal sealed class ClockSkewHandler(TimeProvider time, HttpMessageHandler inn
         return ahead.FirstOrDefault(a => Math.Abs(a.Value) > SkewSecondsMax) is { Key: { } server, Value: var skew }
             ? new CheckResult(
                 clock, Severity.Warning,
-                $"The clock of {server} is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(skew))} {(skew > 0 ? "ahead" : "behind")}.",
+                $"The clock of {server} is {OpSync.Cli.Output.DisplayFormat.Duration(Math.Abs(skew))} "
+                    + $"{(skew > 0 ? "ahead" : "behind")}.",
                 "Set it there.")
             : new CheckResult(clock, null, "It agrees with those of the nodes.");
     }

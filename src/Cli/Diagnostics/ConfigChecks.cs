@@ -15,14 +15,15 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Tries everything that a configuration names, as the service would meet it.</summary>
-/// <param name="recheckDelay">Time until a node with an old head is looked at again.</param>
-/// <param name="sendsAlert">True if receivers of incidents get a trial message.</param>
-internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
+/// <summary>Checks everything that a configuration references, in the way the service would use it.</summary>
+/// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
+/// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
+internal sealed class ConfigChecks(
+    ServiceConfig plan, NodeProber prober, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert)
 {
     private const long FreeMin = 1_000_000_000, FreeLow = 10_000_000_000;
 
-    /// <summary>The trials, in the order of the configuration.</summary>
+    /// <summary>Runs the checks and returns their results in configuration order.</summary>
     public async Task<IReadOnlyList<CheckResult>> RunAsync(CancellationToken cancellationToken)
     {
         List<Task<CheckResult>> checks = [];
@@ -75,7 +76,9 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
         ];
     }
 
-    /// <summary>Clients that an op-supernode on their machine may drive: OpSync must not step in there.</summary>
+    /// <summary>
+    /// Finds clients that an op-supernode on the same host may be driving. OpSync must not take over driving them.
+    /// </summary>
     private async Task<IEnumerable<CheckResult>> FindSupernodesAsync(CancellationToken cancellationToken)
     {
         var pairs = from chain in plan.Chains
@@ -96,7 +99,9 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
         return found;
     }
 
-    /// <summary>Nodes that are one client: it would be driven twice, and the one that was meant not at all.</summary>
+    /// <summary>
+    /// Finds nodes that resolve to the same client, which would be driven twice while the intended one is not driven.
+    /// </summary>
     private async Task<IEnumerable<CheckResult>> FindDuplicatesAsync(CancellationToken cancellationToken)
     {
         string[] names = [.. plan.Nodes.Keys];
@@ -152,13 +157,13 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
         bool isAny = kind is null or SourceKind.Supernode;
         if (found is { Kind: ProbedNodeKind.Nobody, Fault: not null } && isAny)
         {
-            // An op-supernode answers for each chain below a path of its own.
+            // An op-supernode serves each chain under its own path.
             ProbedNode below = await prober.ProbeAsync(
                 new Uri(url, chain.ToString(CultureInfo.InvariantCulture)), [], cancellationToken);
             if (below.Fault is null || below.HidesChain) found = below;
         }
 
-        // The service does not ask a source for its chain either.
+        // The service does not query a trusted source's chain ID either.
         if (found.HidesChain) found = found with { Fault = null, ChainId = chain };
         ProbedNodeKind wanted = kind == SourceKind.OpNode ? ProbedNodeKind.OpNode : isAny ? found.Kind : ProbedNodeKind.Execution;
         if (found.Fault is null && (found.Kind != wanted || found.Kind == ProbedNodeKind.Engine))
@@ -178,7 +183,8 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
     private async Task<CheckResult> CheckNodeAsync(
         string about, Uri url, IReadOnlyList<SecretFile> secrets, ulong? chain, bool isDriven,
         CancellationToken cancellationToken) =>
-        await EvaluateAsync(about, await prober.ProbeAsync(url, secrets, cancellationToken), secrets, chain, isDriven, cancellationToken);
+        await EvaluateAsync(
+            about, await prober.ProbeAsync(url, secrets, cancellationToken), secrets, chain, isDriven, cancellationToken);
 
     private async Task<CheckResult> EvaluateAsync(
         string about, ProbedNode found, IReadOnlyList<SecretFile> secrets, ulong? chain, bool isDriven,
@@ -194,7 +200,7 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
         return NodeChecks.Evaluate(about, found, later, chain, isDriven, time.GetUtcNow());
     }
 
-    /// <summary>Whether the service could listen, or listens already.</summary>
+    /// <summary>Checks that the ports are free or already used by the running service.</summary>
     private async Task<CheckResult> CheckPortsAsync(CancellationToken cancellationToken)
     {
         const string about = "ports";
@@ -210,7 +216,8 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
                 : listen.Address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : listen.Address;
             Uri url = new($"http://{new IPEndPoint(address, listen.Port)}");
             return await IsOpSyncAsync(url, cancellationToken)
-                ? new CheckResult(about, null, $"OpSync runs at {url.Authority}: 'opsync doctor --gateway {url}' asks how it stands.")
+                ? new CheckResult(
+                    about, null, $"OpSync runs at {url.Authority}: 'opsync doctor --gateway {url}' asks how it stands.")
                 : new CheckResult(about, Severity.Critical, e.Message);
         }
     }
@@ -229,10 +236,13 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
         }
     }
 
-    /// <summary>Whether somebody is there. Nothing is sent: that would be read as an incident, or as a sign of life.</summary>
-    private static async Task<CheckResult> CheckReceiverAsync(string what, Uri url, string advice, CancellationToken cancellationToken)
+    /// <summary>
+    /// Checks that a receiver accepts connections. Sends nothing, because a request would be taken as an incident or a heartbeat.
+    /// </summary>
+    private static async Task<CheckResult> CheckReceiverAsync(
+        string what, Uri url, string advice, CancellationToken cancellationToken)
     {
-        string about = $"{what} {url.Host}";   // what follows the host may be a secret
+        string about = $"{what} {url.Host}";   // the rest of the URL may be secret
         return await PeerReachability.ConnectAsync(url.IdnHost, url.Port, cancellationToken) is { } problem
             ? new CheckResult(
                 about, Severity.Warning, $"Nobody can be reached at port {url.Port}: {problem}.", advice)
@@ -240,7 +250,7 @@ internal sealed class ConfigChecks(ServiceConfig plan, NodeProber prober, TimePr
                 ? "It takes connections. With --send-alert it gets a trial message." : "It takes connections.");
     }
 
-    /// <summary>Whether the service could write there, if it runs as the same user, and how much.</summary>
+    /// <summary>Checks a directory's free space and whether the current user can write to it.</summary>
     private static CheckResult CheckDisk(string directory)
     {
         string existingDirectory = Path.GetFullPath(directory);

@@ -10,10 +10,10 @@ using OpSync.Silo.Monitoring;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary><c>opsync doctor</c>: tries each link of a service and says what to change.</summary>
+/// <c>opsync doctor</c>: checks each connection of a service and suggests fixes.
 internal static class DoctorCommand
 {
-    /// <summary>Every chain has made a block by then.</summary>
+    /// <summary>Delay before a node is probed again. Every chain produces a block within this time.</summary>
     private static readonly TimeSpan RecheckDelay = TimeSpan.FromSeconds(6);
 
     public static Command Create()
@@ -44,9 +44,9 @@ internal static class DoctorCommand
         return command;
     }
 
-    /// <summary>Tries what a configuration names.</summary>
-    /// <param name="recheckDelay">Time until a node with an old head is looked at again.</param>
-    /// <param name="sendsAlert">True if receivers of incidents get a trial message.</param>
+    /// <summary>Checks everything that a configuration references.</summary>
+    /// <param name="recheckDelay">Delay before a node with a stale head is probed again.</param>
+    /// <param name="sendsAlert">True to send a test notification to alert receivers.</param>
     internal static async Task<IReadOnlyList<CheckResult>> RunChecksAsync(
         SettingValues values, TimeProvider time, TimeSpan recheckDelay, bool sendsAlert, CancellationToken cancellationToken)
     {
@@ -71,10 +71,11 @@ internal static class DoctorCommand
         return checks;
     }
 
-    /// <summary>All headers for all servers: those of a source stand in a file of its own.</summary>
+    /// <summary>Collects the headers for all servers, including those of trusted sources, which have their own file.</summary>
     private static ServerHeaders Keys(ServiceConfig serviceConfig)
     {
-        IEnumerable<Uri> urls = serviceConfig.Chains.SelectMany(static c => c.Endpoints.Select(static e => e.Url).Append(c.Following.L1))
+        IEnumerable<Uri> urls = serviceConfig.Chains.SelectMany(
+            static c => c.Endpoints.Select(static e => e.Url).Append(c.Following.L1))
             .Concat(serviceConfig.Nodes.Values.Select(static n => new Uri(n.Url))).OfType<Uri>();
         var own = from chain in serviceConfig.Chains
                   from source in chain.Gateway.Sources

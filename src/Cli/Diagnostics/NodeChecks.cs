@@ -2,18 +2,19 @@ using OpSync.Cli.Output;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Says what to think of a node that was looked at.</summary>
+/// <summary>Evaluates the result of probing a node.</summary>
 internal static class NodeChecks
 {
-    /// <summary>A newest block that is older makes us look twice: a chain makes several a minute.</summary>
+    /// <summary>A node whose head is older than this is probed again. Every chain produces several blocks per minute.</summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromMinutes(1);
 
-    /// <summary>How a node stands.</summary>
-    /// <param name="about">What people call it.</param>
-    /// <param name="later">What was found a few seconds later; null if once was enough.</param>
-    /// <param name="chain">The chain that it should be of; null for any.</param>
-    /// <param name="isDriven">True if blocks are to be handed to it.</param>
-    public static CheckResult Evaluate(string about, ProbedNode node, ProbedNode? later, ulong? chain, bool isDriven, DateTimeOffset now)
+    /// <summary>Returns the check result for a node.</summary>
+    /// <param name="about">The node's display name.</param>
+    /// <param name="later">The result of a second probe a few seconds later, or null if none was needed.</param>
+    /// <param name="chain">The expected chain ID; null for any.</param>
+    /// <param name="isDriven">True if OpSync is to send it payloads.</param>
+    public static CheckResult Evaluate(
+        string about, ProbedNode node, ProbedNode? later, ulong? chain, bool isDriven, DateTimeOffset now)
     {
         if (node.Fault is { } fault) return new CheckResult(about, Severity.Critical, fault);
         if (chain is { } wanted && node.ChainId != wanted)
@@ -31,7 +32,8 @@ internal static class NodeChecks
         }
 
         if (node.Head is not { } head) return new CheckResult(about, null, $"{node.Software} answers.");
-        string age = $"{node.Software} answers, at block {head.Number}, {DisplayFormat.Duration((now - head.Time).TotalSeconds)} old.";
+        string age =
+            $"{node.Software} answers, at block {head.Number}, {DisplayFormat.Duration((now - head.Time).TotalSeconds)} old.";
         if (later is null)
         {
             return now - head.Time > AgeMax
@@ -40,9 +42,10 @@ internal static class NodeChecks
         }
 
         if (later.Head is { } next && next.Number > head.Number)
-            return new CheckResult(about, Severity.Notice, $"{age} It catches up: {next.Number - head.Number} blocks in seconds.");
+            return new CheckResult(
+                about, Severity.Notice, $"{age} It catches up: {next.Number - head.Number} blocks in seconds.");
 
-        // What stands still while OpSync feeds it is told by the service. Who vouches for the chain must not.
+        // The service itself reports a stalled node that it drives. A stalled data source is a warning.
         return new CheckResult(
             about, isDriven ? Severity.Notice : Severity.Warning, $"{age} Its head stands still.",
             isDriven ? "OpSync brings it to the tip: 'opsync status' says how far it is."

@@ -15,19 +15,19 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Finds out who answers at a URL, where it stands, and how its own network reaches it.</summary>
-/// <param name="rpc">Asks. It is the one of the service, so that what works here works there.</param>
-/// <param name="time">Clock of tokens and time limits.</param>
+/// <summary>Probes a URL for the kind of node, its head and its P2P address.</summary>
+/// <param name="rpc">The same RPC client as the service uses, so that results carry over.</param>
+/// <param name="time">Clock for JWTs and timeouts.</param>
 internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
 {
-    /// <summary>Peers of one node that are told.</summary>
+    /// <summary>Maximum number of peers reported per node.</summary>
     private const int PeersMax = 16;
 
-    /// <summary>Characters of a version that are shown.</summary>
+    /// <summary>Maximum displayed length of a version string.</summary>
     private const int VersionLengthMax = 40;
 
-    /// <summary>Looks at one URL.</summary>
-    /// <param name="secrets">Secrets to try if it wants one.</param>
+    /// <summary>Probes one URL.</summary>
+    /// <param name="secrets">JWT secrets to try if the node requires one.</param>
     public async Task<ProbedNode> ProbeAsync(Uri url, IReadOnlyList<SecretFile> secrets, CancellationToken cancellationToken)
     {
         ProbedNode found = await ProbeAsync(url, secret: null, cancellationToken);
@@ -40,7 +40,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         return found;
     }
 
-    /// <summary>Whether an op-supernode answers there. It knows which blocks other chains make invalid.</summary>
+    /// <summary>Returns whether the URL is an op-supernode, which detects blocks that are invalidated by other chains.</summary>
     public async Task<bool> IsSupernodeAsync(Uri url, CancellationToken cancellationToken)
     {
         NodeRpc root = new(
@@ -54,7 +54,8 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         (JsonElement config, NodeRpcResponse? problem) = await node.CallAsync("optimism_rollupConfig", "[]");
         if (problem is null) return await ProbeOpNodeAsync(url, node, config, cancellationToken);
 
-        // Whoever answers with an error is there, and may be of the other kind. Each has its own error for an unknown method.
+        // An error response means that a server is there, possibly an execution client. Clients differ in their error for an
+        // unknown method.
         bool isClosed = problem.Status is NodeStatusCode.Unreachable or NodeStatusCode.Timeout or NodeStatusCode.Forbidden
             or NodeStatusCode.HostRejected;
         if (!isClosed)
@@ -79,7 +80,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         };
     }
 
-    /// <summary>An op-node whose proxy passes on the question for its heads only; null if none answers there.</summary>
+    /// <summary>Detects an op-node behind a proxy that forwards only the sync status. Returns null if there is none.</summary>
     private static async Task<ProbedNode?> ProbeBehindProxyAsync(Uri url, NodeRpc node)
     {
         (JsonElement status, NodeRpcResponse? failure) = await node.CallAsync("optimism_syncStatus", "[]");
@@ -104,7 +105,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         if (failure is null) SyncStatus.Read(status, out heads);
         (JsonElement version, _) = await node.CallAsync("optimism_version", "[]", JsonValueKind.String);
 
-        // Without a block it complains of that (-32602), or says that it has no such method.
+        // Without a payload, the response is either invalid params (-32602) or method not found.
         (_, NodeRpcResponse? closed) = await node.CallAsync("admin_postUnsafePayload", "[]", JsonValueKind.Null);
         (JsonElement self, _) = await node.CallAsync("opp2p_self", "[]");
         (string? reached, string? unreached) = await FindPeerAsync(url, self, cancellationToken);
@@ -134,7 +135,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         string? enode = EnodeUrl.TryParse(info.Member("enode").Text(), out EnodeUrl? own) && own.TcpPort > 0
             ? (own with { Host = url.IdnHost }).ToString() : null;
 
-        // The Engine API may want no secret.
+        // The Engine API may not require a secret.
         bool isEngine = secret is not null || (
             await node.CallAsync("engine_exchangeCapabilities", "[[]]", JsonValueKind.Array)).Trouble is null;
         bool isReached = enode is not null && await PeerReachability.TryAsync(enode, cancellationToken) is null;
@@ -151,8 +152,10 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         };
     }
 
-    /// <summary>Its libp2p address. What it says of itself is often an address inside a container; the host that answers here is
-    /// tried first.</summary>
+    /// <summary>
+    /// Finds the node's libp2p address. The RPC host is tried first, because the advertised address is often internal to a
+    /// container.
+    /// </summary>
     private static async Task<(string? Reached, string? Closed)> FindPeerAsync(
         Uri url, JsonElement self, CancellationToken cancellationToken)
     {
@@ -186,7 +189,7 @@ internal sealed class NodeProber(JsonRpcClient rpc, TimeProvider time)
         return others;
     }
 
-    /// <summary>Its program, by the name that it has among peers.</summary>
+    /// <summary>Identifies the implementation by its libp2p user agent.</summary>
     private static string SoftwareOf(JsonElement self) => self.Member("userAgent").Text() switch
     {
         "base" => "base-consensus",

@@ -7,24 +7,26 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Whether somebody takes connections at the address of a peer. Who it is, only the service finds out.</summary>
+/// <summary>Checks whether a peer's address accepts TCP connections. Only the service verifies the peer's identity.</summary>
 internal static class PeerReachability
 {
-    /// <summary>Connects, and hangs up. Execution clients at public addresses are left alone: they refuse an address for 30 s
-    /// after each connection from it, so the service, which may start next, would not get in.</summary>
-    /// <param name="peer">A multiaddr, or the URL of an execution client.</param>
-    /// <returns>Why nobody can be reached there; null if somebody can, or if that shows only when it is dialled.</returns>
+    /// <summary>
+    /// Connects and disconnects. Skips execution clients at public addresses: they throttle an IP address for 30 s after each
+    /// connection, which would block the service if it starts next.
+    /// </summary>
+    /// <param name="peer">A multiaddr or an enode URL.</param>
+    /// <returns>The connection error, or null if the peer is reachable or cannot be checked here.</returns>
     public static async Task<string?> TryAsync(string peer, CancellationToken cancellationToken)
     {
         (string? host, int? port) = EnodeUrl.TryParse(peer, out EnodeUrl? enode) ? (enode.Host, enode.TcpPort)
             : Multiaddr.TryParse(peer, out Multiaddr? address) ? (address.IpAddress?.ToString() ?? address.Host, address.TcpPort)
             : (null, null);
-        if (host is null || port is null) return null;   // /dnsaddr names others
+        if (host is null || port is null) return null;   // /dnsaddr resolves to other addresses
         if (enode is not null && await IsPublicAsync(host, cancellationToken)) return null;
         return await ConnectAsync(host, port.Value, cancellationToken);
     }
 
-    /// <summary>The same for a host and a port.</summary>
+    /// <summary>Connects to a host and port. Returns the error, or null on success.</summary>
     public static async Task<string?> ConnectAsync(string host, int port, CancellationToken cancellationToken)
     {
         try

@@ -3,10 +3,10 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>What kind of program answers at a URL.</summary>
+/// <summary>The kind of node found at a URL.</summary>
 internal enum ProbedNodeKind
 {
-    /// <summary>None that can be used.</summary>
+    /// <summary>No usable node.</summary>
     Nobody,
 
     OpNode,
@@ -18,60 +18,60 @@ internal enum ProbedNodeKind
     Execution,
 }
 
-/// <summary>What answers at a URL.</summary>
-/// <param name="Url">Where it was asked.</param>
+/// <summary>The result of probing a URL.</summary>
+/// <param name="Url">The probed URL.</param>
 internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
 {
-    /// <summary>Its address for people. A path or a user may be a secret, and is left out.</summary>
+    /// <summary>The URL for display, without path and user info, which may be secret.</summary>
     public string DisplayUrl => Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    /// <summary>Name and version of its program, as far as it tells.</summary>
+    /// <summary>Client name and version, if reported.</summary>
     public string Software { get; init; } = "";
 
     public ulong ChainId { get; init; }
 
-    /// <summary>The rules of its chain, which only an op-node tells.</summary>
+    /// <summary>The chain spec, which only an op-node reports.</summary>
     public ChainSpec? Chain { get; init; }
 
-    /// <summary>The same as op-node writes it.</summary>
+    /// <summary>The rollup config in op-node's format.</summary>
     public byte[]? Rollup { get; init; }
 
-    /// <summary>The contract on L1 that names who signs the chain's blocks, if its op-node says so.</summary>
+    /// <summary>Address of the L1 SystemConfig contract, which holds the block signer, if op-node reports it.</summary>
     public string? SystemConfig { get; init; }
 
-    /// <summary>Number and time of its newest block; null if it has none or does not say.</summary>
+    /// <summary>Number and timestamp of the latest block, or null if unavailable.</summary>
     public (ulong Number, DateTimeOffset Time)? Head { get; init; }
 
-    /// <summary>True if blocks can be handed to it.</summary>
+    /// <summary>True if the node accepts payloads.</summary>
     public bool AcceptsPayloads { get; init; }
 
-    /// <summary>True for an op-supernode: its clients bear no other driver.</summary>
+    /// <summary>True for an op-supernode, which must be the only driver of its clients.</summary>
     public bool IsSupernode { get; init; }
 
-    /// <summary>True for an op-node that tells its heads, and not its chain. That is enough for a trusted source.</summary>
+    /// <summary>True for an op-node that reports its heads but not its chain. That suffices for a trusted source.</summary>
     public bool HidesChain { get; init; }
 
-    /// <summary>The file whose secret opened its Engine API.</summary>
+    /// <summary>The secret file that its Engine API accepted.</summary>
     public string? SecretFile { get; init; }
 
-    /// <summary>Where its own network reaches it, as OpSync takes peers; null if nobody answers there.</summary>
+    /// <summary>The node's P2P address in OpSync's peer format, or null if it is unreachable.</summary>
     public string? Peer { get; init; }
 
-    /// <summary>What it says of its own address, if that cannot be reached from here.</summary>
+    /// <summary>The node's advertised P2P address, if it is unreachable from here.</summary>
     public string? UnreachablePeer { get; init; }
 
-    /// <summary>Peers that it is connected to, with addresses that can be dialled.</summary>
+    /// <summary>Dialable addresses of the node's connected peers.</summary>
     public IReadOnlyList<string> ConnectedPeers { get; init; } = [];
 
-    /// <summary>True if it wants a secret that it was not given.</summary>
+    /// <summary>True if the node requires a JWT secret that was not supplied.</summary>
     public bool RequiresSecret { get; init; }
 
-    /// <summary>The address by which the same node was named before; null for the first.</summary>
+    /// <summary>URL of an earlier entry for the same node, or null if this is not a duplicate.</summary>
     public string? DuplicateOf { get; init; }
 
-    /// <summary>Why it cannot be used, and what to do; null if it can.</summary>
+    /// <summary>Why the node is unusable and how to fix it, or null if it is usable.</summary>
     public string? Fault { get; init; }
 }
 
-/// <summary>A secret with the file that it is from.</summary>
+/// <summary>A JWT secret and its file path.</summary>
 internal sealed record SecretFile(string Path, JwtSecret Secret);

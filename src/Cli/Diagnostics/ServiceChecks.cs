@@ -10,10 +10,10 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary>Asks a running service how its links stand. It tries them all the time.</summary>
+/// <summary>Derives check results from a running service, which monitors its connections continuously.</summary>
 internal static class ServiceChecks
 {
-    /// <returns>The trials, and how all stands in the words of the service.</returns>
+    /// <returns>The check results and the service's health summary.</returns>
     public static async Task<(IReadOnlyList<CheckResult> Trials, string Text)> RunAsync(
         GatewayClient client, CancellationToken cancellationToken)
     {
@@ -29,14 +29,15 @@ internal static class ServiceChecks
         return (Evaluate(status, nodes, chains), status.Verdict?.Text ?? "Whether all is well cannot be told now.");
     }
 
-    /// <summary>What is not well in the words of the service, the worst first, and then what is.</summary>
+    /// <summary>Returns the service's problems, most severe first, followed by the remaining components.</summary>
     public static IReadOnlyList<CheckResult> Evaluate(
         StatusJson status, IReadOnlyList<NodeReport> nodes, IReadOnlyList<ChainDetailJson> chains)
     {
         Incident[] problems = status.Verdict?.Troubles ?? [];
         List<CheckResult> checks =
         [
-            .. Incidents.GroupByCause(problems).Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)),
+            .. Incidents.GroupByCause(problems)
+                .Select(t => new CheckResult(AboutOf(t, status), t[0].Level, t[0].Text, t[0].Advice)),
         ];
         foreach (NodeReport node in nodes.Where(n => !problems.Any(t => t.Node == n.Name)))
         {
@@ -79,7 +80,8 @@ internal static class ServiceChecks
             {
                 string days = store.DaysLeft is { } left
                     ? string.Create(CultureInfo.InvariantCulture, $", and the disk lasts {Math.Floor(left)} days") : "";
-                checks.Add(new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} are stored{days}."));
+                checks.Add(
+                    new CheckResult($"disk of {chain.Name}", null, $"{DisplayFormat.Bytes(store.Bytes)} are stored{days}."));
             }
         }
 

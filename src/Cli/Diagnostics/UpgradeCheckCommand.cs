@@ -8,11 +8,10 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Diagnostics;
 
-/// <summary><c>opsync upgrade-check</c>: what this version would make of data that another one has stored. Changes
-/// nothing.</summary>
+/// <c>opsync upgrade-check</c>: reports how this version would handle data stored by another version. Read-only.
 internal static class UpgradeCheckCommand
 {
-    /// <summary>Rows of an index that a slow machine reads in a second.</summary>
+    /// <summary>Index rows that a slow machine reads per second.</summary>
     private const double RowsPerSecond = 300_000;
 
     public static Command Create()
@@ -82,7 +81,8 @@ internal static class UpgradeCheckCommand
 
     private static CheckResult Evaluate(string about, int steps, string change, long blocks, string advice)
     {
-        if (steps == 0) return new CheckResult(about, null, "It stays as it is, and the version that wrote it can open it again.");
+        if (steps == 0)
+            return new CheckResult(about, null, "It stays as it is, and the version that wrote it can open it again.");
         string time = blocks == 0 ? "at once" : $"within about {DisplayFormat.Duration(Math.Max(1, blocks / RowsPerSecond))}";
         return new CheckResult(about, Severity.Notice,
             $"It opens: {change} at the first start, {time}. The older version cannot open it after that.", advice);

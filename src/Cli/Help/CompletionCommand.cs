@@ -2,8 +2,8 @@ using System.CommandLine;
 
 namespace OpSync.Cli.Help;
 
-/// <summary><c>opsync completion</c>: prints what makes a shell complete commands and flags. The shell then asks the program itself, so
-/// what it offers is what this version takes.</summary>
+/// <c>opsync completion</c>: prints a shell completion script. The script queries the program itself, so suggestions always match
+/// the installed version.
 internal static class CompletionCommand
 {
     private const string Bash = """
@@ -40,7 +40,8 @@ internal static class CompletionCommand
     {
         Argument<string> shell = new("shell") { Description = "bash, zsh or fish" };
         shell.AcceptOnlyFromAmong("bash", "zsh", "fish");
-        Command command = new("completion", "Print what makes a shell complete commands and flags: source <(opsync completion bash)") { shell };
+        Command command =
+            new("completion", "Print what makes a shell complete commands and flags: source <(opsync completion bash)") { shell };
         command.SetAction(parsed => parsed.InvocationConfiguration.Output.WriteLine(parsed.GetValue(shell) switch
         {
             "bash" => Bash,

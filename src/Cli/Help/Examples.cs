@@ -1,11 +1,11 @@
 namespace OpSync.Cli.Help;
 
-/// <summary>Examples for the help of commands. They are written as they are typed; a test reads each of them.</summary>
+/// <summary>Examples for command help, exactly as typed. A test parses each of them.</summary>
 internal static class Examples
 {
     private const string Block = "109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83";
 
-    /// <summary>All of them, by the words that call a command.</summary>
+    /// <summary>All examples, by command name.</summary>
     public static IReadOnlyDictionary<string, string[]> All { get; } = new Dictionary<string, string[]>
     {
         ["opsync"] =
@@ -71,6 +71,6 @@ internal static class Examples
         ["completion"] = ["source <(opsync completion bash)"],
     };
 
-    /// <summary>Those of a command; none for a small one.</summary>
+    /// <summary>Returns a command's examples. Simple commands have none.</summary>
     public static IReadOnlyList<string> Of(string command) => All.GetValueOrDefault(command) ?? [];
 }

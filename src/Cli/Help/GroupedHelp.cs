@@ -6,7 +6,7 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Help;
 
-/// <summary>The usual help with examples, and with what is too much for one list in groups.</summary>
+/// <summary>Extends the default help with examples, and groups long lists of commands and settings.</summary>
 internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : SynchronousCommandLineAction
 {
     private const int WidthMax = 140;
@@ -21,7 +21,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         ("Run a cluster", ["silo", "gateway", "migrate"]),
     ];
 
-    /// <summary>Groups of settings by the first name of their path; those with a path of one name come first.</summary>
+    /// <summary>Setting groups, by the first segment of the path. Top-level settings come first.</summary>
     private static readonly (string Title, string[] Names)[] SettingGroups =
     [
         ("Chains and storage", [""]),
@@ -31,22 +31,23 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         ("Logs and metrics", ["log", "alerts", "pair", "otlp"]),
     ];
 
-    /// <summary>Puts this help in the place of the usual one.</summary>
+    /// <summary>Replaces the default help action.</summary>
     public static void AddTo(RootCommand root)
     {
         HelpOption help = root.Options.OfType<HelpOption>().Single();
         help.Action = new GroupedHelp((SynchronousCommandLineAction)help.Action!);
     }
 
-    /// <summary>Help is given whatever else is missing.</summary>
+    /// <summary>Shows help even if required arguments are missing.</summary>
     public override bool ClearsParseErrors => true;
 
     public override int Invoke(ParseResult parseResult)
     {
         List<(string Title, List<(string Name, string Text)> Rows)> groups = [.. Take(parseResult.CommandResult.Command)];
-        parseResult.CommandResult.Command.Hidden = false;   // whoever asks for its help knows of it
+        parseResult.CommandResult.Command.Hidden = false;   // show help for a hidden command when it is requested by name
         int exitCode = InvokeUsual(parseResult);
-        foreach ((string title, List<(string Name, string Text)> rows) in groups) Print(parseResult.InvocationConfiguration.Output, title, rows, Math.Min(Terminal.Width ?? WidthMax, WidthMax));
+        foreach ((string title, List<(string Name, string Text)> rows) in groups)
+            Print(parseResult.InvocationConfiguration.Output, title, rows, Math.Min(Terminal.Width ?? WidthMax, WidthMax));
         string name = ParseErrorMessages.NameOf(parseResult.CommandResult);
         if (Examples.Of(name.Replace("opsync ", "", StringComparison.Ordinal)) is { Count: > 0 } examples)
         {
@@ -62,7 +63,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         return exitCode;
     }
 
-    /// <summary>The commands are in groups of their own, so the usual help knows of none.</summary>
+    /// <summary>Invokes the default help. It sees no commands because they are grouped, so the usage line is corrected.</summary>
     private int InvokeUsual(ParseResult parsed)
     {
         if (parsed.CommandResult.Command is not RootCommand) return usual.Invoke(parsed);
@@ -75,7 +76,7 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
         return exitCode;
     }
 
-    /// <summary>Takes what has a group out of the usual help.</summary>
+    /// <summary>Returns the grouped commands and options, and hides them from the default help.</summary>
     private static IEnumerable<(string, List<(string, string)>)> Take(Command command)
     {
         foreach ((string title, string[] names) in command is RootCommand ? CommandGroups : [])
@@ -90,9 +91,10 @@ internal sealed class GroupedHelp(SynchronousCommandLineAction usual) : Synchron
             yield return (title, rows);
         }
 
-        ILookup<string, Option> settings = command.Options.ToLookup(static o => SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == o.Name) is not { } setting ? "-"
-            : setting.Path.Contains('.', StringComparison.Ordinal) ? setting.Path.Split('.')[0] : "");
-        if (!settings.Contains("cluster")) yield break;   // a command with a flag or two of the same name has no groups
+        ILookup<string, Option> settings = command.Options.ToLookup(
+            static o => SettingTable.All.FirstOrDefault(s => !s.IsIndexed && s.Flag == o.Name) is not { } setting ? "-"
+                : setting.Path.Contains('.', StringComparison.Ordinal) ? setting.Path.Split('.')[0] : "");
+        if (!settings.Contains("cluster")) yield break;   // other commands share only a few flag names and are not grouped
         foreach ((string title, string[] names) in SettingGroups)
         {
             List<(string, string)> rows = [];

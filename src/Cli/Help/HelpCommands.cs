@@ -3,14 +3,16 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Help;
 
-/// <summary><c>opsync help</c> and <c>opsync version</c>: what --help and --version say, for those who type a word.</summary>
+/// <c>opsync help</c> and <c>opsync version</c>: command forms of --help and --version.
 internal static class HelpCommands
 {
     public static Command Help(Func<RootCommand> createRoot)
     {
-        Argument<string[]> words = new("command") { Description = "The command to explain; none for all", Arity = ArgumentArity.ZeroOrMore };
+        Argument<string[]> words =
+            new("command") { Description = "The command to explain; none for all", Arity = ArgumentArity.ZeroOrMore };
         Command command = new("help", "Explain a command.") { words };
-        command.SetAction((parsed, cancellationToken) => RunAsync(createRoot(), [.. parsed.GetValue(words) ?? [], "--help"], cancellationToken));
+        command.SetAction((parsed, cancellationToken) =>
+            RunAsync(createRoot(), [.. parsed.GetValue(words) ?? [], "--help"], cancellationToken));
         return command;
     }
 

@@ -4,10 +4,10 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Help;
 
-/// <summary>Says what is wrong with a command line, and what may have been meant.</summary>
+/// <summary>Formats command-line parse errors, with spelling suggestions.</summary>
 internal static class ParseErrorMessages
 {
-    /// <summary>A line for each mistake, and one that says where help is.</summary>
+    /// <summary>Returns one line per error, followed by a pointer to the help.</summary>
     public static IEnumerable<string> Format(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
@@ -19,7 +19,7 @@ internal static class ParseErrorMessages
                 : command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name)));
         if (unknown is not null && (hint.Length > 0 || command.Subcommands.Count > 0))
         {
-            // What else is missing, such as a command, is missing because of this.
+            // Other errors, such as a missing command, are consequences of this one.
             yield return $"'{unknown}' is no {(isOption ? "option" : "command")} of '{name}'.{hint}";
         }
         else
@@ -30,14 +30,15 @@ internal static class ParseErrorMessages
         yield return $"See '{name} --help'.";
     }
 
-    /// <summary>The words that call a command.</summary>
+    /// <summary>Returns the full name of a command, including its parent commands.</summary>
     public static string NameOf(CommandResult result) =>
         result.Parent is CommandResult parent ? $"{NameOf(parent)} {result.Command.Name}" : "opsync";
 
     private static IEnumerable<string> OptionsOf(CommandResult result)
     {
         IEnumerable<string> own = result.Command.Options.Where(static o => !o.Hidden).Select(static o => o.Name);
-        for (SymbolResult? above = result.Parent; above is CommandResult parent; above = parent.Parent) own = own.Concat(parent.Command.Options.Where(static o => o.Recursive).Select(static o => o.Name));
+        for (SymbolResult? above = result.Parent; above is CommandResult parent; above = parent.Parent)
+            own = own.Concat(parent.Command.Options.Where(static o => o.Recursive).Select(static o => o.Name));
         return own;
     }
 }

@@ -9,7 +9,7 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Cli.Init;
 
-/// <summary><c>opsync init</c>: makes a configuration of what the operator's own nodes say.</summary>
+/// <c>opsync init</c>: generates a configuration by probing the operator's nodes.
 internal static class InitCommand
 {
     public static Command Create()
@@ -67,8 +67,8 @@ internal static class InitCommand
         return command;
     }
 
-    /// <param name="target">Full path of the configuration.</param>
-    /// <param name="ask">Asks whoever sits at a terminal; null for a script.</param>
+    /// <param name="target">Full path of the configuration file.</param>
+    /// <param name="ask">Prompts the user; null in non-interactive mode.</param>
     internal static async Task<int> RunAsync(
         InitAnswers answers, string target, string? dataDir, bool isForced, Func<string, Task<string?>>? ask,
         CancellationToken cancellationToken)
@@ -89,7 +89,8 @@ internal static class InitCommand
 
         IReadOnlyList<InitChain> chains = await dialog.ChooseAsync(usable);
         string directory = Path.GetDirectoryName(target)!;
-        IEnumerable<string> peers = chains.SelectMany(c => InitConfigBuilder.PeersOf(c, [.. usable.Where(n => n.ChainId == c.Id)]));
+        IEnumerable<string> peers = chains.SelectMany(
+            c => InitConfigBuilder.PeersOf(c, [.. usable.Where(n => n.ChainId == c.Id)]));
         string?[] reached = await Task.WhenAll(
             peers.Select(async p => await PeerReachability.TryAsync(p, cancellationToken) is null ? p : null));
         (string json, IReadOnlyList<string> sentences) = InitConfigBuilder.Build(
@@ -103,7 +104,9 @@ internal static class InitCommand
             await WriteAsync(file, chain.Rollup!, cancellationToken);
         }
 
-        string? kept = File.Exists(target) ? MergeExisting(target, ref json, dataDir is not null, answers.Source is not null) : null;
+        string? kept = File.Exists(target)
+            ? MergeExisting(target, ref json, dataDir is not null, answers.Source is not null)
+            : null;
         await ExistingConfig.ReplaceAsync(target, json, cancellationToken);
         string name = InitConfigBuilder.Within(target, Environment.CurrentDirectory);
         if (kept is not null) Terminal.WriteError(kept);
@@ -116,8 +119,8 @@ internal static class InitCommand
         return ExitCode.Done;
     }
 
-    /// <summary>Has a new configuration keep what the former one says of other things.</summary>
-    /// <returns>What to know of the former one.</returns>
+    /// <summary>Merges unrelated settings of the existing configuration into the new one.</summary>
+    /// <returns>A message describing what happened to the existing file.</returns>
     private static string MergeExisting(string target, ref string json, bool hasDataDir, bool hasSource)
     {
         string backup = Path.GetFileName(ExistingConfig.BackupOf(target));
@@ -132,7 +135,7 @@ internal static class InitCommand
         }
     }
 
-    /// <summary>How a node stands, and what would make it of more use.</summary>
+    /// <summary>Returns a node's status and suggestions for making better use of it.</summary>
     private static IEnumerable<CheckResult> Evaluate(ProbedNode node, DateTimeOffset now)
     {
         if (node.DuplicateOf is { } first)

@@ -10,23 +10,23 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Cli.Init;
 
-/// <summary>A chain that a configuration is made for.</summary>
-/// <param name="Network">Its known name; null if a rollup file says its rules.</param>
-/// <param name="Name">What people call it.</param>
-/// <param name="Rollup">Its rules, to be written beside the configuration; null for a known network.</param>
+/// <summary>A chain in the generated configuration.</summary>
+/// <param name="Network">The known network name, or null if a rollup file defines the chain.</param>
+/// <param name="Name">The display name.</param>
+/// <param name="Rollup">The rollup config to write next to the configuration; null for a known network.</param>
 internal sealed record InitChain(ulong Id, string? Network, string Name, byte[]? Rollup)
 {
-    /// <summary>Who is trusted to say what is safe and final; may be nobody.</summary>
+    /// <summary>The trusted sources of safe and finalized heads; may be empty.</summary>
     public IReadOnlyList<ProbedNode> Sources { get; init; } = [];
 
-    /// <summary>Address that signs its newest blocks, if that has to be said.</summary>
+    /// <summary>The block signer address, if it must be configured.</summary>
     public string? Signer { get; init; }
 
-    /// <summary>L1 endpoint that names this address.</summary>
+    /// <summary>L1 endpoint from which to read the signer address.</summary>
     public string? L1 { get; init; }
 }
 
-/// <summary>Makes a configuration of what was found, and says in sentences what it does.</summary>
+/// <summary>Builds a configuration from the probe results, with a human-readable summary.</summary>
 internal static class InitConfigBuilder
 {
     private static readonly JsonSerializerOptions Indented = new()
@@ -35,13 +35,13 @@ internal static class InitConfigBuilder
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>Name of the file with the rules of a chain.</summary>
+    /// <summary>Returns the name of a chain's rollup file.</summary>
     public static string RollupName(InitChain chain, int chains) =>
         chains == 1 ? "rollup.json" : string.Create(CultureInfo.InvariantCulture, $"rollup-{chain.Id}.json");
 
-    /// <param name="reached">Those of <see cref="PeersOf"/> that take connections.</param>
-    /// <param name="dataDir">Where blocks are to be kept; null for the usual place.</param>
-    /// <param name="directory">Where the configuration will be: paths in it are relative to that.</param>
+    /// <param name="reached">The peers from <see cref="PeersOf"/> that accept connections.</param>
+    /// <param name="dataDir">The data directory; null for the default.</param>
+    /// <param name="directory">Directory of the configuration file, to which its paths are relative.</param>
     public static (string Json, IReadOnlyList<string> Sentences) Build(
         IReadOnlyList<InitChain> chains, IReadOnlyList<ProbedNode> nodes, IReadOnlySet<string> reached, string? dataDir,
         string directory)
@@ -76,14 +76,16 @@ internal static class InitConfigBuilder
         JsonObject root = new() { ["dataDir"] = data, ["chains"] = chainList };
         if (nodeList.Count > 0) root["nodes"] = nodeList;
 
-        // Discovery is on by itself for networks that are named, and here a file stands in for one.
+        // Discovery is enabled by default only for a named network, and here a rollup file replaces the name.
         if (chains.Any(static c => c is { Network: not null, Rollup: not null }))
             root["p2p"] = new JsonObject { ["discovery"] = true };
         return (root.ToJsonString(Indented) + "\n", summary);
     }
 
-    /// <summary>Peers that may be worth naming: the nodes themselves, and others of the operator's own. Strangers of the internet
-    /// come and go, and discovery finds them; a chain that is no known network has none.</summary>
+    /// <summary>
+    /// Returns candidate static peers: the nodes themselves and their peers on private networks. Public peers are transient and
+    /// found by discovery, so they are included only for an unknown network, which has no discovery.
+    /// </summary>
     public static IReadOnlyList<string> PeersOf(InitChain chain, IReadOnlyList<ProbedNode> nodes) =>
     [
         .. nodes.Select(static n => n.Peer).OfType<string>()
@@ -137,8 +139,9 @@ internal static class InitConfigBuilder
         return json;
     }
 
-    /// <summary>The host of a node, and what it is where another one is on that host. This machine has no name that says
-    /// more.</summary>
+    /// <summary>
+    /// Names a node after its host, adding its kind if the host has several nodes. A local node is named by its kind alone.
+    /// </summary>
     private static string NameOf(ProbedNode node, IReadOnlyList<ProbedNode> nodes, HashSet<string> taken)
     {
         string host = node.Url.IdnHost.Trim('[', ']').Replace(':', '-');
@@ -151,7 +154,7 @@ internal static class InitConfigBuilder
         return found;
     }
 
-    /// <summary>The ordinary RPC of a client, if there is no doubt whose it is.</summary>
+    /// <summary>Returns a client's regular JSON-RPC endpoint, if it can be identified unambiguously.</summary>
     private static ProbedNode? FindRpc(ProbedNode node, ProbedNode[] nodes)
     {
         ProbedNode[] here = [.. nodes.Where(n => n.Url.IdnHost == node.Url.IdnHost)];
@@ -161,7 +164,7 @@ internal static class InitConfigBuilder
 
     private static bool IsOnSameHost(ProbedNode one, ProbedNode other) => one.Url.IdnHost == other.Url.IdnHost;
 
-    /// <param name="hasSupernode">True if an op-supernode on its machine can have no other client of the chain.</param>
+    /// <param name="hasSupernode">True if this is the chain's only client on an op-supernode's host.</param>
     private static JsonObject Node(
         ProbedNode node, string name, string directory, List<string> summary, bool hasSupernode)
     {
@@ -178,7 +181,8 @@ internal static class InitConfigBuilder
         if (hasSupernode)
         {
             json["driver"] = NodeSetup.Supernode;
-            summary.Add($"looks after {node.Software} {node.DisplayUrl}, as '{name}', and never drives it: its op-supernode does");
+            summary.Add(
+                $"looks after {node.Software} {node.DisplayUrl}, as '{name}', and never drives it: its op-supernode does");
             return json;
         }
 
@@ -186,7 +190,7 @@ internal static class InitConfigBuilder
         return json;
     }
 
-    /// <summary>A path as it is written in a directory: short for what lies in it, and else in full.</summary>
+    /// <summary>Returns a relative path if it is inside the directory, otherwise an absolute path.</summary>
     public static string Within(string path, string directory)
     {
         string full = Path.GetFullPath(path), relative = Path.GetRelativePath(directory, full);

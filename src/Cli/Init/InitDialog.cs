@@ -8,7 +8,7 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Init;
 
-/// <summary>What a command line says of the questions that <c>opsync init</c> has.</summary>
+/// <summary>Answers to the prompts of <c>opsync init</c> that were supplied on the command line.</summary>
 internal sealed record InitAnswers
 {
     public required IReadOnlyList<string> Urls { get; init; }
@@ -19,25 +19,25 @@ internal sealed record InitAnswers
     /// <summary>The trusted source, or <c>none</c>.</summary>
     public string? Source { get; init; }
 
-    /// <summary>Address that signs the blocks of a chain that is no known network.</summary>
+    /// <summary>Block signer address for a chain that is not a known network.</summary>
     public string? Signer { get; init; }
 
-    /// <summary>L1 endpoint that names that address.</summary>
+    /// <summary>L1 endpoint from which to read the signer address.</summary>
     public string? L1 { get; init; }
 
-    /// <summary>Rollup file of a chain that no op-node tells the rules of.</summary>
+    /// <summary>Rollup file for a chain whose config no op-node supplies.</summary>
     public string? Rollup { get; init; }
 }
 
-/// <summary>Asks the operator's nodes, and the operator what they cannot tell.</summary>
-/// <param name="ask">Asks a question; null where nobody sits at a terminal.</param>
+/// <summary>Probes the operator's nodes and prompts for anything that they do not report.</summary>
+/// <param name="ask">Prompts the user; null in non-interactive mode.</param>
 internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<string, Task<string?>>? ask)
 {
     private const string NoSource = "none";
 
     private readonly List<SecretFile> _secrets = [.. answers.JwtSecrets.Select(ReadSecret)];
 
-    /// <summary>Looks at every node, and asks for the secrets of those that want one.</summary>
+    /// <summary>Probes every node, prompting for JWT secrets where required.</summary>
     public async Task<IReadOnlyList<ProbedNode>> ProbeAsync(CancellationToken cancellationToken)
     {
         Uri[] urls = [.. answers.Urls.Select(ReadUrl).Distinct()];
@@ -63,7 +63,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             }
         }
 
-        // A script must get all of what it asked for, or nothing.
+        // In non-interactive mode, fail instead of omitting a node.
         if (ask is null && found.FirstOrDefault(static n => n.RequiresSecret) is { } closed)
         {
             throw new UsageException(_secrets.Count == 0
@@ -74,7 +74,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         return await DuplicateNodeDetector.MarkAsync(found, cancellationToken);
     }
 
-    /// <summary>The chains of the nodes that can be used, each with its rules and whom to trust.</summary>
+    /// <summary>Returns the chains of the usable nodes, each with its rules, trusted sources and signer.</summary>
     public async Task<IReadOnlyList<InitChain>> ChooseAsync(IReadOnlyList<ProbedNode> nodes)
     {
         List<InitChain> chains = [];
@@ -101,7 +101,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             string? network = ValueParser.NetworkOf(ChainIdentity.Of(chain));
             if (network is null) return new InitChain(id, null, unnamed, rollup);
 
-            // A node may know of a fork that was planned after this program was made.
+            // The node may have a hardfork that was scheduled after this version was built.
             ChainSpec known = ValueParser.Chain(network, null);
             bool isNewer = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f)
                 .Any(f => known.Forks[f] is null && chain.Forks[f] is not null);
@@ -120,8 +120,10 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             : throw new UsageException($"'{file}' is of chain {read.Chain.ChainId}, and the nodes are of chain {id}.");
     }
 
-    /// <summary>The op-nodes that the operator runs are believed, all of them: one may be down or wrong. Of execution clients the
-    /// operator says which.</summary>
+    /// <summary>
+    /// Selects the trusted sources. All of the operator's op-nodes are used, since one may be down or wrong. Without op-nodes,
+    /// the operator selects an execution client.
+    /// </summary>
     private async Task<IReadOnlyList<ProbedNode>> ChooseSourcesAsync(InitChain chain, ProbedNode[] nodes)
     {
         ProbedNode[] own = [.. nodes.Where(static n => n.Kind == ProbedNodeKind.OpNode)];
@@ -148,15 +150,19 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
         }
     }
 
-    /// <summary>True if the command line means a chain whose signer is built in: that key may have changed. One address is for
-    /// one chain, and an L1 endpoint is first of all for those that have no signer.</summary>
+    /// <summary>
+    /// True if --signer or --l1 applies to a chain with a built-in signer, whose key may have been rotated. --signer applies only
+    /// if there is a single chain, and --l1 primarily to chains without a built-in signer.
+    /// </summary>
     private bool IsForKnown(InitChain chain, IReadOnlyList<ProbedNode> nodes) => answers.Signer is not null
         ? nodes.All(n => n.ChainId == chain.Id)
         : answers.L1 is not null && nodes.All(static n => Networks.SignerOf(n.ChainId) is not null);
 
-    /// <summary>Who vouches for the newest blocks of a chain. With nobody, the sources do it, and all nodes stop with
-    /// them.</summary>
-    /// <param name="isOnL1">True if it is known where L1 keeps the signer.</param>
+    /// <summary>
+    /// Selects the signer of a chain's new blocks. Without one, only the trusted sources confirm new blocks, and all nodes stall
+    /// if those fail.
+    /// </summary>
+    /// <param name="isOnL1">True if the signer's location on L1 is known.</param>
     private async Task<(string? Signer, string? L1)> ChooseSignerAsync(InitChain chain, bool isOnL1)
     {
         if ((answers.Signer ?? answers.L1) is { } given) return Read(given);

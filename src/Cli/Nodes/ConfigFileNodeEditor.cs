@@ -11,22 +11,23 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Nodes;
 
-/// <summary>The nodes in the configuration file of the service beside a command. The command changes the file, and waits until
-/// the service goes by it.</summary>
+/// <summary>Edits the nodes in the local service's configuration file and waits until the service has reloaded it.</summary>
 internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
 {
     private const int PollsMax = 120;
 
-    /// <summary>A service looks at its configuration every few seconds.</summary>
+    /// <summary>Poll interval while waiting for a reload. The service checks its configuration every few seconds.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>What <c>nodes add</c> has flags for, besides the name.</summary>
+    /// <summary>Node settings, other than the name, that <c>nodes add</c> has flags for.</summary>
     private static readonly string[] s_flags =
         ["chain", "engine", "jwtSecret", "rpc", "opNode", "driver", "syncMode", "skipSyncStartCheck"];
 
-    /// <summary>The file, if a command may change it unasked; else null.</summary>
-    /// <remarks>Flags and variables of the service name nodes by their places in the list: a change of it would mix them
-    /// up.</remarks>
+    /// <summary>Returns an editor if the file is safe to change without an explicit request, otherwise null.</summary>
+    /// <remarks>
+    /// The service's flags and environment variables refer to nodes by list index, so editing the list could apply them to the
+    /// wrong nodes.
+    /// </remarks>
     public static async Task<ConfigFileNodeEditor?> FindAsync(GatewayClient client, CancellationToken cancellationToken)
     {
         if (client.ConfigFile is not { } file || SpecialFile.Is(file) || !CanWrite(file)) return null;
@@ -36,24 +37,26 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
             ? new ConfigFileNodeEditor(client, file) : null;
     }
 
-    /// <summary>Adds a node, or changes the one of its name.</summary>
-    /// <param name="chain">As it was typed; null if it was not.</param>
-    /// <param name="secretFile">As it was typed; null if it was not.</param>
-    /// <param name="isSaveRequested">True for <c>--save</c>. Without it, a file that does not take the node is no failure. The entry has
-    /// nothing then that the command did not say, and names a copy of the secret: the file that was typed may be a passing
-    /// one.</param>
+    /// <summary>Adds a node, or updates the node with the same name.</summary>
+    /// <param name="chain">The value from the command line, or null.</param>
+    /// <param name="secretFile">The value from the command line, or null.</param>
+    /// <param name="isSaveRequested">
+    /// True for <c>--save</c>. Otherwise, failing to update the file is not an error, the entry contains only what the command
+    /// specified, and it references a copy of the secret, because the given file may be temporary.
+    /// </param>
     public async Task<NodeReport> AddAsync(
         NodePostJson post, string? chain, string? secretFile, bool isSaveRequested, CancellationToken cancellationToken)
     {
         NodeReport? previous = await GetNodeAsync(post.Name, cancellationToken);
         bool isNamed = ExistingConfig.NodesOf(file).Contains(post.Name);
-        if (!isSaveRequested && (!CanSave(post) || (isNamed && previous is not { IsConfigured: true })))   // such as the name of a group
+        // For example, the name of a group.
+        if (!isSaveRequested && (!CanSave(post) || (isNamed && previous is not { IsConfigured: true })))
             return await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken);
         NodeReport node = previous is { IsConfigured: true } && isNamed
             ? previous : await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken);
         try
         {
-            // The former copy stays until the file has taken the entry.
+            // Keep the previous copy of the secret until the entry is saved.
             bool isCopied = secretFile is not null && !isSaveRequested, hasCopy = isCopied && File.Exists(SecretOf(post.Name));
             if (isCopied && !hasCopy) await CopyAsync(post, cancellationToken);
             string? secret = secretFile is null ? null
@@ -63,10 +66,12 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
                 file, entry, cancellationToken, isSaveRequested ? [] : [.. s_flags.Where(s => !entry.ContainsKey(s))]);
             if (hasCopy) await CopyAsync(post, cancellationToken);
         }
-        catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException && !isSaveRequested && !isNamed)
+        catch (Exception e)
+            when (e is UsageException or IOException or UnauthorizedAccessException && !isSaveRequested && !isNamed)
         {
             if (File.Exists(SecretOf(post.Name))) File.Delete(SecretOf(post.Name));
-            Terminal.WriteError(e is UsageException ? e.Message : $"The service has the node, but {file} stays as it was: {e.Message}");
+            Terminal.WriteError(
+                e is UsageException ? e.Message : $"The service has the node, but {file} stays as it was: {e.Message}");
             return node;
         }
 
@@ -77,7 +82,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         }
         else if (!isSaveRequested && !isNamed && await HasConfigErrorAsync(cancellationToken))
         {
-            // If the entry is the mistake, the service would refuse its next start.
+            // If the new entry is the cause of the error, the service would fail its next start.
             await RemoveEntryAsync(post.Name, cancellationToken);
             Terminal.WriteError($"The service has the node, but {file} does not: the service finds a mistake in it.");
         }
@@ -86,8 +91,8 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         return await GetNodeAsync(post.Name, cancellationToken) ?? node;
     }
 
-    /// <summary>Takes a node out of the file.</summary>
-    /// <returns>True if the service has forgotten it for that; false if it has to be told.</returns>
+    /// <summary>Removes a node from the file.</summary>
+    /// <returns>True if the service removed the node as a result; false if it must be removed through the API.</returns>
     public async Task<bool> RemoveAsync(string name, CancellationToken cancellationToken)
     {
         if (!ExistingConfig.NodesOf(file).Contains(name) || await GetNodeAsync(name, cancellationToken) is null) return false;
@@ -101,10 +106,11 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
     {
         await ExistingConfig.RemoveNodeAsync(file, name, cancellationToken);
         string secret = SecretOf(name), text = await File.ReadAllTextAsync(file, cancellationToken);
-        if (!text.Contains(Path.GetFileName(secret), StringComparison.Ordinal)) File.Delete(secret);   // others may name it too
+        // Other nodes may reference it.
+        if (!text.Contains(Path.GetFileName(secret), StringComparison.Ordinal)) File.Delete(secret);
     }
 
-    /// <summary>True if a node is as it was asked for, as far as its report tells.</summary>
+    /// <summary>True if a node's report matches the requested settings.</summary>
     private static bool Matches(NodeReport node, NodePostJson post) =>
         Uri.TryCreate(node.Address, UriKind.Absolute, out Uri? url)
         && url.Authority == new Uri(post.Engine ?? post.OpNode!).Authority
@@ -112,8 +118,10 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
 
     private string SecretOf(string name) => $"{file}.{name}.jwt";
 
-    /// <summary>False if a URL has a password, which others could read in the file, or if nobody knows whose the copy of the
-    /// secret has to be.</summary>
+    /// <summary>
+    /// False if a URL contains a password, which the file would expose, or if the owner for the secret's copy cannot be
+    /// determined.
+    /// </summary>
     private bool CanSave(NodePostJson post) =>
         !new[] { post.Engine, post.Rpc, post.OpNode }.Any(static u => u?.Contains('@', StringComparison.Ordinal) == true)
         && (post.JwtSecret is null || Directory.Exists(AmbientConfig.Read(file).DataDir));
@@ -125,7 +133,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         await NewFile.WriteAsync(
             copy, isForced: true, (stream, ct) => stream.WriteAsync(Encoding.ASCII.GetBytes(post.JwtSecret!), ct).AsTask(),
             cancellationToken, isPrivate: true);
-        SpecialFile.GiveToOwnerOf(AmbientConfig.Read(file).DataDir, copy);   // root may run this for the user of the service
+        SpecialFile.GiveToOwnerOf(AmbientConfig.Read(file).DataDir, copy);   // root may run this on behalf of the service user
     }
 
     private async Task<bool> UntilAsync(string name, Func<NodeReport?, bool> condition, CancellationToken cancellationToken)
@@ -168,7 +176,7 @@ internal sealed class ConfigFileNodeEditor(GatewayClient client, string file)
         }
     }
 
-    /// <summary>A node as the configuration has it.</summary>
+    /// <summary>Builds the configuration entry for a node.</summary>
     private static JsonObject EntryOf(NodePostJson post, string? chain, string? secret)
     {
         JsonObject entry = new() { ["name"] = post.Name };

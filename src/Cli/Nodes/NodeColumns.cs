@@ -8,18 +8,18 @@ namespace OpSync.Cli.Nodes;
 
 internal static class NodeColumns
 {
-    /// <summary>Those that troubles are about first, the worst on top, and then by name.</summary>
+    /// <summary>Sorts nodes with problems first, by severity, and then by name.</summary>
     public static IReadOnlyList<NodeReport> Sort(IEnumerable<NodeReport> nodes, Incident[] problems) =>
     [
         .. nodes.OrderBy(n => Array.FindIndex(problems, t => t.Node == n.Name) is >= 0 and var at ? at : problems.Length)
             .ThenBy(static n => Incidents.SortKeyOf(n.Name), StringComparer.Ordinal),
     ];
 
-    /// <summary>What a list says of its nodes, for each of them.</summary>
+    /// <summary>The column that shows each node's note.</summary>
     public static TableColumn<NodeReport> Note { get; } =
         new("what is wrong", static n => n.State == NodeState.Standby ? "" : n.Note ?? "") { IsText = true };
 
-    /// <param name="problemOf">What the verdict has about a node, if anything.</param>
+    /// <param name="problemOf">Returns a node's active problem, if any.</param>
     public static IReadOnlyList<TableColumn<NodeReport>> Of(Func<NodeReport, Incident?> problemOf) =>
     [
         new("node", static n => n.Name),

@@ -51,8 +51,8 @@ internal static class NodesCommand
         remote, nodes, new Command("resume", "Resume a node. A block that it called invalid is tried once more."),
         static _ => "");
 
-    /// <summary>A command on one node, or on all of them.</summary>
-    /// <param name="needed">What has to be said for all of them, or null.</param>
+    /// <summary>Creates a command that acts on one node or on all nodes.</summary>
+    /// <param name="needed">An option that is required when acting on all nodes, or null.</param>
     private static Command Switch(
         RemoteOptions remote, RemoteCommands<NodeReport> nodes, Command command, Func<ParseResult, string> query,
         Option? needed = null)
@@ -139,7 +139,7 @@ internal static class NodesCommand
                 : await saved.AddAsync(
                     post, parsed.GetValue(chain), parsed.GetValue(secret), config is not null, cancellationToken);
 
-            // Whether its URL and its secret are right, its first answer shows.
+            // Wait for the node's first response, which shows whether its URL and secret are correct.
             for (int tries = 0; tries < 6 && added.State == NodeState.Starting; tries++)
             {
                 await Task.Delay(FirstResponseTimeout / 6, cancellationToken);

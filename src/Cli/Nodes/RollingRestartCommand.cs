@@ -8,13 +8,14 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Nodes;
 
-/// <summary><c>opsync nodes turn</c>: a script for one node after the other, while enough others are at the tip.</summary>
+/// <c>opsync nodes turn</c>: performs a rolling restart, running a script for each node while enough other nodes are at the tip.
 internal static class RollingRestartCommand
 {
     public static Command Create(RemoteOptions remote, Argument<string[]> names)
     {
         Option<bool> all = new("--all") { Description = "All nodes that nobody has paused" };
-        Option<int?> maxUnavailable = new("--at-once") { Description = "Nodes that may be away at a time; 1 without it", HelpName = "N" };
+        Option<int?> maxUnavailable =
+            new("--at-once") { Description = "Nodes that may be away at a time; 1 without it", HelpName = "N" };
         Option<int?> minAvailable = Flag.Of<int?>(
             "--least-at-tip", "N", "So many other nodes of the chain stay at the tip; without it all but a tenth");
         Option<TimeSpan?> minReady = Durations.Option(
@@ -58,7 +59,7 @@ internal static class RollingRestartCommand
         });
     }
 
-    /// <summary>What follows two dashes, which the parser takes for more names.</summary>
+    /// <summary>Returns the arguments after <c>--</c>, which the parser treats as additional node names.</summary>
     private static string[] ScriptOf(ParseResult parsed) =>
         [.. parsed.Tokens.SkipWhile(static t => t.Type != TokenType.DoubleDash).Skip(1).Select(static t => t.Value)];
 }

@@ -7,12 +7,14 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Cli.Nodes;
 
-/// <summary>Runs a script for each node whose turn it is, and tells the service all the time how the scripts are.</summary>
+/// <summary>
+/// Runs the script for each node of a rolling restart, and continuously reports the scripts' status to the service.
+/// </summary>
 internal sealed class RollingRestartRunner(GatewayClient client, string[] script) : IDisposable
 {
     private const string Path = "/v1/fleet/turn";
 
-    /// <summary>What a shell says of a program that cannot be started.</summary>
+    /// <summary>The exit code that shells use for a program that cannot be started.</summary>
     private const int NotStarted = 127;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), AbortTimeout = TimeSpan.FromSeconds(5);
@@ -22,8 +24,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
     private readonly LiveLine _live = new();
     private string? _note;
 
-    /// <summary>Runs until all nodes are back, one stays away, or somebody stops it.</summary>
-    /// <returns>How far it came.</returns>
+    /// <summary>Runs until all nodes have recovered, one fails to recover, or the user cancels.</summary>
+    /// <returns>The last progress report.</returns>
     public async Task<RollingRestartReport> RunAsync(RollingRestartPost post, CancellationToken cancellationToken)
     {
         RollingRestartReport report = await client.PostAsync<RollingRestartReport>(Path, post, cancellationToken);
@@ -34,7 +36,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
                 PrintProgress(report);
                 foreach (RollingRestartNodeReport node in report.Nodes)
                 {
-                    if (node.Stage != RollingRestartStage.Away) _scripts.Remove(node.Name);   // the service knows how it ended
+                    // The service has recorded its exit code.
+                    if (node.Stage != RollingRestartStage.Away) _scripts.Remove(node.Name);
                     else if (!_scripts.ContainsKey(node.Name)) _scripts.Add(node.Name, Start(node));
                 }
 
@@ -59,7 +62,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
         foreach (Process? process in _scripts.Values) process?.Dispose();
     }
 
-    /// <summary>Asks until there is an answer: while OpSync is restarted, scripts go on.</summary>
+    /// <summary>Retries until the service responds. Scripts keep running while OpSync restarts.</summary>
     private async Task<RollingRestartReport> StepAsync(string command, CancellationToken cancellationToken)
     {
         for (bool isReported = false; ; isReported = true)
@@ -89,10 +92,12 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
         return client.PostAsync<RollingRestartReport>($"{Path}/step", update, cancellationToken);
     }
 
-    /// <summary>Null while it runs.</summary>
+    /// <summary>Returns the script's exit code, or null while it is running.</summary>
     private static int? ExitCodeOf(Process? script) => script is null ? NotStarted : script.HasExited ? script.ExitCode : null;
 
-    /// <summary>Has balancers take the nodes again. If the service does not hear it, they do so after a minute.</summary>
+    /// <summary>
+    /// Ends the rolling restart so that load balancers use the nodes again. If the request fails, this happens after a minute.
+    /// </summary>
     private async Task AbortAsync(string command)
     {
         string[] running = [.. _scripts.Where(static s => s.Value is { HasExited: false }).Select(static s => s.Key)];
@@ -132,7 +137,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
         if (_reportedStages.Count == 0 && done > 0)
         {
             _live.Note($"It goes on where it stopped: {done} of {report.Nodes.Length} are done.");
-            foreach (RollingRestartNodeReport old in report.Nodes.Where(static n => n.Stage == RollingRestartStage.Done)) _reportedStages[old.Name] = old.Stage;
+            foreach (RollingRestartNodeReport old in report.Nodes.Where(static n => n.Stage == RollingRestartStage.Done))
+                _reportedStages[old.Name] = old.Stage;
         }
 
         foreach (RollingRestartNodeReport node in report.Nodes)

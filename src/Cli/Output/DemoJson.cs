@@ -13,7 +13,7 @@ internal sealed record DemoJson
 
     public required IReadOnlyList<string> Roles { get; init; }
 
-    /// <summary>Of the next peer: from the start of its process to its first durable block.</summary>
+    /// <summary>Time from the start of the downstream peer's process to its first durable block.</summary>
     public required double SecondsToFirstBlock { get; init; }
 
     public required long Commits { get; init; }
@@ -31,8 +31,10 @@ internal sealed record DemoJson
 
     public required double NextPeerSeconds { get; init; }
 
-    /// <summary>Of these, how many waited in quarantine: over payload_by_number alone, a hash is known only when the block above is
-    /// linked.</summary>
+    /// <summary>
+    /// Number of the downstream peer's blocks that were quarantined. With payload_by_number only, a hash is known only once the
+    /// child block is linked.
+    /// </summary>
     public required long NextPeerQuarantined { get; init; }
 
     public required bool Ok { get; init; }

@@ -3,12 +3,12 @@ using System.Text.RegularExpressions;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>Figures, times and states in the words of the page.</summary>
+/// <summary>Formats numbers, durations and status codes in the same way as the dashboard.</summary>
 internal static partial class DisplayFormat
 {
     private static readonly string[] ByteUnits = ["B", "kB", "MB", "GB", "TB", "PB"];
 
-    /// <summary>A length of time in the units that matter.</summary>
+    /// <summary>Formats a duration using its most significant units.</summary>
     public static string Duration(double seconds)
     {
         long s = Math.Max(0, (long)Math.Round(seconds));
@@ -27,17 +27,17 @@ internal static partial class DisplayFormat
         return $"{number} {ByteUnits[unit]}";
     }
 
-    /// <summary>A code such as <c>anchorMismatch</c> in words.</summary>
+    /// <summary>Converts a code such as <c>anchorMismatch</c> to human-readable text.</summary>
     public static string Humanize(string code) => code switch
     {
         "atTip" => "at the tip",
         _ => CamelCaseBoundary().Replace(code, "$1 $2").ToLowerInvariant(),
     };
 
-    /// <summary>A text without its figures, which change while it says the same.</summary>
+    /// <summary>Removes the digits from a message, so that messages differing only in numbers compare equal.</summary>
     public static string WithoutDigits(string text) => string.Concat(text.Where(static c => !char.IsAsciiDigit(c)));
 
-    /// <summary>What an entry of a peer's ledger says.</summary>
+    /// <summary>Describes the reason code of a peer's ledger entry.</summary>
     public static string Reason(string code) => code switch
     {
         "Good" => "good block",

@@ -3,7 +3,7 @@ namespace OpSync.Cli.Output;
 /// <summary>What <c>opsync doctor --json</c> prints.</summary>
 internal sealed record DoctorJson
 {
-    /// <summary>False if something is to be changed.</summary>
+    /// <summary>False if any check requires action.</summary>
     public required bool Ok { get; init; }
 
     public required string Text { get; init; }

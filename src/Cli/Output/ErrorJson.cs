@@ -1,6 +1,6 @@
 namespace OpSync.Cli.Output;
 
-/// <summary>What <c>--json</c> prints of a command that failed before it had a result.</summary>
+/// <summary>The <c>--json</c> output of a command that failed before producing a result.</summary>
 internal sealed record ErrorJson
 {
     public required string Result { get; init; }

@@ -2,19 +2,19 @@ using System.Diagnostics;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>One line on stderr, written anew in place in a window; nothing at all elsewhere.</summary>
+/// <summary>A status line on stderr that is updated in place on a terminal and omitted otherwise.</summary>
 internal sealed class LiveLine : IDisposable
 {
     private const int ReasonsMax = 8;
 
-    /// <summary>What waits for less is not worth a word.</summary>
+    /// <summary>Shorter waits are not explained.</summary>
     private static readonly TimeSpan ExplainDelay = TimeSpan.FromSeconds(2);
 
     private bool _isShown;
     private long? _waitsSince;
     private readonly HashSet<string> _explained = [];
 
-    /// <summary>True if somebody can see it.</summary>
+    /// <summary>True if stderr is a terminal that can show the line.</summary>
     public static bool IsVisible => Terminal.ErrorWidth is not null && Terminal.SupportsCursorControl;
 
     public void Show(string text)
@@ -24,16 +24,17 @@ internal sealed class LiveLine : IDisposable
         _isShown = true;
     }
 
-    /// <summary>Says something in full above the line, for windows, pipes and files.</summary>
+    /// <summary>Prints a permanent message above the line, also to pipes and files.</summary>
     public void Note(string text)
     {
         Clear();
         Terminal.WriteError(text);
     }
 
-    /// <summary>Says in full why something waits: a line is too short for that. Each reason is said once, whatever its figures
-    /// are.</summary>
-    /// <param name="text">The reason; null while nothing waits.</param>
+    /// <summary>
+    /// Prints the full reason for a wait, which would not fit in the line. Each reason is printed once, ignoring numbers.
+    /// </summary>
+    /// <param name="text">The reason, or null if not waiting.</param>
     public void Explain(string? text)
     {
         _waitsSince = text is null ? null : _waitsSince ?? Stopwatch.GetTimestamp();
@@ -41,7 +42,7 @@ internal sealed class LiveLine : IDisposable
         if (IsVisible && _explained.Count < ReasonsMax && _explained.Add(DisplayFormat.WithoutDigits(text))) Note(text);
     }
 
-    /// <summary>Leaves the line empty, for what comes next.</summary>
+    /// <summary>Clears the line for subsequent output.</summary>
     public void Clear()
     {
         if (_isShown && Terminal.ErrorWidth is { } width) Console.Error.Write("\r" + Fit("", width) + "\r");
@@ -50,7 +51,7 @@ internal sealed class LiveLine : IDisposable
 
     public void Dispose() => Clear();
 
-    /// <summary>The text as one line that covers what stood there. The last place stays free: a full line would begin the next.</summary>
+    /// <summary>Pads or truncates text to overwrite the previous line. The last column stays empty to prevent wrapping.</summary>
     public static string Fit(string text, int width)
     {
         int columns = Math.Max(1, width - 1);

@@ -2,8 +2,7 @@ using System.Text;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>Lines on stdout that are written anew in place. Where nothing can be taken back, each view follows the
-/// last.</summary>
+/// <summary>A multi-line view on stdout that is redrawn in place. Without cursor control, each view is appended.</summary>
 internal sealed class LiveScreen
 {
     private int _shown;
@@ -20,10 +19,10 @@ internal sealed class LiveScreen
             return;
         }
 
-        // In one piece, so that nothing flickers. The end says most, so the beginning goes where there is no room.
+        // Write in one call to avoid flicker. The last lines matter most, so drop the first ones if the terminal is too short.
         StringBuilder text = new(_shown > 0 ? $"\e[{_shown}F" : "");
         IEnumerable<string> seen = lines.Skip(Math.Max(0, lines.Count - Math.Max(1, Console.WindowHeight - 1)));
-        text.Append("\e[?7l");   // a line that is too long is cut, not continued
+        text.Append("\e[?7l");   // disable line wrapping
         _shown = 0;
         foreach (string line in seen)
         {

@@ -6,32 +6,33 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>Writes files that appear only when they are complete. Into a pipe it writes as it goes.</summary>
+/// <summary>Writes files atomically. Output to a pipe is streamed.</summary>
 internal static class NewFile
 {
-    /// <summary>How an argument that is such a file is explained.</summary>
+    /// <summary>Help text for an output file argument.</summary>
     public const string Help = "File to write, gzip if its name ends in .gz; it appears only when it is complete; - for stdout";
 
     private const int BufferSize = 1 << 20;
 
-    /// <summary>Whether a name stands for stdout, where nothing else may then be said.</summary>
+    /// <summary>True if a name refers to stdout, in which case nothing else may be printed there.</summary>
     public static bool IsStdout(string target) => target is "-" or "/dev/stdout" or "/dev/fd/1" or "/proc/self/fd/1";
 
-    /// <summary>Opens stdout for data. The console's own stream passes over a pipe whose reader has gone, so a copy that nobody
-    /// took would look whole.</summary>
+    /// <summary>
+    /// Opens stdout for data. The console's own stream ignores a broken pipe, so a failed transfer would appear to succeed.
+    /// </summary>
     public static Stream OpenStdout() => OperatingSystem.IsLinux() && SpecialFile.Is("/proc/self/fd/1")
         ? new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0)
         : Console.OpenStandardOutput();
 
-    /// <summary>Writes one. Whoever sits at a terminal is asked before another file is replaced.</summary>
-    /// <param name="isForced">True to replace another without a question.</param>
-    /// <param name="isPrivate">True if nobody else may read it.</param>
+    /// <summary>Writes a file. In interactive mode, asks before replacing an existing one.</summary>
+    /// <param name="isForced">True to replace an existing file without asking.</param>
+    /// <param name="isPrivate">True if only the owner may read the file.</param>
     public static async Task WriteAsync(
         string target, bool isForced, Func<Stream, CancellationToken, Task> write, CancellationToken cancellationToken,
         bool isPrivate = false)
     {
         if (Directory.Exists(target)) throw new UsageException($"'{target}' is a directory, not a file.");
-        if (IsStdout(target) || SpecialFile.Is(target))   // to put a file in its place would take it from everybody
+        if (IsStdout(target) || SpecialFile.Is(target))   // a special file must not be replaced
         {
             await using Stream output = IsStdout(target)
                 ? new BufferedStream(OpenStdout(), BufferSize)
@@ -46,11 +47,11 @@ internal static class NewFile
             throw new IOException($"'{target}' stays as it was.");
         }
 
-        // A link stays one: it may lead to a larger disk.
+        // Preserve a symlink, which may point to a larger disk.
         string file = new FileInfo(target).LinkTarget is null
             ? target : File.ResolveLinkTarget(target, returnFinalTarget: true)!.FullName;
-        string partial = file + ".by-opsync.partial";   // FILE.partial may be the download of another program
-        File.Delete(partial);   // of a process that was killed: it may have other rights
+        string partial = file + ".by-opsync.partial";   // FILE.partial may be another program's download
+        File.Delete(partial);   // a killed process's leftover may have other permissions
         FileStreamOptions options = new()
         {
             Mode = FileMode.CreateNew,

@@ -3,7 +3,7 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>How far a range is, how fast it goes and how long it takes, in one live line.</summary>
+/// <summary>Shows a range's progress, speed and remaining time in a status line.</summary>
 internal sealed class ProgressLine : IDisposable
 {
     private static readonly TimeSpan RedrawPeriod = TimeSpan.FromMilliseconds(200);
@@ -22,7 +22,7 @@ internal sealed class ProgressLine : IDisposable
         ulong all = report.Last - report.First + 1;
         if (_sampled is { } before && elapsed > _sampledAt)
         {
-            // A moving average with a fixed weight: an all-time average would never forget a slow start.
+            // Use an exponential moving average, because an overall average would be skewed by a slow start.
             double now = (report.Stored - before) / (elapsed - _sampledAt).TotalSeconds;
             _rate = _rate == 0 ? now : (0.8 * _rate) + (0.2 * now);
         }
@@ -35,11 +35,13 @@ internal sealed class ProgressLine : IDisposable
             : report.Stored < all && _rate > 0.01 ? Left((all - report.Stored) / _rate) : "";
         _line.Show(string.Create(
             CultureInfo.InvariantCulture,
-            $"[{new string('#', filled)}{new string('.', BarWidth - filled)}] {report.Stored}/{all}  {_rate:F0} blocks/s  {left}"));
+            $"[{new string('#', filled)}{new string('.', BarWidth - filled)}] {report.Stored}/{all}  "
+                + $"{_rate:F0} blocks/s  {left}"));
     }
 
     private static string Left(double seconds) => seconds < 360_000
-        ? string.Create(CultureInfo.InvariantCulture, $"{(int)seconds / 3600:00}:{(int)seconds / 60 % 60:00}:{(int)seconds % 60:00} left")
+        ? string.Create(
+            CultureInfo.InvariantCulture, $"{(int)seconds / 3600:00}:{(int)seconds / 60 % 60:00}:{(int)seconds % 60:00} left")
         : string.Create(CultureInfo.InvariantCulture, $"{seconds / 86_400:F0} days left");
 
     public void Clear() => _line.Clear();

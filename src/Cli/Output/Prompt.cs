@@ -2,19 +2,18 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>Asks whoever sits at a terminal before something of theirs is lost. A script is not asked: what it says is
-/// done.</summary>
+/// <summary>Asks interactive users for confirmation before destructive actions. Scripts are not prompted.</summary>
 internal static class Prompt
 {
-    /// <summary>True if somebody sits at a terminal.</summary>
+    /// <summary>True if the session is interactive.</summary>
     public static bool CanAsk => !Console.IsInputRedirected && Screen is not null;
 
-    /// <summary>Where a question is seen, also by somebody who keeps one of the two in a file.</summary>
+    /// <summary>The stream for prompts: stderr, or stdout if stderr is redirected.</summary>
     private static TextWriter? Screen =>
         !Console.IsErrorRedirected ? Console.Error : !Console.IsOutputRedirected ? Console.Out : null;
 
-    /// <summary>True if the answer is yes, or if a script runs.</summary>
-    /// <exception cref="UsageException">Somebody is there and would not see the question.</exception>
+    /// <summary>Returns true if the user confirms or stdin is redirected.</summary>
+    /// <exception cref="UsageException">Input is interactive, but both output streams are redirected.</exception>
     public static async Task<bool> IsConfirmedAsync(string question, CancellationToken cancellationToken)
     {
         if (Console.IsInputRedirected) return true;
@@ -22,13 +21,13 @@ internal static class Prompt
         return IsYes(await AskAsync($"{question} [y/N]", cancellationToken));
     }
 
-    /// <summary>Asks, and gives the answer without the spaces around it; null if the input has ended.</summary>
+    /// <summary>Prompts and returns the trimmed answer, or null at the end of input.</summary>
     public static async Task<string?> AskAsync(string question, CancellationToken cancellationToken)
     {
         await Screen!.WriteAsync($"{question} ");
         return (await Task.Run(Console.ReadLine, cancellationToken).WaitAsync(cancellationToken))?.Trim();
     }
 
-    /// <summary>Whether an answer is a yes; anything that is none keeps what is there.</summary>
+    /// <summary>True if the answer is yes. Any other answer declines.</summary>
     public static bool IsYes(string? answer) => answer?.Trim().ToLowerInvariant() is "y" or "yes";
 }

@@ -2,16 +2,16 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>Ids as people see and type them: as much of each as tells it from all others.</summary>
+/// <summary>Abbreviates IDs to unique prefixes and resolves such prefixes.</summary>
 internal static class ShortId
 {
     private const int LengthMin = 13;
 
-    /// <summary>Shortens ids for a window. What goes to a pipe or a file has them in full.</summary>
-    /// <param name="ids">All that must be told apart.</param>
+    /// <summary>Shortens IDs for a terminal. Pipes and files get full IDs.</summary>
+    /// <param name="ids">All IDs that must remain distinct.</param>
     public static Func<string, string> For(IEnumerable<string> ids) => Terminal.Width is null ? static id => id : Within(ids);
 
-    /// <summary>Shortens each of some ids to the same length.</summary>
+    /// <summary>Shortens a set of IDs to a common length at which they are unique.</summary>
     public static Func<string, string> Within(IEnumerable<string> ids)
     {
         string[] sorted = [.. ids.Distinct().Order(StringComparer.Ordinal)];
@@ -21,9 +21,9 @@ internal static class ShortId
         return id => IsName(id) || id.Length <= length ? id : id[..length];
     }
 
-    /// <summary>The one id that begins with a text.</summary>
-    /// <returns>Null if none does.</returns>
-    /// <exception cref="UsageException">Several do.</exception>
+    /// <summary>Finds the single ID with a given prefix.</summary>
+    /// <returns>Null if no ID matches.</returns>
+    /// <exception cref="UsageException">Several IDs match.</exception>
     public static string? Find(string text, IEnumerable<string> ids)
     {
         string[] found = [.. ids.Where(id => id.StartsWith(text, StringComparison.Ordinal))];
@@ -33,6 +33,6 @@ internal static class ShortId
         throw new UsageException($"'{text}' begins {found.Length} ids: {some}. Give more of the one that you mean.");
     }
 
-    /// <summary>An endpoint is named by its host, which people know.</summary>
+    /// <summary>RPC endpoint IDs contain a recognizable host name and are not shortened.</summary>
     private static bool IsName(string id) => id.StartsWith("rpc:", StringComparison.Ordinal);
 }

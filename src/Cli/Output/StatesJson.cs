@@ -7,7 +7,7 @@ internal sealed record StatesJson
 {
     public required ulong ChainId { get; init; }
 
-    /// <summary>The states that the command was about.</summary>
+    /// <summary>The states that the command acted on.</summary>
     public required IReadOnlyList<State> States { get; init; }
 
     /// <summary>Trie nodes, code and keys that were deleted.</summary>
@@ -15,8 +15,8 @@ internal sealed record StatesJson
 
     public string? Problem { get; init; }
 
-    /// <param name="Complete">False while it is being stored, and after that was broken off.</param>
-    /// <param name="Accounts">Accounts, where the command has read them.</param>
+    /// <param name="Complete">False while the state is being stored, or if that was interrupted.</param>
+    /// <param name="Accounts">Number of accounts, if the command read them.</param>
     internal sealed record State(
         ulong Number, string Hash, string StateRoot, bool Complete, long? Accounts = null, long? Slots = null)
     {

@@ -7,7 +7,9 @@ internal sealed class StderrLoggerProvider(LogLevel minimum) : ILoggerProvider
 {
     private static readonly string[] Libraries = ["Microsoft", "System", "Orleans", "Polly"];
 
-    /// <summary>Libraries speak of themselves, which helps nobody but whoever looks for a fault of the program.</summary>
+    /// <summary>
+    /// Creates a logger. Library logs are suppressed unless verbose, because they are useful only for debugging.
+    /// </summary>
     public ILogger CreateLogger(string categoryName) =>
         new Logger(minimum > LogLevel.Information && Libraries.Any(l => categoryName.StartsWith(l, StringComparison.Ordinal))
             ? LogLevel.None : minimum);
@@ -23,7 +25,8 @@ internal sealed class StderrLoggerProvider(LogLevel minimum) : ILoggerProvider
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= minimum && logLevel != LogLevel.None;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
             if (!IsEnabled(logLevel)) return;
             Terminal.WriteError(exception is null

@@ -9,7 +9,7 @@ internal sealed record StoreJson
 
     public IReadOnlyList<Span>? Islands { get; init; }
 
-    /// <summary>Heights that are not stored, each with the hash that the block above names for the last.</summary>
+    /// <summary>The gaps, each with the expected hash of its last block, taken from the block above.</summary>
     public IReadOnlyList<Span>? Missing { get; init; }
 
     public long? Filled { get; init; }

@@ -22,11 +22,12 @@ internal sealed record SyncJson
     /// <summary>From the start of the process to the first durable block; 0 if there was none.</summary>
     public required double SecondsToFirstBlock { get; init; }
 
-    /// <summary>Headers linked to the anchor ahead of their blocks, given by OpSync peers; 0 if none gave any.</summary>
+    /// <summary>Number of headers from OpSync peers that were linked to the anchor ahead of their blocks.</summary>
     public required long HeadersLinked { get; init; }
 
-    /// <summary>Blocks that waited in quarantine until a block above them was linked. Those whose hash was known before they came did
-    /// not.</summary>
+    /// <summary>
+    /// Number of blocks quarantined until a descendant was linked. Excludes blocks whose hash was known on arrival.
+    /// </summary>
     public required long Quarantined { get; init; }
 
     public required string Result { get; init; }

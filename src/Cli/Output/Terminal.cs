@@ -3,36 +3,41 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>What the output of this process goes to: a window, which has a width, or a pipe or file, which takes plain text of any length.</summary>
+/// <summary>
+/// Output helpers that adapt to the destination: a terminal with a width, or a pipe or file that takes unwrapped plain text.
+/// </summary>
 internal static class Terminal
 {
-    /// <summary>Width where a terminal does not know its own and says 0.</summary>
+    /// <summary>Width to assume if a terminal reports 0.</summary>
     private const int WidthUnknown = 80;
 
-    /// <summary>Characters that a sentence gets in the narrowest window.</summary>
+    /// <summary>Minimum width of wrapped text.</summary>
     private const int TextWidthMin = 20;
 
-    /// <summary>Characters that fit in a line of stdout; null if it is no window.</summary>
+    /// <summary>Width of stdout in characters, or null if it is not a terminal.</summary>
     public static int? Width => Console.IsOutputRedirected ? null : Measure();
 
-    /// <summary>Characters that fit in a line of stderr; null if it is no window.</summary>
+    /// <summary>Width of stderr in characters, or null if it is not a terminal.</summary>
     public static int? ErrorWidth => Console.IsErrorRedirected ? null : Measure();
 
-    /// <summary>Whether stderr may be coloured: see https://no-color.org.</summary>
+    /// <summary>Whether stderr may be colored. See https://no-color.org.</summary>
     public static bool HasErrorColors => !Console.IsErrorRedirected && SupportsColors;
 
-    /// <summary>The same of stdout.</summary>
+    /// <summary>Whether stdout may be colored.</summary>
     public static bool HasColors => !Console.IsOutputRedirected && SupportsColors;
 
-    /// <summary>Whether the terminal can go back to what it has written. A dumb one, as in an editor, writes on.</summary>
+    /// <summary>Whether the terminal can overwrite earlier output. A dumb terminal, as in an editor, cannot.</summary>
     public static bool SupportsCursorControl => Environment.GetEnvironmentVariable("TERM") != "dumb";
 
-    private static bool SupportsColors => SupportsCursorControl && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
+    private static bool SupportsColors =>
+        SupportsCursorControl && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
 
     /// <inheritdoc cref="PlainText.Clean"/>
     public static string Clean(string text) => PlainText.Clean(text);
 
-    /// <summary>A text in lines of at most <paramref name="width"/> characters, broken at spaces. Longer words stay whole.</summary>
+    /// <summary>
+    /// Wraps text at spaces into lines of at most <paramref name="width"/> characters. Longer words are not split.
+    /// </summary>
     public static IEnumerable<string> Wrap(string text, int width)
     {
         StringBuilder line = new();
@@ -51,11 +56,11 @@ internal static class Terminal
         yield return line.ToString();
     }
 
-    /// <summary>Writes a sentence to stderr. A window gets it in lines that end between words.</summary>
+    /// <summary>Writes a message to stderr, word-wrapped on a terminal.</summary>
     public static void WriteError(string text) => Write(Console.Error, text, ErrorWidth);
 
-    /// <summary>Writes a sentence to stdout in the same way.</summary>
-    /// <param name="indent">Spaces before each line but the first.</param>
+    /// <summary>Writes a message to stdout, word-wrapped on a terminal.</summary>
+    /// <param name="indent">Indentation of continuation lines.</param>
     public static void WriteOutput(string text, int indent = 0) => Write(Console.Out, text, Width, indent);
 
     private static void Write(TextWriter output, string text, int? width, int indent = 0)

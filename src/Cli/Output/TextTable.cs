@@ -3,32 +3,35 @@ using System.Text;
 namespace OpSync.Cli.Output;
 
 /// <summary>A column of a <see cref="TextTable"/>.</summary>
-/// <param name="Rank">0 for a column that is always shown. Of the others the highest rank goes first where the window is narrow.</param>
+/// <param name="Rank">0 for a column that is always shown. On a narrow terminal, the highest rank is dropped first.</param>
 internal sealed record TableColumn<T>(string Name, Func<T, string> Cell, int Rank = 0)
 {
-    /// <summary>True for sentences. They take the room that is left, in several lines where they must; a window does without the
-    /// column while there are none.</summary>
+    /// <summary>
+    /// True for a free-text column, which fills the remaining width and wraps. On a terminal it is hidden if all its cells are
+    /// empty.
+    /// </summary>
     public bool IsText { get; init; }
 
-    /// <summary>What a cell means, where colours can be seen.</summary>
+    /// <summary>Selects a cell's color.</summary>
     public Func<T, Tone> Tone { get; init; } = static _ => Output.Tone.Plain;
 }
 
-/// <summary>Tables in plain text. Cells are there to be copied, so none but a sentence is broken up: in a narrow window whole
-/// columns are left out.</summary>
+/// <summary>
+/// Plain-text tables. Only free text wraps, so that other cells can be copied. On a narrow terminal, entire columns are dropped.
+/// </summary>
 /// <remarks><code>
-/// node      state        lag         head  what is wrong
-/// engine-1  unreachable  4 min  109279679  It does not answer: connection refused. Is it
-///                                          running, and is its URL right?
+/// node      state        lag         head  problem
+/// engine-1  unreachable  4 min  109279679  Connection refused. Check that the node is running
+///                                          and that its URL is correct.
 /// </code></remarks>
 internal static class TextTable
 {
     private const string Space = "  ";
 
-    /// <summary>Characters that a column of sentences gets before other columns do.</summary>
+    /// <summary>Minimum width of a free-text column, which takes priority over optional columns.</summary>
     private const int TextWidthMin = 32;
 
-    /// <summary>Prints a table, and to stderr what was left out.</summary>
+    /// <summary>Prints a table, and lists the omitted columns on stderr.</summary>
     public static void Print<T>(IReadOnlyList<T> rows, params IReadOnlyList<TableColumn<T>> columns)
     {
         (IReadOnlyList<string> lines, IReadOnlyList<string> leftOut) = Format(rows, columns, Terminal.Width, Terminal.HasColors);
@@ -36,8 +39,8 @@ internal static class TextTable
         if (leftOut.Count > 0) Terminal.WriteError($"A wider window also shows: {string.Join(", ", leftOut)}.");
     }
 
-    /// <param name="width">Characters in a line; null for any number.</param>
-    /// <param name="isColored">True to colour it as its columns say.</param>
+    /// <param name="width">Line width in characters; null for unlimited.</param>
+    /// <param name="isColored">True to apply the columns' colors.</param>
     public static (IReadOnlyList<string> Lines, IReadOnlyList<string> LeftOut) Format<T>(
         IReadOnlyList<T> rows, IReadOnlyList<TableColumn<T>> columns, int? width, bool isColored = false)
     {
@@ -97,10 +100,10 @@ internal static class TextTable
 
         public int WidthMin => Column.IsText ? Math.Min(Width, TextWidthMin) : Width;
 
-        /// <summary>True if it has no sentence to show.</summary>
+        /// <summary>True for a free-text column whose cells are all empty.</summary>
         public bool IsIdle => Column.IsText && _cells.All(static c => c.Length == 0);
 
-        /// <summary>Numbers stand below each other by their ends.</summary>
+        /// <summary>True for a numeric column, which is right-aligned.</summary>
         public bool IsNumeric => _cells.Length > 0 && _cells.All(
             static c => c.Length > 0 && c.All(static d => char.IsAsciiDigit(d) || d is '.' or '-' or '%' or ' '));
 

@@ -2,7 +2,7 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Cli.Output;
 
-/// <summary>What a text means, for those who see colours. The words say the same to all others.</summary>
+/// <summary>Semantic text color. The text must convey the same meaning without color.</summary>
 internal enum Tone
 {
     Plain,
@@ -13,10 +13,10 @@ internal enum Tone
     Quiet,
 }
 
-/// <summary>Colours a text as terminals understand it.</summary>
+/// <summary>Applies ANSI colors.</summary>
 internal static class AnsiColors
 {
-    /// <summary>That of something by how bad it is; null for what is well.</summary>
+    /// <summary>Returns the color for a severity; null means healthy.</summary>
     public static Tone ToneOf(Severity? level) => level switch
     {
         null => Tone.Good,
@@ -25,8 +25,8 @@ internal static class AnsiColors
         _ => Tone.Bad,
     };
 
-    /// <summary>That of a thing that the verdict may have something about: nothing looks alarmed where all is well.</summary>
-    /// <param name="usual">Its tone where the verdict has nothing.</param>
+    /// <summary>Returns the color for an item from its active problem, so that colors agree with the health status.</summary>
+    /// <param name="usual">The color if there is no problem above notice level.</param>
     public static Tone ToneOf(Incident? problem, Tone usual) =>
         problem is { Level: > Severity.Notice } bad ? ToneOf(bad.Level) : usual;
 

@@ -7,32 +7,34 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Peers;
 
-/// <summary><c>opsync peers block</c>, <c>unblock</c> and <c>blocked</c>: whom a running service keeps out, peers by their id and networks by
-/// address.</summary>
+/// <c>opsync peers block</c>, <c>unblock</c> and <c>blocked</c>: manage the blocklist of a running service, which holds peer IDs
+/// and network addresses.
 internal static class BlockCommands
 {
-    /// <summary><c>blocked</c>: everybody who is kept out.</summary>
+    /// <c>blocked</c>: lists the blocklist.
     public static Command List(RemoteOptions remote) =>
         Blocked(remote).List("List peers, addresses and subnets that are kept out.", "blocked", hasChains: false);
 
-    /// <summary><c>block</c> or <c>unblock</c>.</summary>
-    /// <param name="name">Which of the two.</param>
+    /// <summary>Creates the <c>block</c> or <c>unblock</c> command.</summary>
+    /// <param name="name">The command name.</param>
     public static Command Change(string name, string description, RemoteOptions remote, RemoteCommands<PeerReport> peers)
     {
         RemoteCommands<BlockedJson> blocked = Blocked(remote);
-        Argument<string> subjectArgument = new("id") { Description = "Id of the peer, IP address, or subnet such as 192.0.2.0/24" };
-        return new Command(name, description) { subjectArgument }.WithRemoteAction(remote, (parsed, client, isJson, cancellationToken) =>
-        {
-            string subject = parsed.GetValue(subjectArgument)!, escaped = Uri.EscapeDataString(subject);
-            if (!subject.AsSpan().ContainsAny('.', ':'))   // a peer id has neither
-                return peers.FindAsync(client, subject, found => peers.SendAsync(
-                    client, HttpMethod.Post, $"/{Uri.EscapeDataString(found)}/{name}", null, isJson, cancellationToken),
-                    cancellationToken);
-            if (name == "unblock")
-                return blocked.DeleteAsync(client, $"?network={escaped}", subject, "Unblocked", isJson, cancellationToken);
-            return blocked.SendAsync(
-                client, HttpMethod.Post, "", new BlockPostJson { Network = subject }, isJson, cancellationToken);
-        });
+        Argument<string> subjectArgument =
+            new("id") { Description = "Id of the peer, IP address, or subnet such as 192.0.2.0/24" };
+        return new Command(name, description) { subjectArgument }
+            .WithRemoteAction(remote, (parsed, client, isJson, cancellationToken) =>
+            {
+                string subject = parsed.GetValue(subjectArgument)!, escaped = Uri.EscapeDataString(subject);
+                if (!subject.AsSpan().ContainsAny('.', ':'))   // a peer id has neither
+                    return peers.FindAsync(client, subject, found => peers.SendAsync(
+                        client, HttpMethod.Post, $"/{Uri.EscapeDataString(found)}/{name}", null, isJson, cancellationToken),
+                        cancellationToken);
+                if (name == "unblock")
+                    return blocked.DeleteAsync(client, $"?network={escaped}", subject, "Unblocked", isJson, cancellationToken);
+                return blocked.SendAsync(
+                    client, HttpMethod.Post, "", new BlockPostJson { Network = subject }, isJson, cancellationToken);
+            });
     }
 
     private static RemoteCommands<BlockedJson> Blocked(RemoteOptions remote) =>
@@ -43,6 +45,11 @@ internal static class BlockCommands
         new("kept out", static b => b.Subject),
         new("kind", static b => b.Kind, 2),
         new("by", static b => b.ByOperator ? "operator" : "ban"),
-        new("until", static b => b.Until is { } end ? string.Create(CultureInfo.InvariantCulture, $"{end.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z") : "unblocked", 1),
+        new(
+            "until",
+            static b => b.Until is { } end
+                ? string.Create(CultureInfo.InvariantCulture, $"{end.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z")
+                : "unblocked",
+            1),
         new("with addresses", static b => string.Join(' ', b.Addresses), 3));
 }

@@ -11,36 +11,39 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Remote;
 
-/// <summary>Talks to a gateway. What it refuses becomes a <see cref="RemoteException"/> with the gateway's own words.</summary>
+/// <summary>
+/// HTTP client for a gateway. Error responses become a <see cref="RemoteException"/> with the gateway's message.
+/// </summary>
 internal sealed class GatewayClient : IDisposable
 {
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A silence that is longer than this is told.</summary>
+    /// <summary>A response delay longer than this is reported to the user.</summary>
     private static readonly TimeSpan SlowResponseThreshold = TimeSpan.FromSeconds(2);
 
-    /// <summary>An answer that is on its way when the time of the command is over is still taken.</summary>
+    /// <summary>Extra time for an in-flight response after the command's timeout expires.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
-    /// <summary>Bytes of an answer. The largest is a block with all of its transactions, of 20 MiB.</summary>
+    /// <summary>Maximum response size. The largest response is a 20 MiB block with all its transactions.</summary>
     private const int ResponseBytesMax = 64 << 20;
 
     private readonly HttpClient _http;
     private readonly bool _hasShortDeadline;
     private readonly LocalService? _own;
 
-    /// <summary>A later gateway may tell more than this client knows of.</summary>
-    private static readonly JsonSerializerOptions Lenient = new(GatewayJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip };
+    /// <summary>Ignores unknown fields, which a newer gateway may send.</summary>
+    private static readonly JsonSerializerOptions Lenient =
+        new(GatewayJson.Default.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip };
 
-    /// <param name="token">What it lets in; null for none.</param>
-    /// <param name="seconds">How long the command may take; 0 for as long as it takes.</param>
-    /// <param name="own">The service that is meant, if the configuration here says it.</param>
+    /// <param name="token">The access token, or null.</param>
+    /// <param name="seconds">The command's timeout; 0 for none.</param>
+    /// <param name="own">The locally configured service, if that is the target.</param>
     public GatewayClient(Uri address, string? token, double seconds = 0, LocalService? own = null)
     {
         _own = own;
         _hasShortDeadline = seconds > 0 && seconds < (TimeoutMax - Grace).TotalSeconds;
-        // Behind a proxy it may be below a path, of which a base without a slash would lose the last part.
+        // Behind a proxy the URL may have a path, whose last segment is lost if the base address has no trailing slash.
         string text = address.GetLeftPart(UriPartial.Path);
         _http = new HttpClient
         {
@@ -51,22 +54,23 @@ internal sealed class GatewayClient : IDisposable
         if (token is not null) _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
     }
 
-    /// <summary>Something as the gateway writes it.</summary>
+    /// <summary>Serializes a value in the gateway's JSON format.</summary>
     public static string ToJson(object value) =>
         JsonSerializer.Serialize(value, GatewayJson.Default.GetTypeInfo(value.GetType())!);
 
-    /// <summary>Where the gateway is, for people.</summary>
+    /// <summary>The gateway's address, for display.</summary>
     public string Address => _http.BaseAddress!.ToString();
 
-    /// <summary>The configuration file of the service, where the command found it by that; else null.</summary>
+    /// <summary>The service's configuration file if the address came from it, otherwise null.</summary>
     public string? ConfigFile => _own?.File;
 
     public Task<T> GetAsync<T>(string path, CancellationToken cancellationToken) =>
         SendAsync<T>(HttpMethod.Get, path, null, cancellationToken);
 
-    /// <summary>As <see cref="GetAsync"/>, for whoever waits for something: a silo or gateway that goes takes its answers along,
-    /// and another gives them a moment later.</summary>
-    /// <param name="live">Says that nobody answers, as soon as that is more than a hitch.</param>
+    /// <summary>
+    /// Like <see cref="GetAsync"/>, but retries transient failures: if a silo or gateway stops, another one soon takes over.
+    /// </summary>
+    /// <param name="live">Shows a message if the service is unresponsive for more than a moment.</param>
     public async Task<T> WatchAsync<T>(string path, LiveLine live, CancellationToken cancellationToken)
     {
         long started = Stopwatch.GetTimestamp();
@@ -84,9 +88,10 @@ internal sealed class GatewayClient : IDisposable
             }
             catch (Exception e) when (
                 e is RemoteException { IsTransient: true } or HttpRequestException
-                    && Stopwatch.GetElapsedTime(started) < _http.Timeout)   // a service that is replaced is back by then
+                    && Stopwatch.GetElapsedTime(started) < _http.Timeout)   // long enough for a restart
             {
-                if (Stopwatch.GetElapsedTime(started) > SlowResponseThreshold) ReportOutage(e.InnerException?.Message ?? e.Message);
+                if (Stopwatch.GetElapsedTime(started) > SlowResponseThreshold)
+                    ReportOutage(e.InnerException?.Message ?? e.Message);
                 await Task.Delay(RetryAfter, cancellationToken);
             }
         }
@@ -116,7 +121,7 @@ internal sealed class GatewayClient : IDisposable
         }
     }
 
-    /// <summary>Sends a request and gives the bytes of its answer.</summary>
+    /// <summary>Sends a request and returns the response body.</summary>
     public async Task<byte[]> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancellationToken)
     {
         if (method != HttpMethod.Get && _own is { ConfigError: not null, Identity: null })
@@ -130,7 +135,7 @@ internal sealed class GatewayClient : IDisposable
         if (_own?.Identity is { } identity) request.Headers.Add(HostGuard.IdentityHeader, identity);
         if (_own?.Secret is { } secret && _http.DefaultRequestHeaders.Authorization is null)
         {
-            // It is good for a minute, and some commands watch for hours.
+            // Create a JWT per request: it is valid for a minute, and some commands run for hours.
             string token = JsonWebToken.Create(secret, TimeProvider.System.GetUtcNow());
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         }
@@ -183,8 +188,7 @@ internal sealed class GatewayClient : IDisposable
         }
     }
 
-    /// <summary>Behind the last semicolon the gateway tells programs which of its paths says more. At a command line that is a
-    /// command.</summary>
+    /// <summary>Replaces the API hint after the last semicolon of an error with the equivalent CLI command.</summary>
     private static string Advise(string detail, string? code)
     {
         string? advice = code switch

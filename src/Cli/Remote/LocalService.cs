@@ -8,19 +8,24 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Cli.Remote;
 
-/// <summary>The service that is configured where a command runs: where it answers, and how to get in.</summary>
-/// <param name="Secret">Opens it, if the configuration names a JWT secret that can be read here.</param>
-/// <param name="Identity">Its peer id; null where that is not known. Another service that holds its port refuses it.</param>
-/// <param name="File">Its configuration file; null if there is none.</param>
+/// <summary>The address and credentials of the locally configured service.</summary>
+/// <param name="Secret">The JWT secret, if one is configured and readable.</param>
+/// <param name="Identity">
+/// The service's peer ID, or null if unknown. A different service on the same port rejects requests that carry it.
+/// </param>
+/// <param name="File">The configuration file, or null.</param>
 internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Identity, string? File)
 {
-    /// <summary>Where a service that systemd runs has its configuration. Its commands run anywhere.</summary>
+    /// <summary>Configuration path of the systemd service, so that commands work from any directory.</summary>
     private const string SystemFile = "/etc/opsync/opsync.json";
 
-    /// <summary>Why the file tells nothing, so that the address is a guess; null if it can be read.</summary>
+    /// <summary>The error if the configuration file is invalid, in which case the address is a guess. Otherwise null.</summary>
     public string? ConfigError { get; private init; }
 
-    /// <summary>Of a configuration that has mistakes, what can be read counts: to explain it is the service's affair.</summary>
+    /// <summary>
+    /// Finds the local service. If the configuration is invalid, uses the readable part and leaves error reporting to the
+    /// service.
+    /// </summary>
     public static LocalService Find()
     {
         string? system = !AmbientConfig.HasFile && System.IO.File.Exists(SystemFile) ? SystemFile : null;
@@ -32,26 +37,28 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
         JwtSecret? secret = null;
         if (values.Text("http.jwtSecret") is { } file) TextFile.TryReadSecret(file, out secret, out _);
         string? config = values.ConfigFile;
-        return new LocalService(new Uri($"http://{ListenEndpoints(values)[0]}"), secret, config is null ? null : FindIdentity(values), config)
+        return new LocalService(
+            new Uri($"http://{ListenEndpoints(values)[0]}"), secret, config is null ? null : FindIdentity(values), config)
         {
-            // A file that only the user of the service may read has no mistake.
+            // A file that only the service user may read is not a configuration error.
             ConfigError = values.HasUnreadFile && TextFile.TryRead(config!, out _, out _) ? values.Problems[0].ToString() : null,
         };
     }
 
-    /// <summary>Where the gateway of a configuration answers callers of this machine.</summary>
+    /// <summary>Returns the endpoints at which local callers can reach the configured gateway.</summary>
     public static IReadOnlyList<IPEndPoint> ListenEndpoints(SettingValues values)
     {
         List<IPEndPoint> endpoints = [];
         foreach (string text in values.List("http.listen"))
         {
-            if (SettingValues.TryEndPoint(text, out IPEndPoint? endpoint) && endpoint.Port > 0) endpoints.Add(Reachable(endpoint));
+            if (SettingValues.TryEndPoint(text, out IPEndPoint? endpoint) && endpoint.Port > 0)
+                endpoints.Add(Reachable(endpoint));
         }
 
         return endpoints.Count > 0 ? endpoints : [new IPEndPoint(IPAddress.Loopback, GatewaySettings.DefaultPort)];
     }
 
-    /// <summary>Who listens at every address also does so at that of the machine itself.</summary>
+    /// <summary>Maps a wildcard listen address to loopback.</summary>
     public static IPEndPoint Reachable(IPEndPoint endpoint) =>
         endpoint.Address.Equals(IPAddress.Any) ? new IPEndPoint(IPAddress.Loopback, endpoint.Port)
             : endpoint.Address.Equals(IPAddress.IPv6Any) ? new IPEndPoint(IPAddress.IPv6Loopback, endpoint.Port) : endpoint;
@@ -67,7 +74,7 @@ internal sealed record LocalService(Uri Address, JwtSecret? Secret, string? Iden
         }
         catch (Exception e) when (e is UsageException or IOException or UnauthorizedAccessException)
         {
-            return null;   // it belongs to the user of the service
+            return null;   // readable only by the service user
         }
     }
 }

@@ -6,15 +6,15 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Remote;
 
-/// <summary>Which chain of a running service is meant.</summary>
+/// <summary>Selects a chain of a running service.</summary>
 internal static class RemoteChain
 {
-    /// <summary>An option that names one. It may be left out where the service has no other.</summary>
+    /// <summary>Creates the chain option, which is optional if the service has only one chain.</summary>
     public static Option<string?> Option(string what) =>
         new("--chain") { Description = $"Name or id of {what}; not needed where the service has only one", HelpName = "CHAIN" };
 
-    /// <summary>Its name or chain id there: as --network has it, of the rollup file, or the only one that the service has.</summary>
-    /// <param name="option">The flag that names a chain, for the error.</param>
+    /// <summary>Returns the chain's name or ID from --network or the rollup file, or the service's only chain.</summary>
+    /// <param name="option">The flag to mention in the error.</param>
     public static async Task<string> FindAsync(
         GatewayClient client, string? network, string? rollup, CancellationToken cancellationToken, string option = "--network")
     {

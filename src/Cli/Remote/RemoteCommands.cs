@@ -5,27 +5,27 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Remote;
 
-/// <summary>What commands on the things of a running service have in common.</summary>
-/// <param name="path">Where they are, for instance <c>/v1/peers</c>.</param>
-/// <param name="idOf">The id of one, which may be cut short; null for those that have names.</param>
-/// <param name="nameOf">The name of one that has a name.</param>
+/// <summary>Builds the common commands for a resource collection of a running service.</summary>
+/// <param name="path">The collection's route, for example <c>/v1/peers</c>.</param>
+/// <param name="idOf">Returns an item's ID, which may be abbreviated; null for named items.</param>
+/// <param name="nameOf">Returns the name of a named item.</param>
 internal sealed class RemoteCommands<T>(
     RemoteOptions remote, string resourceName, string path, Action<IReadOnlyList<T>> print, Func<T, string>? idOf = null,
     Func<T, string>? nameOf = null)
     where T : class
 {
-    /// <summary>A shell waits so long for the names that can stand there.</summary>
+    /// <summary>Timeout for fetching shell completions.</summary>
     private const double SuggestSeconds = 1;
 
-    /// <summary>As many as the gateway gives at a time.</summary>
+    /// <summary>The gateway's maximum page size.</summary>
     private const int PageSize = 200;
 
     private readonly Option<string?> _chain = Flag.Of<string?>("--chain", "CHAIN", "Name or id of a chain; all without it");
 
-    /// <summary>Lists others than usual, by a filter of the gateway; null where there are none.</summary>
+    /// <summary>An optional flag that adds a query filter to list a different set of items.</summary>
     public (Option<bool> Flag, string Filter)? Others { get; init; }
 
-    /// <summary>The commands on these things. Without a verb, they are listed.</summary>
+    /// <summary>Creates the command group. Without a subcommand, it lists the items.</summary>
     public Command Group(string name, string description, Command list, params IEnumerable<Command> others)
     {
         Command group = new(name, description) { list };
@@ -33,13 +33,13 @@ internal sealed class RemoteCommands<T>(
         return Listing(group, hasChains: true);
     }
 
-    /// <summary><c>list</c>: all of them, of one chain or of every chain.</summary>
+    /// <c>list</c>: lists the items of one chain or of all chains.
     public Command List(string description, string name = "list", bool hasChains = true) =>
         Listing(new Command(name, description), hasChains);
 
-    /// <summary>A command on one of them, which answers how it stands then.</summary>
-    /// <param name="suffix">What follows the id in its path.</param>
-    /// <param name="more">Prints what the table leaves out.</param>
+    /// <summary>Creates a command that acts on one item and prints its resulting status.</summary>
+    /// <param name="suffix">The path suffix after the ID.</param>
+    /// <param name="more">Prints details that the table omits.</param>
     public Command One(string name, string description, HttpMethod method, string suffix, Action<T>? more = null)
     {
         Argument<string> id = Id();
@@ -51,32 +51,34 @@ internal sealed class RemoteCommands<T>(
         });
     }
 
-    /// <summary><c>remove</c>: forgets some of them, one after the other.</summary>
-    /// <param name="first">May remove one in another way; true if it has.</param>
+    /// <c>remove</c>: removes the specified items in sequence.
+    /// <param name="first">Tried first for each item; returns true if it removed the item.</param>
     public Command Remove(string description, Func<GatewayClient, string, CancellationToken, Task<bool>>? first = null)
     {
         Argument<string[]> ids = Names();
         ids.Arity = ArgumentArity.OneOrMore;
-        return new Command("remove", description) { ids }.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
-        {
-            foreach (string id in parsed.GetValue(ids)!.Distinct())
+        return new Command("remove", description) { ids }
+            .WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
             {
-                if (first is not null && await first(client, id, cancellationToken))
+                foreach (string id in parsed.GetValue(ids)!.Distinct())
                 {
-                    await PrintRemovedAsync(id, "Forgotten", isJson);
-                    continue;
-                }
+                    if (first is not null && await first(client, id, cancellationToken))
+                    {
+                        await PrintRemovedAsync(id, "Forgotten", isJson);
+                        continue;
+                    }
 
-                await FindAsync(client, id, async found =>
-                {
-                    await DeleteAsync(client, "/" + Uri.EscapeDataString(found), found, "Forgotten", isJson, cancellationToken);
-                    return true;
-                }, cancellationToken);
-            }
-        });
+                    await FindAsync(client, id, async found =>
+                    {
+                        await DeleteAsync(
+                            client, "/" + Uri.EscapeDataString(found), found, "Forgotten", isJson, cancellationToken);
+                        return true;
+                    }, cancellationToken);
+                }
+            });
     }
 
-    /// <summary>The argument that names one of them.</summary>
+    /// <summary>Creates the argument that selects one item.</summary>
     public Argument<string> Id()
     {
         Argument<string> id = new("id")
@@ -88,20 +90,21 @@ internal sealed class RemoteCommands<T>(
         return id;
     }
 
-    /// <summary>An argument that names some of them.</summary>
+    /// <summary>Creates the argument that selects several items.</summary>
     public Argument<string[]> Names()
     {
         Argument<string[]> names = new("id")
         {
             Description = idOf is null
-                ? $"Names of {resourceName}s" : $"Ids of {resourceName}s, or as much of the beginning of each as no other one has",
+                ? $"Names of {resourceName}s"
+                : $"Ids of {resourceName}s, or as much of the beginning of each as no other one has",
             Arity = ArgumentArity.ZeroOrMore,
         };
         if ((nameOf ?? idOf) is { } selector) names.CompletionSources.Add(context => Suggest(context.ParseResult, selector));
         return names;
     }
 
-    /// <summary>What a shell may offer; nothing where the service does not answer at once.</summary>
+    /// <summary>Returns shell completions, or none if the service does not respond promptly.</summary>
     private IEnumerable<string> Suggest(ParseResult parsed, Func<T, string> selector)
     {
         try
@@ -115,8 +118,8 @@ internal sealed class RemoteCommands<T>(
         }
     }
 
-    /// <summary>Does something with the one that is named, by its whole id or by the beginning of it.</summary>
-    /// <param name="named">What was typed. It is tried as it is first: most ids are copied.</param>
+    /// <summary>Runs an action on the item with a given ID or ID prefix.</summary>
+    /// <param name="named">The user's input. It is first tried as a full ID, since most IDs are pasted.</param>
     public async Task<TResult> FindAsync<TResult>(
         GatewayClient client, string named, Func<string, Task<TResult>> act, CancellationToken cancellationToken)
     {
@@ -132,8 +135,8 @@ internal sealed class RemoteCommands<T>(
         }
     }
 
-    /// <summary>All of them.</summary>
-    /// <param name="others">What makes the gateway list others, or nothing.</param>
+    /// <summary>Fetches all pages of the collection.</summary>
+    /// <param name="others">An additional query filter, or empty.</param>
     public async Task<IReadOnlyList<T>> AllAsync(
         GatewayClient client, string? chain, CancellationToken cancellationToken, string others = "")
     {
@@ -150,8 +153,8 @@ internal sealed class RemoteCommands<T>(
         return all;
     }
 
-    /// <summary>Sends a request that answers how one of them stands, and prints that.</summary>
-    /// <param name="suffix">What follows the path of all.</param>
+    /// <summary>Sends a request that returns one item, and prints the item.</summary>
+    /// <param name="suffix">The suffix after the collection's route.</param>
     public async Task<T> SendAsync(
         GatewayClient client, HttpMethod method, string suffix, object? body, bool isJson, CancellationToken cancellationToken)
     {
@@ -161,9 +164,9 @@ internal sealed class RemoteCommands<T>(
         return one;
     }
 
-    /// <summary>Deletes one of them, and says so.</summary>
-    /// <param name="suffix">What follows the path of all.</param>
-    /// <param name="done">What has become of it, in a word.</param>
+    /// <summary>Deletes one item and prints a confirmation.</summary>
+    /// <param name="suffix">The suffix after the collection's route.</param>
+    /// <param name="done">The verb for the confirmation.</param>
     public async Task DeleteAsync(
         GatewayClient client, string suffix, string id, string done, bool isJson, CancellationToken cancellationToken)
     {

@@ -7,8 +7,10 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Remote;
 
-/// <summary>Where the gateway is and how to get in: flags, or else <c>OPSYNC_GATEWAY</c> and <c>OPSYNC_TOKEN</c>, or else the
-/// configuration of the service here.</summary>
+/// <summary>
+/// Resolves the gateway's address and token from flags, then <c>OPSYNC_GATEWAY</c> and <c>OPSYNC_TOKEN</c>, then the local
+/// configuration.
+/// </summary>
 internal sealed class RemoteOptions
 {
     private const string Variable = "OPSYNC_GATEWAY";
@@ -16,7 +18,8 @@ internal sealed class RemoteOptions
     private readonly Option<string?> _gateway = Flag.Of<string?>(
         "--gateway", "URL", $"URL of a running service; or {Variable}; without both that of opsync.json here");
 
-    private readonly Option<string?> _token = new("--token-file") { Description = "File with the token; or OPSYNC_TOKEN with the token itself", HelpName = "FILE" };
+    private readonly Option<string?> _token =
+        new("--token-file") { Description = "File with the token; or OPSYNC_TOKEN with the token itself", HelpName = "FILE" };
 
     public Option<bool> Json { get; } = CommonOptions.Json();
 
@@ -26,8 +29,8 @@ internal sealed class RemoteOptions
         command.Options.Add(_token);
     }
 
-    /// <summary>True if a gateway was named. The variable does not count for a command line that says what to do here.</summary>
-    /// <param name="local">Options that are for this machine alone.</param>
+    /// <summary>True if a gateway is specified. The environment variable is ignored if a local-only option is given.</summary>
+    /// <param name="local">Options that apply only to local execution.</param>
     public bool IsGiven(ParseResult parsed, params IEnumerable<Option> local)
     {
         if (parsed.GetValue(_gateway) is not null) return true;
@@ -37,34 +40,40 @@ internal sealed class RemoteOptions
         return true;
     }
 
-    /// <summary>A client of the gateway named, or of the service that is configured here.</summary>
-    /// <param name="seconds">How long the command may take; 0 for as long as it takes.</param>
+    /// <summary>Creates a client for the specified gateway or the locally configured service.</summary>
+    /// <param name="seconds">The command's timeout; 0 for none.</param>
     public GatewayClient Connect(ParseResult parsed, double seconds = 0)
     {
         string? named = parsed.GetValue(_gateway) ?? Variables.Get(Variable);
         LocalService? own = string.IsNullOrEmpty(named) ? LocalService.Find() : null;
-        if (own?.ConfigError is { } configError) Terminal.WriteError($"{configError} So the service is looked for at {own.Address}.");
+        if (own?.ConfigError is { } configError)
+            Terminal.WriteError($"{configError} So the service is looked for at {own.Address}.");
         string text = own?.Address.ToString() ?? named!;
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {
-            throw new UsageException($"The gateway '{text}' is not an http or https URL, for instance http://127.0.0.1:{GatewaySettings.DefaultPort}.");
+            throw new UsageException(
+                $"The gateway '{text}' is not an http or https URL, "
+                + $"for instance http://127.0.0.1:{GatewaySettings.DefaultPort}.");
         }
 
         string? token = parsed.GetValue(_token) is { } file ? ReadToken(file) : Variables.Get("OPSYNC_TOKEN")?.Trim();
-        if (token is not null && token.AsSpan().ContainsAnyExceptInRange('!', '~')) throw new UsageException("The token has characters that no token has: it is one line of letters, digits and signs.");
+        if (token is not null && token.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            throw new UsageException("The token has characters that no token has: it is one line of letters, digits and signs.");
         return new GatewayClient(address, string.IsNullOrEmpty(token) ? null : token, seconds, own);
     }
 
     private static string ReadToken(string file) =>
-        TextFile.TryReadTrimmed(file, out string? token, out string? error) ? token : throw new UsageException($"The token file '{file}' {error}.");
+        TextFile.TryReadTrimmed(file, out string? token, out string? error)
+            ? token
+            : throw new UsageException($"The token file '{file}' {error}.");
 }
 
-/// <summary>Commands that are nothing but a question to a running service.</summary>
+/// <summary>Helpers for commands that only call a running service.</summary>
 internal static class RemoteQueryCommand
 {
-    /// <summary>Gives a command the options of its group, and lets it ask.</summary>
-    /// <param name="remote">The same for all commands of a group, so that they may stand before the verb too.</param>
-    /// <param name="action">Asks and prints; the switch says whether as JSON.</param>
+    /// <summary>Adds the remote options to a command and sets its action.</summary>
+    /// <param name="remote">Shared by all commands of a group, so that the options can also precede the subcommand.</param>
+    /// <param name="action">Calls the service and prints the result. The Boolean selects JSON output.</param>
     public static Command WithRemoteAction(
         this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task> action) =>
         command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
@@ -73,7 +82,7 @@ internal static class RemoteQueryCommand
             return ExitCode.Done;
         });
 
-    /// <summary>The same for one whose exit code says something.</summary>
+    /// <summary>Overload for an action that returns an exit code.</summary>
     public static Command WithRemoteAction(
         this Command command, RemoteOptions remote, Func<ParseResult, GatewayClient, bool, CancellationToken, Task<int>> action)
     {

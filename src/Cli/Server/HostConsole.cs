@@ -17,7 +17,7 @@ internal sealed class HostConsole : IHostConsole
     {
         if (json) logging.AddJsonConsole(o => (o.UseUtcTimestamp, o.TimestampFormat) = (true, "yyyy-MM-ddTHH:mm:ss.fffZ"));
         else if (Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}")
-            logging.AddSystemdConsole();   // with levels that its journal can select by
+            logging.AddSystemdConsole();   // includes priorities that the journal can filter by
         else if (Terminal.ErrorWidth is not null)
         {
             logging.Services.TryAddSingleton(TimeProvider.System);
@@ -32,5 +32,6 @@ internal sealed class HostConsole : IHostConsole
 
     public void WriteNotice(string message) => Terminal.WriteError(message);
 
-    public void WriteAddresses(List<(string Client, string Address)> addresses) => StartupBanner.Print(ServiceConfig.Version, addresses);
+    public void WriteAddresses(List<(string Client, string Address)> addresses) =>
+        StartupBanner.Print(ServiceConfig.Version, addresses);
 }

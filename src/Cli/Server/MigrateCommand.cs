@@ -7,17 +7,22 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Cli.Server;
 
-/// <summary><c>opsync migrate</c>: brings a PostgreSQL database to the schema of this version, for OpSync and for Orleans.</summary>
+/// <c>opsync migrate</c>: migrates the OpSync and Orleans tables of a PostgreSQL database to this version's schema.
 internal static class MigrateCommand
 {
     public static Command Create()
     {
         Option<string?> postgres = CommonOptions.Postgres();
-        Command command = new("migrate", "Bring a PostgreSQL database to the schema of this version. Safe to repeat, and beside running processes.") { postgres };
+        Command command = new(
+            "migrate", "Bring a PostgreSQL database to the schema of this version. Safe to repeat, and beside running processes.")
+        {
+            postgres
+        };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             string? connection = parsed.GetValue(postgres) ?? Variables.Get(CommonOptions.PostgresVariable);
-            if (string.IsNullOrEmpty(connection)) throw new UsageException($"Name the database with --postgres or {CommonOptions.PostgresVariable}.");
+            if (string.IsNullOrEmpty(connection))
+                throw new UsageException($"Name the database with --postgres or {CommonOptions.PostgresVariable}.");
             PostgresOptions options = ValueParser.Database(connection);
             IReadOnlyList<PostgresMigration> applied = await PostgresDatabase.MigrateAsync(options, cancellationToken);
             foreach (PostgresMigration migration in applied) await Console.Out.WriteLineAsync($"applied {migration.Name}");

@@ -5,8 +5,7 @@ using OpSync.Cli.Output;
 
 namespace OpSync.Cli.Server;
 
-/// <summary>The log for somebody who watches it: a time and a sentence. Files and collectors get classes and event ids
-/// too.</summary>
+/// <summary>Log format for terminals: a time and a message. Files and collectors also get categories and event IDs.</summary>
 /// <remarks><code>
 /// 12:04:31  Chain 10 is Live, stored up to block 109279679
 /// 12:05:02  warning: The trusted source http://10.0.0.7:9545 of chain 10 does not answer: the connection fails
@@ -17,7 +16,7 @@ internal sealed class PlainFormatter(TimeProvider time) : ConsoleFormatter(Forma
 
     private const int Margin = 10;
 
-    /// <summary>Addresses, which <see cref="StartupBanner"/> tells with what they are for.</summary>
+    /// <summary>IDs of the address events, which are omitted because <see cref="StartupBanner"/> prints the addresses.</summary>
     private static readonly int[] BannerEventIds = [2000, 6004];
 
     public override void Write<TState>(in LogEntry<TState> logEntry, IExternalScopeProvider? scopeProvider, TextWriter textWriter)

@@ -8,8 +8,8 @@ using OpSync.Hosting.Stores;
 
 namespace OpSync.Cli.Server;
 
-/// <summary><c>opsync up</c>, <c>silo</c> and <c>gateway</c>: what one settings document describes, all of it or one role of a cluster,
-/// until it is told to stop.</summary>
+/// <c>opsync up</c>, <c>silo</c> and <c>gateway</c>: run the entire service, or one cluster role, from a single configuration
+/// until stopped.
 internal static class RoleCommand
 {
     public static Command Create(Role role)
@@ -28,7 +28,8 @@ internal static class RoleCommand
             using StartLog log = new(values.Switch("log.json"));
             if (values.Note is { } note) log.Note(note);
             ConfigSource source = new(values, role);
-            bool hasTerminal = !Console.IsInputRedirected || !Console.IsErrorRedirected;   // it could be gone
+            // With a terminal, SIGHUP may mean that it was closed.
+            bool hasTerminal = !Console.IsInputRedirected || !Console.IsErrorRedirected;
             if (!hasTerminal) StopSignals.HangUp = source.RequestReload;
             try
             {
@@ -40,7 +41,7 @@ internal static class RoleCommand
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
-                // Told to stop before it had anything to stop: it did.
+                // A stop was requested before startup; there is nothing to shut down.
             }
             catch (Exception e) when (log.TryFail(e))
             {
@@ -56,7 +57,10 @@ internal static class RoleCommand
         return command;
     }
 
-    /// <summary>Nothing runs without the state and the identity. A new one under a disk that comes later would be lost.</summary>
+    /// <summary>
+    /// Waits for the disks that hold the state and the identity. Files created before the disk is mounted would be hidden by the
+    /// mount.
+    /// </summary>
     private static async Task WaitForDisksAsync(SettingValues values, StartLog log, CancellationToken cancellationToken)
     {
         if (values.Problems.Count > 0 || values.Has("p2p.keyDir")) return;
@@ -66,8 +70,10 @@ internal static class RoleCommand
             await disks.WaitAsync(directory, log.Warn, cancellationToken);
     }
 
-    /// <summary>A mistake does not mend itself, so nobody starts the service again after one. A file may come later: from
-    /// another program, or with a disk.</summary>
+    /// <summary>
+    /// Selects the exception, and thus the exit code. An invalid configuration is permanent, so the service should not be
+    /// restarted. A missing file may appear later, written by another program or on a newly mounted disk.
+    /// </summary>
     private static Exception CreateConfigException(SettingValues values)
     {
         string text = string.Join('\n', values.FormatErrors());

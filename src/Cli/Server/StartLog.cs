@@ -4,11 +4,13 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Server;
 
-/// <summary>What a service says before its log has begun, in the form of that log: whoever collects JSON reads no other
-/// lines.</summary>
+/// <summary>
+/// Writes messages before logging is initialized, in the configured log format, because JSON log collectors ignore other lines.
+/// </summary>
 internal sealed class StartLog(bool json) : IDisposable
 {
-    private readonly ILoggerFactory? _loggers = json ? LoggerFactory.Create(static l => HostConsole.Instance.AddLogging(l, json: true)) : null;
+    private readonly ILoggerFactory? _loggers =
+        json ? LoggerFactory.Create(static l => HostConsole.Instance.AddLogging(l, json: true)) : null;
 
     private ILogger? Logger => _loggers?.CreateLogger("OpSync.Cli");
 
@@ -24,8 +26,8 @@ internal sealed class StartLog(bool json) : IDisposable
         else Terminal.WriteError($"warning: {text}");
     }
 
-    /// <summary>Says why the service ends, if that is not left to the command line.</summary>
-    /// <returns>False if it is.</returns>
+    /// <summary>Logs the reason for exiting if JSON logging is enabled.</summary>
+    /// <returns>False if the command line must print the error instead.</returns>
     public bool TryFail(Exception reason)
     {
         if (Logger is { } log) LogMessages.Ended(log, reason.Message, ExitCode.IsFault(reason) ? reason : null);

@@ -2,10 +2,10 @@ using OpSync.Cli.Output;
 
 namespace OpSync.Cli.Server;
 
-/// <summary>What a service that has started says to whoever started it.</summary>
+/// <summary>The banner printed when the service has started.</summary>
 internal static class StartupBanner
 {
-    /// <summary>Its addresses, one a line for programs, and with what each is for in a window.</summary>
+    /// <summary>Prints the service's addresses, one per line, with labels if the output is a terminal.</summary>
     public static void Print(string version, IReadOnlyList<(string For, string Address)> addresses)
     {
         if (Terminal.Width is null)

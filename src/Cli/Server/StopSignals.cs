@@ -2,11 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace OpSync.Cli.Server;
 
-/// <summary>Hears ctrl-C, SIGTERM and SIGHUP for a command, from the first line of the program on: until somebody listens, they
-/// kill it.</summary>
+/// <summary>
+/// Handles Ctrl+C, SIGTERM and SIGHUP. Registered first thing at startup, because an unhandled signal kills the process.
+/// </summary>
 internal sealed class StopSignals : IDisposable
 {
-    /// <summary>A command that was told to stop has this long.</summary>
+    /// <summary>Time that a command has to stop after a signal.</summary>
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopRequested = new();
@@ -20,13 +21,15 @@ internal sealed class StopSignals : IDisposable
         _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangUp);
     }
 
-    /// <summary>What a service does on SIGHUP. Without it a command ends as it does on SIGTERM: its terminal is gone.</summary>
+    /// <summary>
+    /// A service's SIGHUP handler. If null, SIGHUP means that the terminal was closed and is treated like SIGTERM.
+    /// </summary>
     public static Action? HangUp { get; set; }
 
-    /// <summary>Cancelled by the first signal.</summary>
+    /// <summary>Canceled by the first signal.</summary>
     public CancellationToken StopRequested => _stopRequested.Token;
 
-    /// <summary>The exit code of a process that a signal has killed, if the command does not stop in time.</summary>
+    /// <summary>Completes with the signal's conventional exit code if the command does not stop in time.</summary>
     public Task<int> Ended => _ended.Task;
 
     public void Dispose()
@@ -46,7 +49,7 @@ internal sealed class StopSignals : IDisposable
             return;
         }
 
-        // Nobody reads any more, and to write would fail: before the command has ended what it does.
+        // The terminal is closed. Discard output, because a failed write would abort the command's shutdown.
         if (!Console.IsErrorRedirected) Console.SetError(TextWriter.Null);
         if (!Console.IsOutputRedirected) Console.SetOut(TextWriter.Null);
         OnSignal(context);
@@ -70,7 +73,7 @@ internal sealed class StopSignals : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The command has just ended by itself.
+            // The command has already finished.
         }
     }
 }

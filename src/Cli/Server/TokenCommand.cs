@@ -7,26 +7,36 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Server;
 
-/// <summary><c>opsync token new</c>: makes an access token for the gateway.</summary>
+/// <c>opsync token new</c>: generates an access token for the gateway.
 internal static class TokenCommand
 {
     private static readonly string[] All = ["read", "sync", "admin"];
 
     public static Command Create()
     {
-        Option<string> name = new("--name") { Description = "Name of the token, for logs and limits", HelpName = "NAME", DefaultValueFactory = _ => "operator" };
-        Option<string[]> scopes = new("--scope") { Description = "read, sync or admin; may be given several times", DefaultValueFactory = _ => All };
+        Option<string> name = new("--name")
+        {
+            Description = "Name of the token, for logs and limits",
+            HelpName = "NAME",
+            DefaultValueFactory = _ => "operator"
+        };
+        Option<string[]> scopes =
+            new("--scope") { Description = "read, sync or admin; may be given several times", DefaultValueFactory = _ => All };
         scopes.CompletionSources.Add(All);
         Command create = new("new", "Make a token: it is printed once, the configuration keeps its hash.") { name, scopes };
         create.SetAction(parsed =>
         {
             string[] given = [.. ValueParser.Items(parsed.GetValue(scopes)).Distinct()];
-            if (given.Length == 0 || given.Except(All).Any()) throw new UsageException($"--scope '{string.Join(',', given)}' must be of read, sync and admin.");
+            if (given.Length == 0 || given.Except(All).Any())
+                throw new UsageException($"--scope '{string.Join(',', given)}' must be of read, sync and admin.");
             (string token, byte[] hash) = TokenRegistry.Create();
             string granted = string.Join(", ", given.Select(s => $"\"{s}\""));
             Console.Out.WriteLine(token);
-            Terminal.WriteError("The token is on stdout and is not kept anywhere. Put this into http.tokens of the configuration:");
-            Console.Error.WriteLine($"{{ \"name\": \"{JsonEncodedText.Encode(parsed.GetValue(name)!)}\", \"hash\": \"sha256:{Convert.ToHexStringLower(hash)}\", \"scopes\": [{granted}] }}");
+            Terminal.WriteError(
+                "The token is on stdout and is not kept anywhere. Put this into http.tokens of the configuration:");
+            Console.Error.WriteLine(
+                $"{{ \"name\": \"{JsonEncodedText.Encode(parsed.GetValue(name)!)}\", \"hash\": "
+                + $"\"sha256:{Convert.ToHexStringLower(hash)}\", \"scopes\": [{granted}] }}");
             return ExitCode.Done;
         });
         return new Command("token", "Access tokens of the gateway.") { create };

@@ -2,18 +2,18 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Cli.States;
 
-/// <summary>A state, piece by piece: the slots of each account before the account.</summary>
+/// <summary>A stream of world state items. Each account's slots precede the account.</summary>
 internal interface IStateItems
 {
-    /// <summary>What is wrong with it; null if nothing is.</summary>
+    /// <summary>The error in the input, or null.</summary>
     string? Fault { get; }
 
-    /// <summary>What comes next, valid until the next call. Null at the end, or where something is wrong.</summary>
+    /// <summary>Returns the next items, valid until the next call, or null at the end or on an error.</summary>
     ValueTask<IReadOnlyList<StateDumpItem>?> NextAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>Reads a dump, or one of op-reth's tables, out of its text.</summary>
-/// <param name="read">Gives what comes next of the text, and 0 at its end.</param>
+/// <summary>Parses a state dump or an op-reth table.</summary>
+/// <param name="read">Reads the next bytes of the input; returns 0 at the end.</param>
 internal sealed class DumpItems(Func<Memory<byte>, CancellationToken, ValueTask<int>> read) : IStateItems
 {
     private const int PieceSize = 64 << 10;
@@ -26,10 +26,10 @@ internal sealed class DumpItems(Func<Memory<byte>, CancellationToken, ValueTask<
 
     public string? Fault { get; private set; }
 
-    /// <summary>True if there was no text at all.</summary>
+    /// <summary>True if the input was empty.</summary>
     public bool IsEmpty { get; private set; } = true;
 
-    /// <summary>Looks at the first item; null if there is none.</summary>
+    /// <summary>Returns the first item without consuming it, or null if there is none.</summary>
     public async ValueTask<StateDumpItem?> PeekAsync(CancellationToken cancellationToken)
     {
         IReadOnlyList<StateDumpItem>? items = await NextAsync(cancellationToken);

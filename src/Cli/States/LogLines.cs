@@ -2,22 +2,22 @@ using System.Text;
 
 namespace OpSync.Cli.States;
 
-/// <summary>Leaves out the lines that a client has logged: who saves all that a command prints has them in the dump.</summary>
+/// <summary>Filters out client log lines, which end up in a dump when all of a command's output is redirected.</summary>
 internal sealed class LogLines
 {
-    /// <summary>Bytes that a line is judged by.</summary>
+    /// <summary>Number of leading bytes used to classify a line.</summary>
     public const int HeadMax = 32;
 
     private static readonly string[] s_levels = ["INFO", "WARN", "ERROR", "DEBUG", "TRACE", "CRIT"];
 
     private readonly byte[] _head = new byte[HeadMax];
     private int _headSize;
-    private bool? _isLog;   // null until the line is judged
+    private bool? _isLog;   // null until the line is classified
 
-    /// <summary>Takes the next piece of a text.</summary>
-    /// <param name="text">The piece; empty at the end.</param>
-    /// <param name="target">Room for <see cref="HeadMax"/> bytes more than that.</param>
-    /// <returns>Bytes that are left of it.</returns>
+    /// <summary>Filters the next chunk of input.</summary>
+    /// <param name="text">The chunk; empty at the end.</param>
+    /// <param name="target">A buffer at least <see cref="HeadMax"/> bytes longer than the chunk.</param>
+    /// <returns>The number of bytes written.</returns>
     public int Filter(ReadOnlySpan<byte> text, Span<byte> target)
     {
         int written = 0;
@@ -56,8 +56,9 @@ internal sealed class LogLines
         written += head.Length;
     }
 
-    /// <summary>True for the beginning of a line of geth, a level, or of reth, a time; either may be coloured. No line of JSON
-    /// begins like that.</summary>
+    /// <summary>
+    /// True if a line starts with a log level (geth) or a timestamp (reth), possibly colored. No JSON line starts that way.
+    /// </summary>
     private static bool IsLog(ReadOnlySpan<byte> line)
     {
         while (line is [0x1b, (byte)'[', ..] && line.IndexOf((byte)'m') is > 0 and var end) line = line[(end + 1)..];

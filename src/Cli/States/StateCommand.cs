@@ -8,7 +8,7 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.States;
 
-/// <summary><c>opsync state</c>: accounts, storage and code as they are after a block.</summary>
+/// <c>opsync state</c>: manages world state (accounts, storage and code after a block).
 internal static class StateCommand
 {
     public static Command Create()
@@ -28,16 +28,16 @@ internal static class StateCommand
         return command;
     }
 
-    /// <summary>An option that names a block whose state is meant.</summary>
+    /// <summary>Creates the option that selects the block of a state.</summary>
     public static Option<string?> Block(string description) =>
         new("--block") { Description = description, HelpName = "NUMBER:HASH" };
 
-    /// <summary>The block that <see cref="Block"/> names, or null.</summary>
+    /// <summary>Returns the value of the <see cref="Block"/> option, or null.</summary>
     public static BlockId? ReadBlock(ParseResult parsed, Option<string?> option) =>
         parsed.GetValue(option) is { } text ? ValueParser.Block(option.Name, text) : null;
 
-    /// <summary>The whole states, or the one of a block.</summary>
-    /// <exception cref="IOException">There is none; the text says what to do.</exception>
+    /// <summary>Returns all complete states, or the state of one block.</summary>
+    /// <exception cref="IOException">No state was found. The message suggests a fix.</exception>
     public static async Task<IReadOnlyList<StateRoot>> FindCompleteAsync(
         ITrieStore? states, BlockId? block, CancellationToken cancellationToken)
     {
@@ -101,7 +101,8 @@ internal static class StateCommand
                 while (await reader.ReadAsync(ct) is not null) line.Show(reader.Accounts, reader.Slots);
                 if (reader.Fault is { } fault)
                 {
-                    // The others are read too: states share nodes, and what is damaged goes only with all that need it.
+                    // Verify the other states too: they share trie nodes, and a corrupt node is deleted only with all states that
+                    // use it.
                     problems.Add($"State of block {root.Block}: {fault} "
                         + $"Forget it with 'opsync state prune --block {root.Block}', and import it again.");
                     continue;

@@ -14,7 +14,7 @@ using OpSync.Storage;
 
 namespace OpSync.Cli.States;
 
-/// <summary><c>opsync state fetch</c>: gets the state of a block from others, and proves it by its root.</summary>
+/// <c>opsync state fetch</c>: downloads the state of a block and verifies it against the state root.
 internal static class StateFetchCommand
 {
     private const string Safe = "safe";
@@ -41,7 +41,7 @@ internal static class StateFetchCommand
         remote.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
+            await Task.Yield();   // the command must have started before a signal arrives, or the signal just kills it
             string text = parsed.GetValue(block)!;
             BlockId? wanted = text == Safe ? null : ValueParser.Block(block.Name, text);
             string[] addresses = ValueParser.Items(parsed.GetValue(peers));
@@ -73,7 +73,7 @@ internal static class StateFetchCommand
         return command;
     }
 
-    /// <summary>Has a running service fetch it, and waits until that has ended, or for as long as wanted.</summary>
+    /// <summary>Starts the download in a running service and waits until it ends or the timeout expires.</summary>
     private static async Task<int> WatchAsync(
         GatewayClient client, string chain, string block, double timeout, bool json, CancellationToken cancellationToken)
     {

@@ -6,11 +6,12 @@ using OpSync.Cli.Blocks;
 
 namespace OpSync.Cli.States;
 
-/// <summary>The dump of a state as people have it: in a file or on stdin, plain or gzip, in UTF-8 or UTF-16. PowerShell saves
-/// what a command prints as UTF-16.</summary>
+/// <summary>
+/// A state dump in a file or on stdin, plain or gzip, in UTF-8 or UTF-16. PowerShell saves command output as UTF-16.
+/// </summary>
 internal sealed class StateFile : IDisposable
 {
-    /// <summary>Bytes that tell what a file is.</summary>
+    /// <summary>Number of magic bytes that identify the format.</summary>
     private const int MagicSize = 2;
 
     private readonly string _name;
@@ -21,7 +22,7 @@ internal sealed class StateFile : IDisposable
 
     private StateFile(string name, Stream source, Stream text) => (_name, _source, _text) = (name, source, text);
 
-    /// <summary>Share of the file that was read; null where nobody knows how much comes.</summary>
+    /// <summary>Fraction of the file read so far, or null if its length is unknown.</summary>
     public double? Share => _source.CanSeek && _source.Length > 0 ? (double)_source.Position / _source.Length : null;
 
     /// <param name="path">A file or a pipe, or <see cref="BlockFile.Stdin"/>.</param>
@@ -53,8 +54,8 @@ internal sealed class StateFile : IDisposable
         }
     }
 
-    /// <summary>Reads on; 0 at the end. Lines of a log are left out.</summary>
-    /// <param name="target">Room for more than <see cref="LogLines.HeadMax"/> bytes.</param>
+    /// <summary>Reads the next bytes, omitting log lines. Returns 0 at the end.</summary>
+    /// <param name="target">A buffer longer than <see cref="LogLines.HeadMax"/> bytes.</param>
     public async ValueTask<int> ReadAsync(Memory<byte> target, CancellationToken cancellationToken)
     {
         int capacity = target.Length - LogLines.HeadMax;
@@ -80,7 +81,7 @@ internal sealed class StateFile : IDisposable
         _source.Dispose();
     }
 
-    /// <summary>Looks at the first bytes, and leaves them in the stream, unless they are the byte order mark of UTF-8.</summary>
+    /// <summary>Returns the first bytes without consuming them. A UTF-8 byte order mark is consumed.</summary>
     private static async Task<(Stream Stream, byte[] Head)> PeekAsync(
         Stream stream, int size, CancellationToken cancellationToken)
     {

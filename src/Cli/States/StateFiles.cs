@@ -5,7 +5,7 @@ internal sealed class StateFiles : IDisposable
 {
     private readonly List<(string Name, StateFile File)> _files = [];
 
-    /// <summary>Share of all files that was read; null where nobody knows how much comes.</summary>
+    /// <summary>Fraction of all files read so far, or null if their length is unknown.</summary>
     public double? Share => _files.Average(static f => f.File.Share);
 
     public static async Task<StateFiles> OpenAsync(IReadOnlyList<string> names, CancellationToken cancellationToken)
@@ -23,8 +23,8 @@ internal sealed class StateFiles : IDisposable
         }
     }
 
-    /// <summary>The state in them.</summary>
-    /// <param name="progress">Called before each piece.</param>
+    /// <summary>Returns the state items in the files.</summary>
+    /// <param name="progress">Called before each chunk.</param>
     public async Task<IStateItems> ReadAsync(Action progress, CancellationToken cancellationToken)
     {
         (string Name, DumpItems Items)[] dumps = [.. _files.Select(f => (f.Name, new DumpItems((target, token) =>
@@ -34,7 +34,8 @@ internal sealed class StateFiles : IDisposable
         })))];
         if (dumps is not [(_, var only)]) return await TableItems.OpenAsync(dumps, cancellationToken);
         bool isTable = await only.PeekAsync(cancellationToken) is { } first && TableRows.IsRow(first);
-        return isTable ? await TableItems.OpenAsync(dumps, cancellationToken) : only;   // which says that the others are missing
+        // A single table throws, naming the missing ones.
+        return isTable ? await TableItems.OpenAsync(dumps, cancellationToken) : only;
     }
 
     public void Dispose()

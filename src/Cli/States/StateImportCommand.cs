@@ -6,8 +6,7 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.States;
 
-/// <summary><c>opsync state import</c>: rebuilds a state from a client's dump, and stores it if it has the root of its
-/// block.</summary>
+/// <c>opsync state import</c>: rebuilds a state from a client's dump, and stores it if its root matches the block's state root.
 internal static class StateImportCommand
 {
     public static Command Create(StoreOptions stores)

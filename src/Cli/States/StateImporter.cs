@@ -4,15 +4,17 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.States;
 
-/// <summary>Stores a state from its dump.</summary>
-/// <remarks>The root is wanted in the store from the first item on, and whole after the last. So a run that was killed leaves a
-/// state that is called incomplete, and the next run finds what the first one stored.</remarks>
-/// <param name="root">What must come out.</param>
+/// <summary>Imports a state from a dump.</summary>
+/// <remarks>
+/// The root is marked as pending before the first item and as complete after the last. A killed run therefore leaves an
+/// incomplete state, and the next run reuses what was stored.
+/// </remarks>
+/// <param name="root">The expected state root.</param>
 internal sealed class StateImporter(ITrieStore store, StateRoot root, int groupCountMax = 4_096)
 {
     private const int GroupBytesMax = 4 << 20;
 
-    /// <summary>Codes that are known to be stored: most contracts share theirs with others.</summary>
+    /// <summary>Maximum number of cached hashes of stored code. Most contracts share their code with others.</summary>
     private const int CodesMax = 65_536;
 
     private readonly StateImport _import = new(root.Root);
@@ -24,9 +26,9 @@ internal sealed class StateImporter(ITrieStore store, StateRoot root, int groupC
 
     public long Slots => _import.Slots;
 
-    /// <summary>Reads a state to its end.</summary>
-    /// <param name="cancellationToken">Cancels; another run goes on.</param>
-    /// <returns>Null, or what is wrong with it. Then nothing is kept of it but what an earlier run left.</returns>
+    /// <summary>Imports all items.</summary>
+    /// <param name="cancellationToken">Cancels the import, which another run can resume.</param>
+    /// <returns>Null on success, otherwise the error. On error, only data from an earlier run is kept.</returns>
     public async Task<string?> RunAsync(IStateItems items, CancellationToken cancellationToken)
     {
         bool isFirst = !await IsKnownAsync(cancellationToken);
@@ -53,7 +55,7 @@ internal sealed class StateImporter(ITrieStore store, StateRoot root, int groupC
                     return $"Bytecodes lacks the code {code} of an account: a page is missing, or --len was too small.";
             }
 
-            // What the dump said before it broke off may name the cause better.
+            // An error in the items before the truncation may identify the cause better.
             if (_import.Fault is { } wrong) return wrong;
         }
 
@@ -63,7 +65,7 @@ internal sealed class StateImporter(ITrieStore store, StateRoot root, int groupC
         return _import.Fault;
     }
 
-    /// <summary>Looks for a code that came before the accounts.</summary>
+    /// <summary>Checks for code that was imported before the accounts.</summary>
     private async ValueTask<bool> HasCodeAsync(Hash32 hash, CancellationToken cancellationToken)
     {
         if (_codes.Contains(hash)) return true;

@@ -4,8 +4,8 @@ using OpSync.Cli.Output;
 
 namespace OpSync.Cli.States;
 
-/// <summary>How far the reading of a state is, in one live line.</summary>
-/// <param name="verb">What is done, as in <c>stored</c>.</param>
+/// <summary>Shows the progress of reading a state in a status line.</summary>
+/// <param name="verb">The action, such as <c>stored</c>.</param>
 internal sealed class StateLine(string verb) : IDisposable
 {
     private static readonly TimeSpan RedrawPeriod = TimeSpan.FromMilliseconds(200);
@@ -14,8 +14,8 @@ internal sealed class StateLine(string verb) : IDisposable
     private readonly long _started = Stopwatch.GetTimestamp();
     private TimeSpan _drawnAt;
 
-    /// <summary>Shows it, unless it was just shown.</summary>
-    /// <param name="share">How much of all that is, where it is known.</param>
+    /// <summary>Updates the line, at a limited rate.</summary>
+    /// <param name="share">Fraction completed, if known.</param>
     public void Show(long accounts, long slots, double? share = null)
     {
         if (!IsDue(out TimeSpan elapsed)) return;
@@ -25,7 +25,7 @@ internal sealed class StateLine(string verb) : IDisposable
             $"{share:P0} {accounts} accounts and {slots} slots {verb}, {rate:F0}/s{Left(share, elapsed)}").Trim());
     }
 
-    /// <summary>The same where only the share is known.</summary>
+    /// <summary>Updates the line when only the fraction completed is known.</summary>
     public void Show(double share)
     {
         if (IsDue(out TimeSpan elapsed))

@@ -9,7 +9,7 @@ namespace OpSync.Cli.States;
 
 internal static class StatePrinter
 {
-    /// <summary>Prints it, and gives the exit code that follows.</summary>
+    /// <summary>Prints the result and returns the corresponding exit code.</summary>
     public static int Print(StateReport state, bool json)
     {
         Console.Out.WriteLine(
@@ -27,7 +27,7 @@ internal static class StatePrinter
                     ? string.Create(CultureInfo.InvariantCulture, $"; {state.Stored} nodes and codes were fetched") : "";
                 return $"{block} is stored{fetched}";
             case StateSyncState.Running:
-                // A note that says why nothing comes is reason enough.
+                // A note that explains the lack of progress makes the other reason redundant.
                 string? unknown = state.Note is null || state.Converges == false ? state.TimeLeft.Unknown : null;
                 string left = RemoteSync.TimeLeft(state.TimeLeft) is { } time ? $", {time} left" : "";
                 string reason = string.Join(' ', new[] { unknown, state.Note }.OfType<string>());

@@ -7,7 +7,7 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.States;
 
-/// <summary><c>opsync state prune</c>: forgets states, and deletes what no other state needs.</summary>
+/// <c>opsync state prune</c>: removes states and deletes the data that no other state references.
 internal static class StatePruneCommand
 {
     public static Command Create(StoreOptions stores)
@@ -41,7 +41,7 @@ internal static class StatePruneCommand
             if (removed.Length > 0 && !parsed.GetValue(force) && !await Prompt.IsConfirmedAsync("Delete them?", ct))
                 throw new IOException("Nothing was deleted.");
 
-            // Also where none goes: an earlier run may have been broken off.
+            // Prune even if no state is removed: an earlier run may have been interrupted.
             long deleted = await PruneAsync(states, removed, ct);
             StateRoot[] open = [.. unfinished.Except(removed)];
             string note = open.Length == 0

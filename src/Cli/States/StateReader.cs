@@ -5,10 +5,10 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Cli.States;
 
-/// <summary>Reads a stored state from its first account to its last, and hashes every byte of it.</summary>
+/// <summary>Traverses a stored state from the first account to the last, verifying every hash.</summary>
 internal sealed class StateReader(ITrieStore store, Hash32 root)
 {
-    /// <summary>Looked up at a time: each may be code of 48 KiB.</summary>
+    /// <summary>Maximum lookups per batch. Each may return 48 KiB of code.</summary>
     private const int LookupsMax = 256;
 
     private const int PreimagesMax = 4_096;
@@ -22,8 +22,9 @@ internal sealed class StateReader(ITrieStore store, Hash32 root)
 
     public string? Fault => _walk.Fault;
 
-    /// <returns>What comes next, slots before their account, valid until the next call. Null at the end, or where something is
-    /// wrong.</returns>
+    /// <returns>
+    /// The next items, with slots before their account, valid until the next call. Null at the end or on an error.
+    /// </returns>
     public async ValueTask<IReadOnlyList<StateDumpItem>?> ReadAsync(CancellationToken cancellationToken)
     {
         _items.Clear();
@@ -37,7 +38,7 @@ internal sealed class StateReader(ITrieStore store, Hash32 root)
         return _items;
     }
 
-    /// <summary>Gives pieces the address or storage key that belongs to them, where the store has it.</summary>
+    /// <summary>Adds the address or storage key preimage to items, if the store has it.</summary>
     public async ValueTask<IReadOnlyList<StateDumpItem>> NameAsync(
         IReadOnlyList<StateDumpItem> items, CancellationToken cancellationToken)
     {

@@ -6,11 +6,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Cli.States;
 
-/// <summary>Finds what the state of a block must hash to.</summary>
+/// <summary>Looks up the state root of a block.</summary>
 internal static class StateRoots
 {
-    /// <summary>The state root of a stored block. The block's hash binds it: whoever trusts the hash can trust it.</summary>
-    /// <exception cref="IOException">The block is not stored; the text says how to get it.</exception>
+    /// <summary>
+    /// Returns the state root of a stored block. The block hash commits to it, so it is as trusted as the hash.
+    /// </summary>
+    /// <exception cref="IOException">The block is not stored. The message explains how to fetch it.</exception>
     public static async Task<StateRoot> FindAsync(StoredBlocks store, BlockId block, CancellationToken cancellationToken)
     {
         if (await store.Blocks.GetAsync(block.Hash, cancellationToken) is not { } stored)

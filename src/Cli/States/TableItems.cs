@@ -3,15 +3,15 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.States;
 
-/// <summary>Puts a state together from the tables of a stopped op-reth.</summary>
+/// <summary>Assembles a state from the tables of a stopped op-reth.</summary>
 /// <remarks>
-/// All three are in the order of their keys, so that no more than a row of each is needed at a time:
+/// All three tables are sorted by key, so they are merged one row at a time:
 /// <code>
-/// Bytecodes         c1 c2 c3 ...                 first, as they are
+/// Bytecodes         c1 c2 c3 ...                 first, unchanged
 /// HashedStorages    a1.s1 a1.s2 a4.s1 ...   ┐
 /// HashedAccounts    a1 a2 a3 a4 ...         ┴►   a1.s1 a1.s2 a1  a2  a3  a4.s1 a4 ...
 /// </code>
-/// A table may be in several files, one page in each.
+/// A table may be split across several files, one page per file.
 /// </remarks>
 internal sealed class TableItems : IStateItems
 {
@@ -27,8 +27,8 @@ internal sealed class TableItems : IStateItems
 
     public string? Fault { get; private set; }
 
-    /// <summary>Looks which table each file has.</summary>
-    /// <exception cref="UsageException">A file is no table, or a table is missing.</exception>
+    /// <summary>Detects which table each file contains.</summary>
+    /// <exception cref="UsageException">A file is not a table, or a table is missing.</exception>
     public static async Task<TableItems> OpenAsync(
         IEnumerable<(string Name, DumpItems Items)> files, CancellationToken cancellationToken)
     {
@@ -51,7 +51,7 @@ internal sealed class TableItems : IStateItems
         Queue<TableRows> accounts = Of<StateDumpItem.Account>("HashedAccounts"), slots = Of<StateDumpItem.Slot>("HashedStorages");
         return new TableItems(accounts, slots, Of<StateDumpItem.Bytecode>("Bytecodes"));
 
-        // Pages follow one another by their first keys, whatever their files are called.
+        // Order pages by their first keys, regardless of file names.
         Queue<TableRows> Of<T>(string table)
         {
             IEnumerable<(StateDumpItem First, TableRows Rows)> own = tables.Where(static t => t.First is T);

@@ -8,11 +8,11 @@ using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Status;
 
-/// <summary><c>opsync health</c>: whether the service of this machine is ready, for whoever can run a command but has no HTTP
-/// client, such as the health check of a container.</summary>
+/// <c>opsync health</c>: reports whether the local service is ready. Intended for environments without an HTTP client, such as
+/// container health checks.
 internal static class HealthCommand
 {
-    /// <summary>The service gives itself 3 s to look at a chain and its store.</summary>
+    /// <summary>Request timeout. The service itself allows 3 s to probe a chain and its store.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
 
     public static Command Create()
@@ -35,16 +35,19 @@ internal static class HealthCommand
         return command;
     }
 
-    /// <summary>Of a configuration that is missing or has mistakes, what can be read counts: to explain it is the service's
-    /// affair.</summary>
-    /// <param name="role">Whom to ask; null for whoever listens.</param>
+    /// <summary>
+    /// Probes the service. If the configuration is missing or invalid, uses the readable part and leaves error reporting to the
+    /// service.
+    /// </summary>
+    /// <param name="role">The role to probe, or null for any role that is listening.</param>
     private static async Task<int> RunAsync(SettingValues values, Role? role, string path, CancellationToken cancellationToken)
     {
-        IPEndPoint[] siloEndpoints = role is null or Role.Silo ? [LocalService.Reachable(new ClusterConfigParser(values).HealthListen())] : [];
+        IPEndPoint[] siloEndpoints =
+            role is null or Role.Silo ? [LocalService.Reachable(new ClusterConfigParser(values).HealthListen())] : [];
         IReadOnlyList<IPEndPoint> gatewayEndpoints = role == Role.Silo ? [] : LocalService.ListenEndpoints(values);
         Answer? silo = await ProbeAsync(siloEndpoints, path, cancellationToken);
 
-        // What is wrong on another machine, or with another program, must not have a silo restarted.
+        // A failure on another machine or in another program must not cause a silo restart.
         if (silo is not null) gatewayEndpoints = [.. gatewayEndpoints.Where(IsLocalAddress)];
         Answer? gateway = await ProbeAsync(gatewayEndpoints, path, cancellationToken);
         Answer?[] responses = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
@@ -52,7 +55,7 @@ internal static class HealthCommand
             ?? throw new IOException($"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}.");
         await Console.Out.WriteLineAsync(Terminal.Clean(worst.Text));
 
-        // All roles share one configuration, so it does not tell whether a gateway belongs on the machine of a silo.
+        // All roles share one configuration, so it does not show whether a gateway should run on the silo's machine.
         if (role is null && responses is [not null, null] && gatewayEndpoints.Count > 0)
         {
             await Console.Error.WriteLineAsync(
@@ -63,8 +66,9 @@ internal static class HealthCommand
         return worst.IsHealthy ? ExitCode.Done : ExitCode.Failed;
     }
 
-    /// <summary>Asks the first that listens; null if none does.</summary>
-    private static async Task<Answer?> ProbeAsync(IReadOnlyList<IPEndPoint> endpoints, string path, CancellationToken cancellationToken)
+    /// <summary>Probes the first endpoint that accepts a connection. Returns null if none does.</summary>
+    private static async Task<Answer?> ProbeAsync(
+        IReadOnlyList<IPEndPoint> endpoints, string path, CancellationToken cancellationToken)
     {
         using HttpClient http = new() { Timeout = Timeout, MaxResponseContentBufferSize = 1 << 20 };
         foreach (IPEndPoint endpoint in endpoints)
@@ -76,7 +80,7 @@ internal static class HealthCommand
             }
             catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
             {
-                // Nobody listens there: the service has another role.
+                // Nothing is listening on this endpoint: the service has another role.
             }
             catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
             {

@@ -7,14 +7,14 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Cli.Status;
 
-/// <summary><c>opsync incidents</c>: what was not well lately, and what still is not.</summary>
+/// <c>opsync incidents</c>: lists recent and ongoing incidents.
 internal static class IncidentsCommand
 {
     public static Command Create() => new RemoteCommands<Incident>(
         new RemoteOptions(), "incident", "/v1/incidents", Print)
         .List("List what was not well in the last week, the newest first.", "incidents");
 
-    /// <summary>A row for all that have one cause and stand alike.</summary>
+    /// <summary>Prints one row per group of incidents with the same cause and status.</summary>
     private static void Print(IReadOnlyList<Incident> incidents) => TextTable.Print(
         [.. incidents.GroupBy(static i => (i.Cause ?? i.Id, i.Ended is null)).Select(static g => g.ToArray())],
         new("began", static g =>

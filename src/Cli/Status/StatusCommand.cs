@@ -7,7 +7,7 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Status;
 
-/// <summary><c>opsync status</c>: a running service in short, and whether all is well.</summary>
+/// <c>opsync status</c>: shows a summary and the health status of a running service.
 internal static class StatusCommand
 {
     private static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(2);
@@ -42,7 +42,7 @@ internal static class StatusCommand
                 }
                 catch (Exception e) when (e is HttpRequestException or TimeoutException or RemoteException { IsTransient: true })
                 {
-                    // What was last known stays, and is said to be old.
+                    // Keep showing the last known status, marked as stale.
                     string old = $"Nothing new is known since {seen:HH:mm:ss}: {e.Message}";
                     if (!isJson) screen.Show([.. lines, "", .. Terminal.Wrap(old, Terminal.Width ?? int.MaxValue)]);
                 }

@@ -10,11 +10,11 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Cli.Status;
 
-/// <summary>A running service in a screenful: its nodes, its chains, and at the end whether all is well.</summary>
-/// <param name="width">Characters in a line; null for any number.</param>
+/// <summary>Renders a one-screen summary of a running service: nodes, chains, and finally the health status.</summary>
+/// <param name="width">Line width in characters; null for unlimited.</param>
 internal sealed class StatusView(int? width, bool isColored)
 {
-    /// <summary>A disk that lasts for less is worth a thought.</summary>
+    /// <summary>Suggest a retention policy if the disk will be full in fewer days than this.</summary>
     private const int LowDiskDays = 90;
 
     private readonly List<string> _lines = [];
@@ -62,7 +62,7 @@ internal sealed class StatusView(int? width, bool isColored)
         _lines.AddRange(TextTable.Format(rows, columns, width, isColored).Lines);
     }
 
-    /// <summary>What nodes say and the verdict does not, once for all that say the same.</summary>
+    /// <summary>Adds node notes that the health status does not cover, grouping identical ones.</summary>
     private void AddNotes(IReadOnlyList<NodeReport> nodes, Incident[] problems)
     {
         IEnumerable<NodeReport> unreported = nodes.Where(n => n.Note is not null && !problems.Any(t => t.Node == n.Name));
@@ -72,12 +72,13 @@ internal sealed class StatusView(int? width, bool isColored)
         }
     }
 
-    /// <summary>What a table has no room for, and the verdict does not say.</summary>
+    /// <summary>Adds chain details that are in neither the table nor the health status.</summary>
     private void AddNotes(ChainJson chain, string[] reported)
     {
         string? note = chain.Problem ?? chain.Note;
         bool isReported = note is not null
-            && reported.Any(t => DisplayFormat.WithoutDigits(t).Contains(DisplayFormat.WithoutDigits(note), StringComparison.Ordinal));
+            && reported.Any(
+                t => DisplayFormat.WithoutDigits(t).Contains(DisplayFormat.WithoutDigits(note), StringComparison.Ordinal));
         if (note is not null && !isReported) Add($"{chain.Name}: {note}");
         if (chain.Store is { } store && (store.Bytes > 0 || store.Problem is not null)) Add($"{chain.Name}: {Describe(store)}");
         if (chain.Sources is { Length: > 1 } sources)
@@ -92,7 +93,7 @@ internal sealed class StatusView(int? width, bool isColored)
         if (chain.StateSync is { } state) Add($"{chain.Name}: {StatePrinter.Describe(state)}");
     }
 
-    /// <summary>What is not well, the worst first. What is worth knowing and needs nobody stands before a good end.</summary>
+    /// <summary>Adds the problems, most severe first. If the service is healthy, notices precede the summary line.</summary>
     private void AddHealth(HealthSummary health, StatusJson status)
     {
         _lines.Add("");
@@ -108,7 +109,7 @@ internal sealed class StatusView(int? width, bool isColored)
         if (health.Ok) Add(health.Text, health.State == HealthState.Well ? Tone.Good : Tone.Busy);
     }
 
-    /// <summary>What troubles with one cause are about, to stand before their text.</summary>
+    /// <summary>Returns the prefix that identifies the nodes or chain affected by a group of problems.</summary>
     private static string NameOf(IReadOnlyList<Incident> group, StatusJson status) =>
         Incidents.FormatNodes(group) is { } nodes ? $"{nodes}: "
         : group[0].ChainId is { } id && status.Chains.Length > 1

@@ -61,7 +61,7 @@ internal static class RangesCommand
         Time("ended", range.Ended);
         Time("deadline", range.Deadline);
 
-        // The same heights are in the way of a range that stands still, and next for one that moves.
+        // The missing heights are blocking a stalled range, or are simply next for a progressing one.
         if (range.Missing.Length > 0) Line(range.IsStalled ? "waits for" : "next", string.Join(", ", range.Missing));
         foreach (HashConflict c in range.Contradictions)
             Line("contradiction", $"block {c.Number} must be {c.Expected}, {c.Source} has {c.Found}");

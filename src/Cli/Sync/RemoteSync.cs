@@ -10,12 +10,12 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Sync;
 
-/// <summary><c>opsync sync --gateway</c>: a running service fetches, and this waits for it.</summary>
+/// <c>opsync sync --gateway</c>: starts a sync in a running service and waits for it.
 internal static class RemoteSync
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Makes peers known to the service.</summary>
+    /// <summary>Adds peers to the service.</summary>
     public static async Task AddPeersAsync(
         GatewayClient client, string chain, IReadOnlyList<string> peers, CancellationToken cancellationToken)
     {
@@ -26,7 +26,7 @@ internal static class RemoteSync
         }
     }
 
-    /// <summary>Asks the service for a range; without a last block for one up to the newest.</summary>
+    /// <summary>Submits a range. Without a last block, it extends to the latest block.</summary>
     public static Task<RangeReport> PostAsync(
         GatewayClient client, string chain, ulong first, ulong? last, BlockId? anchor, CancellationToken cancellationToken)
     {
@@ -40,8 +40,8 @@ internal static class RemoteSync
         return client.PostAsync<RangeReport>("/v1/ranges", post, cancellationToken);
     }
 
-    /// <summary>Waits until a range ends or the time is over, and prints how it stands then.</summary>
-    /// <param name="range">As it stands now.</param>
+    /// <summary>Waits until a range ends or the timeout expires, then prints its status.</summary>
+    /// <param name="range">The range's current status.</param>
     public static async Task<int> WatchAsync(
         GatewayClient client, RangeReport range, double timeout, bool json, CancellationToken cancellationToken)
     {
@@ -64,10 +64,10 @@ internal static class RemoteSync
         return ExitCode.Of(range);
     }
 
-    /// <summary>Has the service sync to a block, and waits until that has ended.</summary>
+    /// <summary>Starts a sync to a target block and waits until it ends.</summary>
     /// <param name="to">A hash or the name of a head.</param>
-    /// <param name="first">Lowest block that must be there, or null.</param>
-    /// <param name="timeout">Seconds after which the service gives up, or 0.</param>
+    /// <param name="first">Lowest required block, or null.</param>
+    /// <param name="timeout">Seconds after which the service abandons the sync; 0 for no timeout.</param>
     public static async Task<int> SyncToTargetAsync(
         GatewayClient client, string chain, string to, ulong? first, double timeout, bool json,
         CancellationToken cancellationToken)
@@ -82,9 +82,11 @@ internal static class RemoteSync
         return TargetPrinter.Print(target, json);
     }
 
-    /// <summary>Looks at something that the service does until it has ended, the time is over, or somebody says stop. The service
-    /// goes on all the same.</summary>
-    /// <param name="timeout">Seconds to wait, or 0 for as long as it takes; checked by <see cref="CheckTimeout"/>.</param>
+    /// <summary>
+    /// Polls a remote operation until it ends, the timeout expires or the user cancels. The operation continues in the service
+    /// regardless.
+    /// </summary>
+    /// <param name="timeout">Seconds to wait; 0 for no timeout. Validated by <see cref="CheckTimeout"/>.</param>
     public static async Task<T> WaitAsync<T>(
         GatewayClient client, string path, T now, Func<T, bool> isOpen, Action<T, LiveLine> show,
         double timeout, CancellationToken cancellationToken)
@@ -103,32 +105,37 @@ internal static class RemoteSync
         }
         catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested)
         {
-            // What is known so far is told.
+            // Return the last known status.
         }
 
         return now;
     }
 
-    /// <summary>A time to wait, in seconds, as all commands take it.</summary>
+    /// <summary>Validates a --timeout value in seconds.</summary>
     public static double CheckTimeout(double seconds) =>
-        seconds is >= 0 and <= 1e6 ? seconds : throw new UsageException($"--timeout {seconds} must be from 0 to 1000000 seconds.");
+        seconds is >= 0 and <= 1e6
+            ? seconds
+            : throw new UsageException($"--timeout {seconds} must be from 0 to 1000000 seconds.");
 
-    /// <summary>The time left in one unit, as the page has it; null if nothing can be said.</summary>
+    /// <summary>Formats the remaining time in a single unit, as the dashboard does. Returns null if unknown.</summary>
     public static string? TimeLeft(TimeLeftReport timeLeft)
     {
         if (timeLeft is not { LowSeconds: { } low, HighSeconds: { } high }) return null;
-        (int size, string unit) = high < 100 ? (1, "s") : high < 6_000 ? (60, "min") : high < 172_800 ? (3_600, "h") : (86_400, "days");
+        (int size, string unit) =
+            high < 100 ? (1, "s") : high < 6_000 ? (60, "min") : high < 172_800 ? (3_600, "h") : (86_400, "days");
         double from = Math.Round(low / size), to = Math.Ceiling(high / size);
         return FormattableString.Invariant($"{(from == to ? "" : from == 0 ? "up to " : $"{from:F0} to ")}{to:F0} {unit}");
     }
 
-    /// <summary>How the range stands, in a line.</summary>
-    /// <param name="isShort">True to leave out why it waits.</param>
+    /// <summary>Formats a range's status as one line.</summary>
+    /// <param name="isShort">True to omit the stall reason.</param>
     public static string Describe(RangeReport range, bool isShort = false)
     {
         bool hasEnded = range.State >= RangeState.Complete;
         string left = range.State == RangeState.Running && TimeLeft(range.TimeLeft) is { } time ? $", {time} left" : "";
-        string took = range is { Began: { } began, Ended: { } ended } ? $" in {DisplayFormat.Duration((ended - began).TotalSeconds)}" : "";
+        string took = range is { Began: { } began, Ended: { } ended }
+            ? $" in {DisplayFormat.Duration((ended - began).TotalSeconds)}"
+            : "";
         string speed = hasEnded
             ? took : string.Create(CultureInfo.InvariantCulture, $", {range.BlocksPerSecond:F0} blocks/s{left}");
         string stall = range.StallText.Length > 0 && !isShort ? $": {range.StallText}" : "";

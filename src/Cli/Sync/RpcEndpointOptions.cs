@@ -7,7 +7,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Sync;
 
-/// <summary>The options of commands that ask RPC endpoints by themselves.</summary>
+/// <summary>Options of commands that query RPC endpoints directly.</summary>
 internal sealed class RpcEndpointOptions(string description)
 {
     private const string HeadersName = "--headers";

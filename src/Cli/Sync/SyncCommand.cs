@@ -40,7 +40,11 @@ internal static class SyncCommand
         Option<string> dataDir = CommonOptions.DataDir();
         RemoteOptions remote = new();
         Option<double?> peerRate = CommonOptions.PeerRate();
-        Option<double> timeout = new("--timeout") { Description = "Seconds until it gives up with exit code 3; without it, once nothing has moved for a minute", HelpName = "S" };
+        Option<double> timeout = new("--timeout")
+        {
+            Description = "Seconds until it gives up with exit code 3; without it, once nothing has moved for a minute",
+            HelpName = "S"
+        };
         Option<bool> json = CommonOptions.Json();
         Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
 
@@ -57,7 +61,7 @@ internal static class SyncCommand
         });
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            await Task.Yield();   // a signal that comes now must find the command begun: else it only kills
+            await Task.Yield();   // the command must have started before a signal arrives, or the signal just kills it
             if (remote.IsGiven(parsed, [dataDir, source, sourceKind, signer, peerRate, .. endpoints.All]))
             {
                 if (endpoints.AnyIn(parsed))
@@ -66,7 +70,8 @@ internal static class SyncCommand
                 double timeoutSeconds = RemoteSync.CheckTimeout(parsed.GetValue(timeout));
                 BlockId? trusted = parsed.GetValue(anchor) is { } given ? ValueParser.Block("--anchor", given) : null;
                 using GatewayClient client = remote.Connect(parsed, timeoutSeconds);
-                string chain = await RemoteChain.FindAsync(client, parsed.GetValue(network), parsed.GetValue(rollup), cancellationToken);
+                string chain = await RemoteChain.FindAsync(
+                    client, parsed.GetValue(network), parsed.GetValue(rollup), cancellationToken);
                 await RemoteSync.AddPeersAsync(client, chain, ValueParser.Items(parsed.GetValue(peers)), cancellationToken);
                 if (parsed.GetValue(to) is { } goal)
                     return await RemoteSync.SyncToTargetAsync(
@@ -80,7 +85,8 @@ internal static class SyncCommand
             if (addresses.Length == 0 && !endpoints.AnyIn(parsed))
                 throw new UsageException(
                     "Give --peer PEER or --endpoint URL, or --gateway URL to let a running service do it.");
-            ChainLocation location = ChainLocation.Find(parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
+            ChainLocation location = ChainLocation.Find(
+                parsed.GetValue(dataDir), parsed.GetValue(network), parsed.GetValue(rollup));
             SyncPlan plan = endpoints.Complete(MakePlan(
                 parsed.GetValue(first) ?? 0, parsed.GetValue(last),
                 parsed.GetValue(anchor) is { } anchorText ? ValueParser.Block("--anchor", anchorText) : null,
@@ -94,7 +100,8 @@ internal static class SyncCommand
             {
                 if (parsed.GetValue(first) is { } lowest) location.CheckHeight("--first", lowest);
                 plan = plan with { Source = SourceOf(parsed.GetValue(source), parsed.GetValue(sourceKind)) };
-                return await SyncToTargetAsync(location, plan, block, parsed.GetValue(first), parsed.GetValue(json), cancellationToken);
+                return await SyncToTargetAsync(
+                    location, plan, block, parsed.GetValue(first), parsed.GetValue(json), cancellationToken);
             }
 
             if (plan.Anchor is null && plan.Signer is null)
@@ -103,7 +110,8 @@ internal static class SyncCommand
             await using DataDirectory store = location.OpenWriter();
             using PeerIdentity identity = IdentityFile.LoadOrCreate(Path.Combine(location.Directory, IdentityFile.DefaultName));
             using ProgressLine progress = new();
-            SyncOutcome outcome = await new SyncSession(location.Chain, store, identity, plan).RunAsync(progress.Show, cancellationToken);
+            SyncOutcome outcome = await new SyncSession(location.Chain, store, identity, plan)
+                .RunAsync(progress.Show, cancellationToken);
             progress.Clear();
             SyncPrinter.Print(location.Chain, plan, outcome, parsed.GetValue(json));
             return outcome.ExitCode;
@@ -111,7 +119,7 @@ internal static class SyncCommand
         return command;
     }
 
-    /// <summary>Syncs to one block with a silo of its own in this process.</summary>
+    /// <summary>Syncs to a target block using an in-process silo.</summary>
     private static async Task<int> SyncToTargetAsync(
         ChainLocation location, SyncPlan plan, string to, ulong? first, bool json, CancellationToken cancellationToken)
     {
@@ -130,7 +138,7 @@ internal static class SyncCommand
         return TargetPrinter.Print(JsonMapper.Target(location.Chain.ChainId, target), json);
     }
 
-    /// <summary>Checks what the values must fulfil together.</summary>
+    /// <summary>Validates the combination of values and builds the sync plan.</summary>
     public static SyncPlan MakePlan(
         ulong first, ulong? highest, BlockId? trusted, IReadOnlyList<NamedPeer> peers, double? peerRate, double timeout)
     {
@@ -138,8 +146,10 @@ internal static class SyncCommand
         if (trusted is { } anchor) CheckAnchor(last, anchor);
         if (first > last) throw new UsageException($"--first {first} is above --last {last}.");
         if (last >= long.MaxValue && last != RangePost.ToHead) throw new UsageException($"--last {last} is beyond every chain.");
-        if (peerRate is not (null or (> 0 and <= 1e9))) throw new UsageException($"--peer-rate {peerRate} must be above 0 and at most 1000000000.");
-        if (timeout is not (>= 0 and <= 1e8)) throw new UsageException($"--timeout {timeout} must be from 0 to 100000000 seconds.");
+        if (peerRate is not (null or (> 0 and <= 1e9)))
+            throw new UsageException($"--peer-rate {peerRate} must be above 0 and at most 1000000000.");
+        if (timeout is not (>= 0 and <= 1e8))
+            throw new UsageException($"--timeout {timeout} must be from 0 to 100000000 seconds.");
         return new SyncPlan
         {
             First = first,

@@ -9,7 +9,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Sync;
 
-/// <summary>What a <see cref="SyncSession"/> is to do.</summary>
+/// <summary>Parameters of a <see cref="SyncSession"/>.</summary>
 internal sealed record SyncPlan
 {
     public required ulong First { get; init; }
@@ -17,28 +17,28 @@ internal sealed record SyncPlan
     /// <summary>Highest block, or <see cref="RangePost.ToHead"/>.</summary>
     public required ulong Last { get; init; }
 
-    /// <summary>The trusted block; null for the newest one that the signer signed.</summary>
+    /// <summary>The trusted block, or null to use the latest block signed by the signer.</summary>
     public required BlockId? Anchor { get; init; }
 
-    /// <summary>Whose signature makes a block trusted where no anchor is given.</summary>
+    /// <summary>The address whose signature makes a block trusted if no anchor is given.</summary>
     public Address? Signer { get; init; }
 
-    /// <summary>Who is believed about the heads, or null.</summary>
+    /// <summary>The trusted source for the heads, or null.</summary>
     public SourceEndpoint? Source { get; init; }
 
-    /// <summary>How far the anchor is trusted.</summary>
+    /// <summary>Trust rank of the anchor.</summary>
     public TrustRank AnchorRank { get; init; } = TrustRank.Configured;
 
-    /// <summary>Who is asked for blocks. One peer may be there with several addresses.</summary>
+    /// <summary>Peers to request blocks from. A peer may appear with several addresses.</summary>
     public required IReadOnlyList<NamedPeer> Addresses { get; init; }
 
-    /// <summary>RPC endpoints that are asked for blocks too.</summary>
+    /// <summary>RPC endpoints to request blocks from.</summary>
     public IReadOnlyList<BlockEndpoint> Endpoints { get; init; } = [];
 
-    /// <summary>Headers for endpoints and sources that want a key there.</summary>
+    /// <summary>Headers for RPC endpoints and trusted sources that require an API key.</summary>
     public ServerHeaders Keys { get; init; } = ServerHeaders.None;
 
-    /// <summary>When to give up; null as soon as nothing has moved for a minute.</summary>
+    /// <summary>Overall timeout. If null, the sync stops after one minute without progress.</summary>
     public TimeSpan? Timeout { get; init; }
 
     public PeerPolicyOptions Peers { get; init; } = new();

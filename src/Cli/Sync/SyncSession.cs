@@ -23,18 +23,18 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Sync;
 
-/// <summary>Fills one range, or syncs to one block, with a silo of its own in this process.</summary>
+/// <summary>Syncs one range, or to one target block, using an in-process silo.</summary>
 internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIdentity identity, SyncPlan plan)
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A range that stores nothing for this long, for a reason that waiting does not cure, is given up.</summary>
+    /// <summary>Time without progress after which the sync is abandoned, if no overall timeout is set.</summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Longest wait for a head of the chain, if the plan has no shorter time.</summary>
+    /// <summary>Timeout for a chain head to become known, unless the overall timeout is shorter.</summary>
     private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Runs until the range ends, the deadline passes, or <paramref name="cancellationToken"/> says stop.</summary>
+    /// <summary>Runs until the range ends, the deadline passes, or <paramref name="cancellationToken"/> is canceled.</summary>
     public Task<SyncOutcome> RunAsync(Action<RangeReport, TimeSpan> progress, CancellationToken cancellationToken) =>
         WithSiloAsync(async host =>
     {
@@ -49,10 +49,10 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         };
     }, cancellationToken);
 
-    /// <summary>Runs until the chain is complete up to a block, or nobody has it.</summary>
+    /// <summary>Runs until the chain is complete up to a block, or no data source has the block.</summary>
     /// <param name="to">A hash, or <c>safe</c>, <c>finalized</c> or <c>unsafe</c>.</param>
-    /// <param name="first">Lowest block that must be there, or null.</param>
-    /// <param name="progress">Hears how the range stands that fetches many blocks.</param>
+    /// <param name="first">Lowest required block, or null.</param>
+    /// <param name="progress">Receives the status of the backfill range, if there is one.</param>
     public Task<TargetReport> SyncToTargetAsync(
         string to, ulong? first, Action<RangeReport, TimeSpan> progress, CancellationToken cancellationToken) =>
         WithSiloAsync(async host =>
@@ -78,9 +78,9 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             return target;
         }, cancellationToken);
 
-    /// <summary>Runs until the state of a stored block is here, or cannot be had.</summary>
-    /// <param name="progress">Hears how it stands.</param>
-    /// <param name="cancellationToken">Ends the wait. The same call goes on later.</param>
+    /// <summary>Runs until the state of a stored block is downloaded or the download fails.</summary>
+    /// <param name="progress">Receives status updates.</param>
+    /// <param name="cancellationToken">Stops waiting. Repeating the call resumes the download.</param>
     public Task<StateReport> FetchStateAsync(BlockId block, Action<StateReport> progress, CancellationToken cancellationToken) =>
         WithSiloAsync(async host =>
         {
@@ -101,7 +101,8 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
 
     private async Task<T> WithSiloAsync<T>(Func<IHost, Task<T>> work, CancellationToken cancellationToken)
     {
-        HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(
+            new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Logging.SetLevels(plan.LogLevel).AddProvider(new StderrLoggerProvider(plan.LogLevel));
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(8));
         builder.AddOpSyncSilo(new SiloSettings
@@ -132,15 +133,15 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         Task<T> done = work(host);
         await Task.WhenAny(done);
 
-        // What failed first says more.
+        // If the work failed, its exception is more informative than one from stopping.
         await host.StopAsync(CancellationToken.None).ConfigureAwait(
             done.IsCompletedSuccessfully ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.SuppressThrowing);
         return await done;
     }
 
-    /// <summary>Looks until something has ended, the time is over, nothing moves any more, or the user says stop.</summary>
-    /// <param name="poll">Says whether it has, and what changes while it moves.</param>
-    /// <param name="endsInTime">True if it knows its deadline, and says so itself.</param>
+    /// <summary>Polls until an operation ends, times out, stalls or is canceled.</summary>
+    /// <param name="poll">Returns whether the operation has ended, and a marker that changes on progress.</param>
+    /// <param name="endsInTime">True if the operation enforces the deadline itself.</param>
     private async Task WatchAsync(
         Stopwatch watch, Func<Task<(bool HasEnded, object Mark)>> poll, CancellationToken cancellationToken,
         bool endsInTime = false)
@@ -171,7 +172,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
     }
 
     /// <summary>Waits for a head of the chain.</summary>
-    /// <param name="explain">Says why there is none, once it was waited for long enough.</param>
+    /// <param name="explain">Builds the error message on timeout.</param>
     private async Task<BlockId> HeadAsync(
         IGrainFactory grains, Func<HeadsReport, Head?> which, Func<HeadsReport, string> explain,
         CancellationToken cancellationToken)
@@ -188,8 +189,8 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         }
     }
 
-    /// <summary>Makes the peers and endpoints of the plan known.</summary>
-    /// <returns>How each stands, and the chain.</returns>
+    /// <summary>Registers the plan's peers and RPC endpoints.</summary>
+    /// <returns>The current report of each peer and of the chain.</returns>
     private async Task<(Dictionary<string, PeerReport> Peers, ChainReport Chain)> AddPeersAsync(IGrainFactory grains)
     {
         Dictionary<string, PeerReport> before = [];
@@ -200,7 +201,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         foreach (BlockEndpoint endpoint in plan.Endpoints)
             before[endpoint.Key.Value] = await grain.AddPeer(endpoint.Key.Value, [endpoint.Address], configured: true);
 
-        // Peers of earlier runs on this directory are asked too, and are named with the others.
+        // Peers from earlier runs in this directory are also used, so include them in the report.
         ChainReport known = await grain.GetReport();
         foreach (string id in known.PeerIds) before.TryAdd(id, await grains.GetPeer(id).GetReport());
         if (before.Count == 0) throw new UsageException("No peer is known here yet: give --peer PEER or --endpoint URL.");
@@ -226,7 +227,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
             new RangePost(plan.First, plan.Last, plan.Anchor, plan.AnchorRank, null, 0));
         if (posted.RangeId is null) throw new IOException(posted.Refusal ?? "The range was refused.");
 
-        // One range at a time here: one that an earlier run left open would keep heights for itself.
+        // Cancel ranges left open by earlier runs, which would otherwise claim overlapping heights.
         foreach (string id in known.RangeIds)
         {
             if (id != posted.RangeId) await grains.GetChain(chain.ChainId).CancelRange(id);
@@ -247,7 +248,7 @@ internal sealed class SyncSession(ChainSpec chain, DataDirectory store, PeerIden
         return new SyncOutcome(report, peers, total, storedBefore) { Interrupted = cancellationToken.IsCancellationRequested };
     }
 
-    /// <summary>Counters outlive a run; what is printed is this run's.</summary>
+    /// <summary>Returns the counter deltas for this run, since counters persist across runs.</summary>
     private static PeerReport Since(PeerReport earlier, PeerReport now) => now with
     {
         Requests = now.Requests - earlier.Requests,

@@ -7,7 +7,7 @@ namespace OpSync.Cli.Sync;
 
 internal static class TargetPrinter
 {
-    /// <summary>Prints it, and gives the exit code that follows.</summary>
+    /// <summary>Prints the result and returns the corresponding exit code.</summary>
     public static int Print(TargetJson target, bool json)
     {
         Console.Out.WriteLine(

@@ -3,16 +3,18 @@ using System.Buffers.Binary;
 
 namespace OpSync.Codec.Archive;
 
-/// <summary>Head of one record of an export file: 13 bytes, little-endian; then the signature if there is one, then the payload.</summary>
+/// <summary>
+/// Header of an export file record: 13 bytes, little-endian, followed by the optional signature and the payload.
+/// </summary>
 /// <remarks>
 /// <code>
 ///  0  8  height
 ///  8  1  flags: bit 0 = a 65-byte signature precedes the payload; other bits are 0
 ///  9  4  payload length
 /// </code>
-/// The payload is a success response of payload_by_number (result code, version, snappy framing), as it lies in the store.
+/// The payload is a payload_by_number success response (result code, version, snappy framing), exactly as stored.
 /// </remarks>
-/// <param name="HasSignature">True if 65 bytes of signature follow.</param>
+/// <param name="HasSignature">True if a 65-byte signature follows.</param>
 public readonly record struct ArchiveRecord(ulong Number, bool HasSignature, int PayloadSize)
 {
     /// <summary>Length of the head in bytes.</summary>

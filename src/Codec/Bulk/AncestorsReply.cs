@@ -4,24 +4,26 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>An answer of ancestors, checked: the first block has the hash asked for, and each names the next one as its
-/// parent.</summary>
-/// <param name="Code">Result code. Other than success, nothing but <paramref name="RetryAfter"/> follows.</param>
-/// <param name="Blocks">The blocks from the one asked for downwards; one or more for a success.</param>
-/// <param name="End">Why it ends there.</param>
-/// <param name="RetryAfter">When to ask again; zero if not said.</param>
+/// <summary>
+/// A verified ancestors response: the first block has the requested hash, and each following block is the parent of the previous
+/// one.
+/// </summary>
+/// <param name="Code">Result code. For an error, only <paramref name="RetryAfter"/> is set.</param>
+/// <param name="Blocks">The requested block and its ancestors, descending; at least one on success.</param>
+/// <param name="End">Why the response ends.</param>
+/// <param name="RetryAfter">Delay before retrying; zero if not specified.</param>
 public sealed record AncestorsReply(BulkCode Code, IReadOnlyList<AncestorBlock> Blocks, BulkEnd End, TimeSpan RetryAfter)
 {
     private const byte HasSignature = 1;
 
-    /// <summary>Largest answer in bytes to a request.</summary>
+    /// <summary>Returns the maximum response size in bytes for a request.</summary>
     public static int SizeMax(in AncestorsRequest request) =>
         1 + (request.Count * (PayloadItem.HeadSize + PayloadItem.SignatureSize))
         + Math.Max(request.BytesMax, PayloadByNumber.SizeMax) + 4 + BulkProtocols.EndSize;
 
-    /// <summary>Checks an answer. Never throws for what is in the bytes.</summary>
+    /// <summary>Parses and verifies a response. Never throws on malformed input.</summary>
     /// <param name="chain">Chain of the blocks.</param>
-    /// <param name="reply">The answer, where there is no fault.</param>
+    /// <param name="reply">The response, if there is no fault.</param>
     public static BulkFault Read(
         ReadOnlySpan<byte> source, in AncestorsRequest request, ChainSpec chain, out AncestorsReply? reply)
     {
@@ -67,7 +69,7 @@ public sealed record AncestorsReply(BulkCode Code, IReadOnlyList<AncestorBlock> 
     }
 }
 
-/// <summary>A block whose content and hash were checked.</summary>
-/// <param name="Info">What is known of it.</param>
-/// <param name="Wire">The block as a success response of payload_by_number, of exact size.</param>
+/// <summary>A block whose content and hash are verified.</summary>
+/// <param name="Info">The block's metadata.</param>
+/// <param name="Wire">The block as an exactly sized payload_by_number success response.</param>
 public sealed record AncestorBlock(BlockInfo Info, byte[] Wire);

@@ -3,20 +3,20 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Asks for a block by its hash, and for the blocks below it.</summary>
+/// <summary>Requests a block by hash, and its ancestors.</summary>
 /// <param name="Hash">Hash of the first block.</param>
-/// <param name="Count">Blocks wanted, 1 to <see cref="CountMax"/>.</param>
-/// <param name="BytesMax">Bytes of payloads at most; at least one is sent.</param>
+/// <param name="Count">Number of blocks, 1 to <see cref="CountMax"/>.</param>
+/// <param name="BytesMax">Maximum total payload size; at least one payload is always sent.</param>
 public readonly record struct AncestorsRequest(Hash32 Hash, int Count, int BytesMax)
 {
     /// <summary>Bytes on the wire: hash, count (2), bytes (4).</summary>
     public const int Size = Hash32.Size + 2 + 4;
 
-    /// <summary>Blocks in one answer at most. More are faster by their numbers.</summary>
+    /// <summary>Maximum number of blocks per response. Longer runs are faster to fetch by number.</summary>
     public const int CountMax = 64;
 
     /// <summary>Writes the request.</summary>
-    /// <param name="target">Room for <see cref="Size"/> bytes.</param>
+    /// <param name="target">At least <see cref="Size"/> bytes.</param>
     public void Write(Span<byte> target)
     {
         Hash.CopyTo(target);
@@ -24,8 +24,8 @@ public readonly record struct AncestorsRequest(Hash32 Hash, int Count, int Bytes
         BinaryPrimitives.WriteInt32LittleEndian(target[34..], BytesMax);
     }
 
-    /// <summary>Reads a request.</summary>
-    /// <returns>False if it is too short or asks for nothing or too much.</returns>
+    /// <summary>Parses a request.</summary>
+    /// <returns>False if it is truncated or a limit is out of range.</returns>
     public static bool TryRead(ReadOnlySpan<byte> source, out AncestorsRequest request)
     {
         request = default;

@@ -1,4 +1,4 @@
 namespace OpSync.Codec.Bulk;
 
-/// <summary>A run of heights that a peer holds.</summary>
+/// <summary>A contiguous range of heights that a peer stores.</summary>
 public readonly record struct AvailableSpan(ulong First, ulong Last);

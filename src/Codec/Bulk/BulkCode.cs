@@ -1,20 +1,20 @@
 namespace OpSync.Codec.Bulk;
 
-/// <summary>First byte of an answer. The first four mean what they mean in payload_by_number.</summary>
+/// <summary>First byte of a bulk response. The first four values match payload_by_number.</summary>
 public enum BulkCode : byte
 {
     /// <summary>Items and an end code follow.</summary>
     Success = 0,
 
-    /// <summary>The first item asked for is not held, or has another hash here.</summary>
+    /// <summary>The server does not have the first requested item, or has a different hash for it.</summary>
     NotFound = 1,
 
-    /// <summary>The request breaks a rule: a count of zero, a span upside down, a height out of bounds.</summary>
+    /// <summary>The request is invalid: a zero count, a reversed range, or a height out of bounds.</summary>
     InvalidRequest = 2,
 
     /// <summary>The server failed or is busy.</summary>
     Failed = 3,
 
-    /// <summary>Refused for the asker's rate; the milliseconds say when to come back.</summary>
+    /// <summary>The requester is rate-limited; the milliseconds give the retry delay.</summary>
     RateLimited = 4,
 }

@@ -1,6 +1,6 @@
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Why a successful answer ends where it ends. "Not all of it" is always legal.</summary>
+/// <summary>Why a successful response ends. A partial response is always valid.</summary>
 public enum BulkEnd : byte
 {
     /// <summary>Everything asked for was sent.</summary>
@@ -9,10 +9,10 @@ public enum BulkEnd : byte
     /// <summary>A limit in bytes, items or time was reached: ask for the rest.</summary>
     Capped = 1,
 
-    /// <summary>The next item is not held.</summary>
+    /// <summary>The server does not have the next item.</summary>
     NotFound = 2,
 
-    /// <summary>The asker's rate is used up: ask for the rest after the milliseconds given.</summary>
+    /// <summary>The requester is rate-limited and should request the rest after the given delay.</summary>
     RateLimited = 3,
 
     /// <summary>The server failed in the middle.</summary>

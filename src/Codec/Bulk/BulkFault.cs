@@ -1,12 +1,12 @@
 namespace OpSync.Codec.Bulk;
 
-/// <summary>What is wrong with the bytes of a bulk answer.</summary>
+/// <summary>Why a bulk response is invalid.</summary>
 public enum BulkFault
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No fault.</summary>
     None = 0,
 
-    /// <summary>The bytes end too early: a lost connection, not a lie.</summary>
+    /// <summary>The response is truncated, which indicates a lost connection rather than misbehavior.</summary>
     Truncated,
 
     /// <summary>A code, an end code or a flag that does not exist.</summary>
@@ -24,25 +24,25 @@ public enum BulkFault
     /// <summary>An item is no block header.</summary>
     BadHeader,
 
-    /// <summary>An item has another number than its place demands.</summary>
+    /// <summary>An item's number does not match its position.</summary>
     WrongNumber,
 
-    /// <summary>A header is not the one that the request or the header above names by its hash.</summary>
+    /// <summary>A header's hash does not match the request or its child's parent hash.</summary>
     WrongHash,
 
-    /// <summary>A success without a single item, or a list that breaks its order.</summary>
+    /// <summary>A success without items, or a list that is out of order.</summary>
     Senseless,
 
-    /// <summary>An item is no block by the rules of the chain as they are known here.</summary>
+    /// <summary>An item is not a valid block under the local chain rules.</summary>
     BadBlock,
 
     /// <summary>An item has a hash that was not asked for.</summary>
     NotAsked,
 }
 
-/// <summary>What follows from a fault.</summary>
+/// <summary>Classifies bulk faults.</summary>
 public static class BulkFaults
 {
-    /// <summary>True if only the sender can have caused it: everything but a cut.</summary>
+    /// <summary>True if only the sender can have caused the fault: any fault except truncation.</summary>
     public static bool IsMalformed(this BulkFault fault) => fault is not (BulkFault.None or BulkFault.Truncated);
 }

@@ -2,18 +2,23 @@ using System.Globalization;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>The protocols that OpSync peers speak among themselves, one request and one answer per stream: headers and payloads
-/// in bulk, ancestors of a block, nodes of a state, and what a peer holds and grants. Negotiated by id, so that a peer without
-/// them is asked as any other.</summary>
-/// <remarks>Integers are little-endian. An answer begins with a <see cref="BulkCode"/>; a refusal adds four bytes, the milliseconds
-/// after which to ask again. A success ends with a <see cref="BulkEnd"/>, so that a cut answer is never taken for a short one.</remarks>
+/// <summary>
+/// Protocols between OpSync peers, with one request and one response per stream: bulk headers and payloads, block ancestors,
+/// state items, and peer status. They are negotiated by ID, so a peer without them is treated like any other peer.
+/// </summary>
+/// <remarks>
+/// Integers are little-endian. A response starts with a <see cref="BulkCode"/>; an error adds a 4-byte retry delay in
+/// milliseconds. A success ends with a <see cref="BulkEnd"/>, so a truncated response is never mistaken for a short one.
+/// </remarks>
 public static class BulkProtocols
 {
-    /// <summary>Bytes of a refusal: code and milliseconds.</summary>
+    /// <summary>Size of an error response: code and retry delay.</summary>
     public const int ErrorResponseSize = 5;
 
-    /// <summary>Bytes behind the items of a success: a length of zero (two bytes for headers, four for payloads) is followed by the
-    /// end code and the milliseconds after which to ask for more.</summary>
+    /// <summary>
+    /// Size of the trailer of a successful response: end code and retry delay in milliseconds. It follows a zero length (2 bytes
+    /// for headers, 4 for payloads).
+    /// </summary>
     public const int EndSize = 5;
 
     /// <summary>Block headers, from a height down.</summary>
@@ -28,8 +33,9 @@ public static class BulkProtocols
     /// <summary>Trie nodes and code of a state, by their hashes.</summary>
     public static string State(ulong chainId) => Id(chainId, "state/1");
 
-    /// <summary>What a peer holds and what it grants.</summary>
+    /// <summary>A peer's stored ranges and rate limits.</summary>
     public static string Status(ulong chainId) => Id(chainId, "status/1");
 
-    private static string Id(ulong chainId, string name) => string.Create(CultureInfo.InvariantCulture, $"/opsync/{chainId}/{name}");
+    private static string Id(ulong chainId, string name) =>
+        string.Create(CultureInfo.InvariantCulture, $"/opsync/{chainId}/{name}");
 }

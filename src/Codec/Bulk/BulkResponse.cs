@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>The parts that the answers of all bulk protocols share.</summary>
+/// <summary>Encoding shared by the responses of all bulk protocols.</summary>
 public static class BulkResponse
 {
-    /// <summary>A time to come back that is longer than this counts as this: nobody is kept away for long by another's word.</summary>
+    /// <summary>Cap on a received retry delay, so that a peer cannot stall us for long.</summary>
     public static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(1);
 
-    /// <summary>A whole answer that refuses.</summary>
+    /// <summary>Builds a complete error response.</summary>
     public static byte[] CreateError(BulkCode code, TimeSpan retryAfter = default)
     {
         byte[] response = new byte[BulkProtocols.ErrorResponseSize];
@@ -24,8 +24,8 @@ public static class BulkResponse
         BinaryPrimitives.WriteUInt32LittleEndian(target[1..], ToMilliseconds(retryAfter));
     }
 
-    /// <summary>Reads the code of an answer and, of a refusal, all of it.</summary>
-    /// <param name="retryAfter">When to come back; zero if not said.</param>
+    /// <summary>Reads a response's result code and, for an error, the rest of the response.</summary>
+    /// <param name="retryAfter">Delay before retrying; zero if not specified.</param>
     public static BulkFault ReadCode(ReadOnlySpan<byte> source, out BulkCode code, out TimeSpan retryAfter)
     {
         code = default;
@@ -53,9 +53,10 @@ public static class BulkResponse
         return BulkFault.None;
     }
 
-    private static uint ToMilliseconds(TimeSpan time) => (uint)Math.Clamp(Math.Ceiling(time.TotalMilliseconds), 0, RetryAfterMax.TotalMilliseconds);
+    private static uint ToMilliseconds(TimeSpan time) =>
+        (uint)Math.Clamp(Math.Ceiling(time.TotalMilliseconds), 0, RetryAfterMax.TotalMilliseconds);
 
-    /// <summary>Reads a time to come back, which counts for <see cref="RetryAfterMax"/> at most.</summary>
+    /// <summary>Reads a retry delay, capped at <see cref="RetryAfterMax"/>.</summary>
     internal static TimeSpan ReadMilliseconds(ReadOnlySpan<byte> source)
     {
         TimeSpan time = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadUInt32LittleEndian(source));

@@ -5,7 +5,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Makes the header of a stored block: its payload with roots in place of the lists.</summary>
+/// <summary>Builds the header of a stored block from its payload, replacing the lists with their roots.</summary>
 public static class HeaderExtractor
 {
     /// <summary>Writes the header of a block.</summary>

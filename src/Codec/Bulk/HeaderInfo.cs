@@ -5,10 +5,10 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>What a header says of its place in a chain.</summary>
+/// <summary>The header fields that locate a block in a chain.</summary>
 /// <param name="Hash">Keccak-256 of its RLP.</param>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
 public readonly record struct HeaderInfo(ulong Number, Hash32 Hash, Hash32 ParentHash, ulong Timestamp)
 {
     private const int LogsBloomSize = 256;
@@ -18,14 +18,18 @@ public readonly record struct HeaderInfo(ulong Number, Hash32 Hash, Hash32 Paren
     /// <c>blockAccessListHash</c> and <c>slotNumber</c> of Amsterdam (EIP-7928, EIP-7843).</summary>
     private const int FieldsMin = 16, FieldsMax = 23;
 
-    /// <summary>Fields of the latest header that a payload has a place for.</summary>
+    /// <summary>Number of fields in the latest header that a payload can represent.</summary>
     private const int PayloadFieldCount = 21;
 
-    /// <summary>Whether it has fields that no payload known here has a place for: its block cannot be kept.</summary>
+    /// <summary>
+    /// True if the header has fields that no supported payload version can represent, so its block cannot be stored.
+    /// </summary>
     public bool HasUnknownForkFields { get; private init; }
 
-    /// <summary>Reads a header and hashes it. The rules of its content are not checked: what counts is whether a trusted block
-    /// names its hash, and then the content is that of the chain.</summary>
+    /// <summary>
+    /// Parses and hashes a header without validating its content. The content is trusted once a trusted block references its
+    /// hash.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> rlp, out HeaderInfo info)
     {
         info = default;
@@ -48,7 +52,8 @@ public readonly record struct HeaderInfo(ulong Number, Hash32 Hash, Hash32 Paren
         }
 
         if (count is < FieldsMin or > FieldsMax) return false;
-        info = new HeaderInfo(number, Keccak256.Hash(rlp), parent, timestamp) { HasUnknownForkFields = count > PayloadFieldCount };
+        info =
+            new HeaderInfo(number, Keccak256.Hash(rlp), parent, timestamp) { HasUnknownForkFields = count > PayloadFieldCount };
         return true;
     }
 

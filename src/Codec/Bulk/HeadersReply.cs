@@ -4,18 +4,20 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>An answer of headers, checked: numbers without gaps downwards, each header the one that the header above names.</summary>
-/// <remarks>What is proven: the headers hang together, and on the hash asked for if there was one. Whether the first of an answer
-/// without such a hash is on the chain is for others to find.</remarks>
-/// <param name="Code">Result code. Other than success, nothing but <paramref name="RetryAfter"/> follows.</param>
-/// <param name="Hashes">Hashes from the height asked for downwards; one or more for a success.</param>
+/// <summary>A verified headers response: consecutive descending numbers, linked by parent hash.</summary>
+/// <remarks>
+/// Proves that the headers are linked to each other and to the requested hash, if any. Without a requested hash, the caller must
+/// establish that the first header is canonical.
+/// </remarks>
+/// <param name="Code">Result code. For an error, only <paramref name="RetryAfter"/> is set.</param>
+/// <param name="Hashes">Hashes from the requested height downward; at least one on success.</param>
 /// <param name="BottomParent">Parent hash of the lowest header.</param>
-/// <param name="End">Why it ends there.</param>
-/// <param name="RetryAfter">When to ask again; zero if not said.</param>
+/// <param name="End">Why the response ends.</param>
+/// <param name="RetryAfter">Delay before retrying; zero if not specified.</param>
 public sealed record HeadersReply(BulkCode Code, Hash32[] Hashes, Hash32 BottomParent, BulkEnd End, TimeSpan RetryAfter)
 {
-    /// <summary>Checks an answer. Never throws for what is in the bytes.</summary>
-    /// <param name="reply">The answer, where there is no fault.</param>
+    /// <summary>Parses and verifies a response. Never throws on malformed input.</summary>
+    /// <param name="reply">The response, if there is no fault.</param>
     public static BulkFault Read(ReadOnlySpan<byte> source, in HeadersRequest request, out HeadersReply? reply)
     {
         reply = null;
@@ -40,7 +42,8 @@ public sealed record HeadersReply(BulkCode Code, Hash32[] Hashes, Hash32 BottomP
             if (hashes.Count == request.Count) return BulkFault.TooMany;
             if (source.Length < length) return BulkFault.Truncated;
             if (!HeaderInfo.TryRead(source[..length], out HeaderInfo info)) return BulkFault.BadHeader;
-            if ((ulong)hashes.Count > request.Number || info.Number != request.Number - (ulong)hashes.Count) return BulkFault.WrongNumber;
+            if ((ulong)hashes.Count > request.Number || info.Number != request.Number - (ulong)hashes.Count)
+                return BulkFault.WrongNumber;
             if (expected is { } hash && hash != info.Hash) return BulkFault.WrongHash;
             hashes.Add(info.Hash);
             expected = info.ParentHash;

@@ -3,21 +3,21 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Asks for headers from a height down.</summary>
+/// <summary>Requests headers in descending order.</summary>
 /// <param name="Number">Height of the first header.</param>
-/// <param name="Hash">Hash it must have, or null for the canonical one.</param>
-/// <param name="Count">Headers wanted, 1 to <see cref="CountMax"/>.</param>
-/// <param name="BytesMax">Bytes of the answer at most; at least one header is sent.</param>
+/// <param name="Hash">Its required hash, or null for the canonical header.</param>
+/// <param name="Count">Number of headers, 1 to <see cref="CountMax"/>.</param>
+/// <param name="BytesMax">Maximum response size; at least one header is always sent.</param>
 public readonly record struct HeadersRequest(ulong Number, Hash32? Hash, int Count, int BytesMax)
 {
     /// <summary>Bytes on the wire: number, hash or zeros, count (2), bytes (4).</summary>
     public const int Size = 8 + Hash32.Size + 2 + 4;
 
-    /// <summary>Headers in one answer at most.</summary>
+    /// <summary>Maximum number of headers per response.</summary>
     public const int CountMax = 1_024;
 
     /// <summary>Writes the request.</summary>
-    /// <param name="target">Room for <see cref="Size"/> bytes.</param>
+    /// <param name="target">At least <see cref="Size"/> bytes.</param>
     public void Write(Span<byte> target)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(target, Number);
@@ -26,8 +26,8 @@ public readonly record struct HeadersRequest(ulong Number, Hash32? Hash, int Cou
         BinaryPrimitives.WriteInt32LittleEndian(target[42..], BytesMax);
     }
 
-    /// <summary>Reads a request.</summary>
-    /// <returns>False if it is too short or asks for nothing or too much.</returns>
+    /// <summary>Parses a request.</summary>
+    /// <returns>False if it is truncated or a limit is out of range.</returns>
     public static bool TryRead(ReadOnlySpan<byte> source, out HeadersRequest request)
     {
         request = default;

@@ -3,7 +3,7 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Writes an answer of headers: code, items of a two-byte length and RLP, end.</summary>
+/// <summary>Writes a headers response: result code, RLP items with 2-byte lengths, and trailer.</summary>
 public sealed class HeadersWriter
 {
     private readonly byte[] _target;
@@ -20,10 +20,10 @@ public sealed class HeadersWriter
     /// <summary>Bytes written so far.</summary>
     public int Written { get; private set; }
 
-    /// <summary>Room for one more header; <see cref="Commit"/> says how much of it was used.</summary>
+    /// <summary>Buffer for the next header. Pass the number of bytes used to <see cref="Commit"/>.</summary>
     public Span<byte> Next => _target.AsSpan(Written + 2, BlockHeaderView.SizeMax);
 
-    /// <summary>Largest answer of this many headers, in bytes.</summary>
+    /// <summary>Returns the maximum size in bytes of a response with this many headers.</summary>
     public static int SizeMax(int count) => 1 + (count * (2 + BlockHeaderView.SizeMax)) + 2 + BulkProtocols.EndSize;
 
     /// <summary>Takes the header that was written into <see cref="Next"/>.</summary>
@@ -34,8 +34,8 @@ public sealed class HeadersWriter
         Written += 2 + length;
     }
 
-    /// <summary>Ends the answer.</summary>
-    /// <param name="retryAfter">When to ask for the rest, for <see cref="BulkEnd.RateLimited"/>.</param>
+    /// <summary>Writes the trailer.</summary>
+    /// <param name="retryAfter">Retry delay, for <see cref="BulkEnd.RateLimited"/>.</param>
     public void End(BulkEnd end, TimeSpan retryAfter)
     {
         BinaryPrimitives.WriteUInt16LittleEndian(_target.AsSpan(Written), 0);

@@ -2,8 +2,10 @@ using System.Buffers.Binary;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>One block of an answer of payloads: length (4), number (8), flags (1), the sequencer's signature if it is known (65),
-/// and the block as a success response of payload_by_number. This writes them; <see cref="PayloadsFrames"/> reads them.</summary>
+/// <summary>
+/// Writes one block of a payloads response: length (4), number (8), flags (1), the sequencer's signature if known (65), and the
+/// block as a payload_by_number success response. <see cref="PayloadsFrames"/> reads this format.
+/// </summary>
 public static class PayloadItem
 {
     /// <summary>Bytes before the payload without a signature.</summary>
@@ -28,7 +30,7 @@ public static class PayloadItem
         return HeadSize + signature.Length;
     }
 
-    /// <summary>Writes the end of an answer.</summary>
+    /// <summary>Writes the response trailer.</summary>
     /// <returns>Bytes written.</returns>
     public static int WriteEnd(Span<byte> target, BulkEnd end, TimeSpan retryAfter)
     {

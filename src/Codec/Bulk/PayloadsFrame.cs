@@ -1,15 +1,15 @@
 namespace OpSync.Codec.Bulk;
 
-/// <summary>What a part of an answer of payloads was.</summary>
+/// <summary>Result of parsing one part of a payloads response.</summary>
 public enum PayloadsFrame : byte
 {
-    /// <summary>Nothing by itself: more bytes are needed.</summary>
+    /// <summary>More bytes are needed.</summary>
     More,
 
     /// <summary>The head of a block, whose payload follows.</summary>
     Payload,
 
-    /// <summary>The end, or a refusal: nothing follows.</summary>
+    /// <summary>The trailer or an error response; nothing follows.</summary>
     End,
 
     /// <summary>Malformed.</summary>

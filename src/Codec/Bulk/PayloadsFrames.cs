@@ -3,16 +3,19 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Takes an answer of payloads apart while it arrives: says how many bytes come next, takes them, and says what they were.
-/// Numbers rise without gaps, and an end says why it is one. Payloads themselves go by it, to whoever reads the stream.</summary>
-/// <remarks>A mutable structure: it is kept in one place. What came before a fault is as good as any other block: each is checked by
-/// its hash anyway.</remarks>
+/// <summary>
+/// Incremental parser for a payloads response: reports how many bytes it needs next and classifies them. Checks that numbers are
+/// consecutive and that the trailer is valid. The caller reads the payload bytes directly from the stream.
+/// </summary>
+/// <remarks>
+/// A mutable struct; do not copy it. Blocks received before a fault remain usable, because each is verified by its hash.
+/// </remarks>
 public struct PayloadsFrames
 {
     /// <summary>Bytes of the longest part.</summary>
     public const int BytesNeededMax = PayloadItem.SignatureSize;
 
-    private const int EndedSize = 4 + BulkProtocols.EndSize;   // an item's first bytes are no fewer than a whole end
+    private const int EndedSize = 4 + BulkProtocols.EndSize;   // the first read of an item has the size of a complete trailer
     private const byte HasSignature = 1;
 
     private readonly PayloadsRequest _request;
@@ -41,13 +44,13 @@ public struct PayloadsFrames
     /// <summary>Result code, once it was taken.</summary>
     public BulkCode Code { get; private set; }
 
-    /// <summary>What is wrong, after <see cref="PayloadsFrame.Fault"/>.</summary>
+    /// <summary>The fault, after <see cref="PayloadsFrame.Fault"/>.</summary>
     public BulkFault Fault { get; private set; }
 
     /// <summary>Why it ends, after the <see cref="PayloadsFrame.End"/> of a success.</summary>
     public BulkEnd End { get; private set; }
 
-    /// <summary>When to ask again, after <see cref="PayloadsFrame.End"/>; zero if not said.</summary>
+    /// <summary>Retry delay after <see cref="PayloadsFrame.End"/>; zero if not specified.</summary>
     public TimeSpan RetryAfter { get; private set; }
 
     /// <summary>Payloads announced so far.</summary>
@@ -65,7 +68,9 @@ public struct PayloadsFrames
             case ParserState.Code:
                 Code = (BulkCode)part[0];
                 if (Code > BulkCode.RateLimited) return Fail(BulkFault.BadCode);
-                return Code == BulkCode.Success ? Next(ParserState.Item, EndedSize) : Next(ParserState.Refusal, BulkProtocols.ErrorResponseSize - 1);
+                return Code == BulkCode.Success
+                    ? Next(ParserState.Item, EndedSize)
+                    : Next(ParserState.Refusal, BulkProtocols.ErrorResponseSize - 1);
             case ParserState.Refusal:
                 RetryAfter = BulkResponse.ReadMilliseconds(part);
                 return PayloadsFrame.End;

@@ -2,21 +2,21 @@ using System.Buffers.Binary;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Asks for the payloads of consecutive heights, ascending.</summary>
-/// <param name="BytesMax">Bytes of payloads at most; at least one is sent.</param>
+/// <summary>Requests the payloads of consecutive heights, ascending.</summary>
+/// <param name="BytesMax">Maximum total payload size; at least one payload is always sent.</param>
 public readonly record struct PayloadsRequest(ulong First, ulong Last, int BytesMax)
 {
     /// <summary>Bytes on the wire.</summary>
     public const int Size = 8 + 8 + 4;
 
-    /// <summary>Heights in one request at most.</summary>
+    /// <summary>Maximum number of heights per request.</summary>
     public const int CountMax = 1_024;
 
     /// <summary>Heights asked for.</summary>
     public int Count => (int)(Last - First) + 1;
 
     /// <summary>Writes the request.</summary>
-    /// <param name="target">Room for <see cref="Size"/> bytes.</param>
+    /// <param name="target">At least <see cref="Size"/> bytes.</param>
     public void Write(Span<byte> target)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(target, First);
@@ -24,8 +24,8 @@ public readonly record struct PayloadsRequest(ulong First, ulong Last, int Bytes
         BinaryPrimitives.WriteInt32LittleEndian(target[16..], BytesMax);
     }
 
-    /// <summary>Reads a request.</summary>
-    /// <returns>False if it is too short, upside down or asks for too much.</returns>
+    /// <summary>Parses a request.</summary>
+    /// <returns>False if it is truncated, or its range is reversed or too large.</returns>
     public static bool TryRead(ReadOnlySpan<byte> source, out PayloadsRequest request)
     {
         request = default;

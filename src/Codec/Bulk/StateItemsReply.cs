@@ -2,40 +2,41 @@ using System.Buffers.Binary;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>An answer with trie nodes and code. Their hashes are for the receiver to check.</summary>
+/// <summary>A response with trie nodes and code. The receiver must verify their hashes.</summary>
 /// <remarks>
 /// <code>
 /// code (1) ║ length (4) │ bytes ║ length │ bytes ║ ... ║ 0 (4) │ end (1) │ milliseconds (4)
 /// </code>
-/// The items come in the order in which they were asked for. <see cref="MissingItem"/> in place of a length says that the server
-/// lacks the item. An answer that ends early says nothing of the rest.
+/// Items are in request order. A length of <see cref="MissingItem"/> means that the server does not have the item. A partial
+/// response implies nothing about the remaining items.
 /// </remarks>
-/// <param name="Code">Result code. Other than success, nothing but <paramref name="RetryAfter"/> follows.</param>
-/// <param name="Items">What the answer says of each item, from the first asked for on: its bytes, or null if it is not there.
-/// Each has an array of its own.</param>
-/// <param name="End">Why it ends there.</param>
-/// <param name="RetryAfter">When to ask again; zero if not said.</param>
+/// <param name="Code">Result code. For an error, only <paramref name="RetryAfter"/> is set.</param>
+/// <param name="Items">
+/// The bytes of each item in request order, each in its own array, or null if the server does not have it.
+/// </param>
+/// <param name="End">Why the response ends.</param>
+/// <param name="RetryAfter">Delay before retrying; zero if not specified.</param>
 public sealed record StateItemsReply(BulkCode Code, IReadOnlyList<byte[]?> Items, BulkEnd End, TimeSpan RetryAfter)
 {
-    /// <summary>Stands in place of a length where the server lacks the item.</summary>
+    /// <summary>Length value that marks an item that the server does not have.</summary>
     public const uint MissingItem = uint.MaxValue;
 
-    /// <summary>Bytes of the longest item, which is code: as much as a store keeps.</summary>
+    /// <summary>Maximum item size in bytes: the largest code that a store accepts.</summary>
     public const int ItemSizeMax = 48 << 10;
 
-    /// <summary>Bytes of items in one answer at most, whatever was asked for.</summary>
+    /// <summary>Maximum total size of the items in a response, regardless of the request.</summary>
     public const int BytesMax = 64 << 20;
 
     /// <summary>Bytes of a length.</summary>
     public const int LengthSize = 4;
 
-    /// <summary>Largest answer in bytes to a request.</summary>
+    /// <summary>Returns the maximum response size in bytes for a request.</summary>
     public static int SizeMax(StateItemsRequest request) =>
         1 + ((request.Items.Count + 1) * LengthSize) + Math.Clamp(request.BytesMax, ItemSizeMax, BytesMax)
         + BulkProtocols.EndSize;
 
-    /// <summary>Reads an answer. Never throws for what is in the bytes.</summary>
-    /// <param name="reply">The answer, where there is no fault.</param>
+    /// <summary>Parses a response. Never throws on malformed input.</summary>
+    /// <param name="reply">The response, if there is no fault.</param>
     public static BulkFault Read(ReadOnlySpan<byte> source, int count, out StateItemsReply? reply)
     {
         reply = null;

@@ -4,14 +4,14 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>Asks for trie nodes and code of a state.</summary>
+/// <summary>Requests trie nodes and code.</summary>
 /// <remarks>
 /// <code>
-/// count (2) │ bytes at most (4) ║ kind (1) │ hash (32) ║ kind │ hash ║ ...
+/// count (2) │ maximum bytes (4) ║ kind (1) │ hash (32) ║ kind │ hash ║ ...
 /// </code>
 /// </remarks>
-/// <param name="Items">What is wanted, 1 to <see cref="CountMax"/>.</param>
-/// <param name="BytesMax">Bytes of items at most; at least one is answered.</param>
+/// <param name="Items">The requested items, 1 to <see cref="CountMax"/>.</param>
+/// <param name="BytesMax">Maximum total size of the items; at least one is always sent.</param>
 public sealed record StateItemsRequest(IReadOnlyList<StateItemKey> Items, int BytesMax)
 {
     /// <summary>Bytes before the items.</summary>
@@ -20,10 +20,10 @@ public sealed record StateItemsRequest(IReadOnlyList<StateItemKey> Items, int By
     /// <summary>Bytes of an item.</summary>
     public const int ItemSize = 1 + Hash32.Size;
 
-    /// <summary>Items in one request at most.</summary>
+    /// <summary>Maximum number of items per request.</summary>
     public const int CountMax = 1_024;
 
-    /// <summary>Gives the request as it is sent.</summary>
+    /// <summary>Encodes the request.</summary>
     public byte[] Write()
     {
         byte[] bytes = new byte[HeadSize + (Items.Count * ItemSize)];
@@ -49,8 +49,8 @@ public sealed record StateItemsRequest(IReadOnlyList<StateItemKey> Items, int By
         return count is >= 1 and <= CountMax && BinaryPrimitives.ReadInt32LittleEndian(head[2..]) >= 0;
     }
 
-    /// <summary>Reads a whole request.</summary>
-    /// <returns>False if it has another length than it says, or an unknown kind.</returns>
+    /// <summary>Parses a complete request.</summary>
+    /// <returns>False if its length does not match its count, or an item has an unknown kind.</returns>
     public static bool TryRead(ReadOnlySpan<byte> source, out StateItemsRequest? request)
     {
         request = null;

@@ -2,26 +2,28 @@ using System.Buffers.Binary;
 
 namespace OpSync.Codec.Bulk;
 
-/// <summary>What a peer says of itself: what it holds and what it grants. A claim: it steers, and decides nothing.</summary>
-/// <param name="Available">Runs of heights, ascending, at most <see cref="SpansMax"/>: the newest where there are more.</param>
-/// <param name="BlocksPerSecond">Blocks per second it grants this asker; a header costs a part of one.</param>
-/// <param name="HeadersPerBlock">Headers that cost as much as one block.</param>
+/// <summary>A peer's self-reported stored ranges and rate limits. Used only as a scheduling hint.</summary>
+/// <param name="Available">Contiguous height ranges, ascending. Limited to the latest <see cref="SpansMax"/>.</param>
+/// <param name="BlocksPerSecond">Rate limit for this requester. A header costs a fraction of a block.</param>
+/// <param name="HeadersPerBlock">Number of headers that cost as much as one block.</param>
 public sealed record StatusReply(IReadOnlyList<AvailableSpan> Available, double BlocksPerSecond, int Burst, int HeadersPerBlock)
 {
     /// <summary>A request in bytes: its version, 0.</summary>
     public const int RequestSize = 1;
 
-    /// <summary>Spans at most.</summary>
+    /// <summary>Maximum number of spans.</summary>
     public const int SpansMax = 64;
 
-    /// <summary>Largest answer in bytes.</summary>
+    /// <summary>Maximum response size in bytes.</summary>
     public const int SizeMax = 1 + FixedSize + (SpansMax * SpanSize);
 
     private const int FixedSize = 8 + 4 + 4 + 1;
     private const int SpanSize = 16;
 
-    /// <summary>The whole answer: code, thousandths of blocks per second (8), burst (4), headers per block (4), number of spans (1),
-    /// spans.</summary>
+    /// <summary>
+    /// Encodes the response: code, thousandths of blocks per second (8), burst (4), headers per block (4), number of spans (1),
+    /// spans.
+    /// </summary>
     public byte[] Write()
     {
         byte[] response = new byte[1 + FixedSize + (Available.Count * SpanSize)];
@@ -41,8 +43,8 @@ public sealed record StatusReply(IReadOnlyList<AvailableSpan> Available, double 
         return response;
     }
 
-    /// <summary>Checks an answer.</summary>
-    /// <param name="code">Its code; only a success has a reply.</param>
+    /// <summary>Parses and validates a response.</summary>
+    /// <param name="code">The result code; only a success has a reply.</param>
     public static BulkFault Read(ReadOnlySpan<byte> source, out BulkCode code, out StatusReply? reply)
     {
         reply = null;
@@ -58,11 +60,14 @@ public sealed record StatusReply(IReadOnlyList<AvailableSpan> Available, double 
         for (int i = 0; i < count; i++)
         {
             ReadOnlySpan<byte> at = source[(1 + FixedSize + (i * SpanSize))..];
-            available[i] = new AvailableSpan(BinaryPrimitives.ReadUInt64LittleEndian(at), BinaryPrimitives.ReadUInt64LittleEndian(at[8..]));
-            if (available[i].First > available[i].Last || (i > 0 && available[i].First <= available[i - 1].Last)) return BulkFault.Senseless;
+            available[i] = new AvailableSpan(
+                BinaryPrimitives.ReadUInt64LittleEndian(at), BinaryPrimitives.ReadUInt64LittleEndian(at[8..]));
+            if (available[i].First > available[i].Last || (i > 0 && available[i].First <= available[i - 1].Last))
+                return BulkFault.Senseless;
         }
 
-        int burst = BinaryPrimitives.ReadInt32LittleEndian(source[9..]), headers = BinaryPrimitives.ReadInt32LittleEndian(source[13..]);
+        int burst = BinaryPrimitives.ReadInt32LittleEndian(source[9..]),
+            headers = BinaryPrimitives.ReadInt32LittleEndian(source[13..]);
         if (burst < 0 || headers < 0) return BulkFault.Senseless;
         reply = new StatusReply(available, BinaryPrimitives.ReadUInt64LittleEndian(source[1..]) / 1_000.0, burst, headers);
         return BulkFault.None;

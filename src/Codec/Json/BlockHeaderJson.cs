@@ -8,9 +8,9 @@ namespace OpSync.Codec.Json;
 public static class BlockHeaderJson
 {
     /// <summary>Writes the header as RLP.</summary>
-    /// <param name="json">The block object. Its transactions are not looked at.</param>
-    /// <param name="target">Room for <see cref="BlockHeaderView.SizeMax"/> bytes.</param>
-    /// <returns>Bytes written; 0 if a field is missing, or if the block has another hash than what can be read of it.</returns>
+    /// <param name="json">The block object. Its transactions are ignored.</param>
+    /// <param name="target">At least <see cref="BlockHeaderView.SizeMax"/> bytes.</param>
+    /// <returns>Bytes written; 0 if a field is missing or the header does not match the block's hash.</returns>
     public static int Read(JsonElement json, ChainSpec chain, Span<byte> target)
     {
         HexFields fields = new(json);

@@ -7,18 +7,21 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Writes blocks as execution clients answer <c>eth_getBlockByNumber</c> (execution-apis; fields by fork as in op-geth).</summary>
-/// <remarks>Everything comes from the payload and what follows from it, but for the nonces of deposits, which only receipts have:
-/// without them they are 0. totalDifficulty, which lost its meaning, is left out. A block is written whatever its transactions
-/// are: one that cannot be read is given as its bytes.</remarks>
+/// <summary>
+/// Writes blocks in the format of <c>eth_getBlockByNumber</c> (execution-apis; per-hardfork fields as in op-geth).
+/// </summary>
+/// <remarks>
+/// All fields derive from the payload, except deposit nonces, which come from the receipts and default to 0. The obsolete
+/// totalDifficulty is omitted. A transaction that cannot be decoded is written as raw bytes, so every block can be written.
+/// </remarks>
 public static class BlockJson
 {
-    /// <summary>Writes a block with its transactions as objects.</summary>
-    /// <param name="writer">Where to. What it holds is of no use if the block was cut.</param>
-    /// <param name="payload">A block whose stated hash was checked.</param>
-    /// <param name="bytesMax">Stops once so many bytes are written; there may be one transaction more.</param>
-    /// <param name="receipts">Those of the block, if they are known.</param>
-    /// <returns>False if the block was cut.</returns>
+    /// <summary>Writes a block with full transaction objects.</summary>
+    /// <param name="writer">The output. Its content is unusable if the block was truncated.</param>
+    /// <param name="payload">A block whose hash has been verified.</param>
+    /// <param name="bytesMax">Stops after the transaction that exceeds this size.</param>
+    /// <param name="receipts">The block's receipts, if known.</param>
+    /// <returns>False if the block was truncated.</returns>
     public static bool TryWriteFull(
         Utf8JsonWriter writer, ExecutionPayloadView payload, long bytesMax = long.MaxValue,
         IReadOnlyList<Receipt>? receipts = null)
@@ -40,9 +43,9 @@ public static class BlockJson
     }
 
     /// <summary>Writes one transaction of a block as an object.</summary>
-    /// <param name="payload">A block whose stated hash was checked.</param>
-    /// <param name="index">Place within the block, below the number of its transactions.</param>
-    /// <param name="receipts">Those of the block, if they are known.</param>
+    /// <param name="payload">A block whose hash has been verified.</param>
+    /// <param name="index">Index of the transaction in the block.</param>
+    /// <param name="receipts">The block's receipts, if known.</param>
     public static void WriteTransaction(
         Utf8JsonWriter writer, ExecutionPayloadView payload, int index, IReadOnlyList<Receipt>? receipts = null) =>
         TransactionJson.Write(writer, payload.Transactions[index], PositionOf(payload, receipts), index);
@@ -53,12 +56,13 @@ public static class BlockJson
         writer.WriteStartObject();
         WriteHeaderFields(writer, payload);
         writer.WriteStartArray("transactions"u8);
-        for (int i = 0; i < payload.Transactions.Count; i++) writer.WriteDataValue(Keccak.Keccak256.Hash(payload.Transactions[i]).Bytes);
+        for (int i = 0; i < payload.Transactions.Count; i++)
+            writer.WriteDataValue(Keccak.Keccak256.Hash(payload.Transactions[i]).Bytes);
         writer.WriteEndArray();
         writer.WriteEndObject();
     }
 
-    /// <summary>Writes a header alone, as clients tell a subscriber of <c>newHeads</c>.</summary>
+    /// <summary>Writes a header in the format of a <c>newHeads</c> notification.</summary>
     public static void WriteHeader(Utf8JsonWriter writer, ExecutionPayloadView payload)
     {
         writer.WriteStartObject();
@@ -72,7 +76,7 @@ public static class BlockJson
             BlockTimestampMs = TimeDeposit.TimeOf(payload),
         };
 
-    /// <param name="isBlock">Whether the fields follow that a block has and a header lacks.</param>
+    /// <param name="isBlock">True to include the fields that only a full block has.</param>
     private static void WriteHeaderFields(Utf8JsonWriter writer, ExecutionPayloadView payload, bool isBlock = true)
     {
         Hash32 transactionsRoot = payload.Transactions.ComputeRoot();
@@ -96,7 +100,8 @@ public static class BlockJson
         writer.WriteQuantity("baseFeePerGas"u8, payload.BaseFeePerGas);
         if (payload.Version >= PayloadVersion.V2)
         {
-            writer.WriteData("withdrawalsRoot"u8, payload.Version >= PayloadVersion.V4 ? payload.WithdrawalsRoot : OrderedTrie.EmptyRoot);
+            writer.WriteData(
+                "withdrawalsRoot"u8, payload.Version >= PayloadVersion.V4 ? payload.WithdrawalsRoot : OrderedTrie.EmptyRoot);
             if (isBlock)
             {
                 writer.WriteStartArray("withdrawals"u8);
@@ -129,8 +134,10 @@ public static class BlockJson
         {
             ReadOnlySpan<byte> transaction = payload.Transactions[i];
 
-            // A typed one is a string within the list, the oldest type a list of its own.
-            transactionsSize += !transaction.IsEmpty && transaction[0] >= 0xc0 ? transaction.Length : RlpWriter.StringSize(transaction);
+            // A typed transaction is encoded as a string, and a legacy transaction as a list.
+            transactionsSize += !transaction.IsEmpty && transaction[0] >= 0xc0
+                ? transaction.Length
+                : RlpWriter.StringSize(transaction);
         }
 
         int emptyLists = payload.Version >= PayloadVersion.V2 ? 2 : 1;

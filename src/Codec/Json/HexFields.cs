@@ -5,20 +5,25 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Reads the hex fields of a JSON object and remembers the first thing that is wrong; what follows it is of no meaning.</summary>
-/// <param name="path">Its place, for messages: empty, or names with a dot behind.</param>
+/// <summary>
+/// Reads the hex fields of a JSON object and records the first error. Values read after an error are meaningless.
+/// </summary>
+/// <param name="path">Prefix for error messages: empty, or a path that ends in a dot.</param>
 internal sealed class HexFields(JsonElement json, string path = "")
 {
     private const int UInt64Digits = 16;
     private const int UInt256Digits = 64;
 
-    /// <summary>What is wrong, with the field's name; null while nothing is.</summary>
-    public string? Error { get; private set; } = json.ValueKind == JsonValueKind.Object ? null : $"{path}{(path.Length == 0 ? "it " : "")}is no object";
+    /// <summary>The first error, including the field name; null if there is none.</summary>
+    public string? Error { get; private set; } =
+        json.ValueKind == JsonValueKind.Object ? null : $"{path}{(path.Length == 0 ? "it " : "")}is no object";
 
     /// <summary>Whether the field is there and not null.</summary>
-    public bool Has(string name) => json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value) && value.ValueKind != JsonValueKind.Null;
+    public bool Has(string name) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value)
+        && value.ValueKind != JsonValueKind.Null;
 
-    /// <summary>Adds what is wrong, if nothing was before.</summary>
+    /// <summary>Records an error, unless one is already recorded.</summary>
     public void Fail(string problem) => Error ??= path + problem;
 
     public Hash32 Hash(string name)
@@ -61,7 +66,7 @@ internal sealed class HexFields(JsonElement json, string path = "")
 
     public UInt256 UInt256(string name) => Quantity(name, UInt256Digits);
 
-    /// <summary>A truth value; absent and null are false.</summary>
+    /// <summary>Reads a Boolean; a missing or null field is false.</summary>
     public bool Flag(string name)
     {
         if (!Has(name)) return false;
@@ -88,7 +93,8 @@ internal sealed class HexFields(JsonElement json, string path = "")
     {
         if (Value(name) is not { } value) return;
         ReadOnlySpan<byte> digits = Digits(value);
-        if (!IsHex(value) || digits.Length != 2 * target.Length || Convert.FromHexString(digits, target, out _, out _) != OperationStatus.Done)
+        if (!IsHex(value) || digits.Length != 2 * target.Length
+            || Convert.FromHexString(digits, target, out _, out _) != OperationStatus.Done)
         {
             target.Clear();
             Fail($"{name}: not 0x and {target.Length} bytes in hex");
@@ -105,7 +111,8 @@ internal sealed class HexFields(JsonElement json, string path = "")
         {
             padded.Fill((byte)'0');
             digits.CopyTo(padded[^digits.Length..]);
-            if (Convert.FromHexString(padded, bytes, out _, out _) == OperationStatus.Done) return Primitives.UInt256.ReadBigEndian(bytes);
+            if (Convert.FromHexString(padded, bytes, out _, out _) == OperationStatus.Done)
+                return Primitives.UInt256.ReadBigEndian(bytes);
         }
 
         Fail($"{name}: not 0x and a number of 1 to {digitsMax} hex digits");
@@ -122,7 +129,9 @@ internal sealed class HexFields(JsonElement json, string path = "")
     private static bool IsHex(JsonElement value) => value.ValueKind == JsonValueKind.String
         && JsonMarshal.GetRawUtf8Value(value) is [(byte)'"', (byte)'0', (byte)'x' or (byte)'X', ..];
 
-    /// <summary>What stands between the prefix and the closing quote. Escapes are no hex digits, so the raw text will do.</summary>
+    /// <summary>
+    /// Returns the raw text between the prefix and the closing quote. Escapes are not hex digits, so no unescaping is needed.
+    /// </summary>
     private static ReadOnlySpan<byte> Digits(JsonElement value)
     {
         ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(value);

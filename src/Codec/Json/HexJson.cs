@@ -7,8 +7,10 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Writes hex values as Ethereum's JSON-RPC has them: data with every digit, quantities without leading zeros (execution-apis,
-/// base types).</summary>
+/// <summary>
+/// Writes hex values as Ethereum's JSON-RPC has them: data with every digit, quantities without leading zeros (execution-apis,
+/// base types).
+/// </summary>
 public static class HexJson
 {
     private const int StackMax = 512;
@@ -35,10 +37,12 @@ public static class HexJson
     }
 
     /// <summary>Writes a hash as data.</summary>
-    public static void WriteData(this Utf8JsonWriter writer, ReadOnlySpan<byte> name, in Hash32 hash) => writer.WriteData(name, hash.Bytes);
+    public static void WriteData(this Utf8JsonWriter writer, ReadOnlySpan<byte> name, in Hash32 hash) =>
+        writer.WriteData(name, hash.Bytes);
 
     /// <summary>Writes an address as data.</summary>
-    public static void WriteData(this Utf8JsonWriter writer, ReadOnlySpan<byte> name, in Address address) => writer.WriteData(name, address.Bytes);
+    public static void WriteData(this Utf8JsonWriter writer, ReadOnlySpan<byte> name, in Address address) =>
+        writer.WriteData(name, address.Bytes);
 
     /// <summary>Writes a number as quantity.</summary>
     public static void WriteQuantity(this Utf8JsonWriter writer, ReadOnlySpan<byte> name, ulong value)
@@ -70,7 +74,7 @@ public static class HexJson
         return Encoding.ASCII.GetString(text[Format(value, text)..]);
     }
 
-    /// <summary>Reads number and hash of a block as <c>eth_getBlockByNumber</c> answers it.</summary>
+    /// <summary>Reads the number and hash from an <c>eth_getBlockByNumber</c> result.</summary>
     public static bool TryReadBlockId(JsonElement block, out BlockId id)
     {
         HexFields fields = new(block);
@@ -87,7 +91,7 @@ public static class HexJson
         return fields.Error is null;
     }
 
-    /// <summary>Formats a quantity at the end of its room, and gives where it begins.</summary>
+    /// <summary>Formats a quantity at the end of the buffer and returns its start offset.</summary>
     private static int Format(in UInt256 value, Span<byte> text)
     {
         Span<byte> bytes = stackalloc byte[UInt256.Size];

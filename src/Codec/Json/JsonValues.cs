@@ -3,19 +3,22 @@ using System.Text.Json;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Reads values of JSON that others wrote. A value that is missing and one of another kind are the same, and nothing
-/// throws, as the members of <see cref="JsonElement"/> do.</summary>
+/// <summary>
+/// Reads values from untrusted JSON. Treats a value of the wrong kind as missing and, unlike the members of
+/// <see cref="JsonElement"/>, never throws.
+/// </summary>
 public static class JsonValues
 {
     /// <summary>A member of an object; an undefined value if there is none, or no object.</summary>
     public static JsonElement Member(this JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value) ? value : default;
 
-    /// <summary>A text, or null.</summary>
+    /// <summary>Returns the string value, or null.</summary>
     public static string? Text(this JsonElement json) => json.ValueKind == JsonValueKind.String ? json.GetString() : null;
 
-    /// <summary>A whole number from 0 on, or null. It may be written as number or as text, in decimal digits or, with 0x, in
-    /// others.</summary>
+    /// <summary>
+    /// Returns a non-negative integer, or null. Accepts a JSON number, a decimal string, or a hex string with 0x.
+    /// </summary>
     public static ulong? Number(this JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Number => json.TryGetUInt64(out ulong number) ? number : null,

@@ -6,15 +6,16 @@ using System.Text.Json;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Tokens as execution clients take them on the Engine API: HS256, issued within the last or next minute
-/// (execution-apis, authentication), and neither expired nor for later where they say so (RFC 7519, sections 4.1.4 and
-/// 4.1.5).</summary>
+/// <summary>
+/// Engine API JWTs: HS256, issued within one minute of the current time (execution-apis, authentication), and within the optional
+/// <c>exp</c> and <c>nbf</c> claims (RFC 7519, sections 4.1.4 and 4.1.5).
+/// </summary>
 public static class JsonWebToken
 {
     /// <summary>Distance of <c>iat</c> from the clock, either way.</summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(60);
 
-    /// <summary>How far ahead <c>nbf</c> may lie: clocks of two machines differ. Nothing is added to <c>exp</c>.</summary>
+    /// <summary>Allowed clock skew for <c>nbf</c>. None is allowed for <c>exp</c>.</summary>
     public static readonly TimeSpan SkewMax = TimeSpan.FromSeconds(5);
 
     private static readonly SearchValues<char> s_alphabet = SearchValues.Create(
@@ -42,7 +43,9 @@ public static class JsonWebToken
         return text + "." + Base64Url.EncodeToString(HMACSHA256.HashData(secret.Bytes, Encoding.ASCII.GetBytes(text)));
     }
 
-    /// <summary>Extensions that must be understood ("crit", RFC 7515, section 4.1.11) are not.</summary>
+    /// <summary>
+    /// Validates the header. Rejects critical extensions ("crit", RFC 7515, section 4.1.11), since none is supported.
+    /// </summary>
     private static bool IsValidHeader(ReadOnlySpan<char> part)
     {
         using JsonDocument? document = Decode(part);
@@ -91,8 +94,10 @@ public static class JsonWebToken
         }
     }
 
-    /// <summary>The library's own Try throws for letters that do not belong, and takes padding and blanks, which RFC 7515 does
-    /// not.</summary>
+    /// <summary>
+    /// Decodes strict base64url. The library's Try method throws on invalid characters and accepts padding and whitespace, which
+    /// RFC 7515 forbids.
+    /// </summary>
     private static bool TryDecode(ReadOnlySpan<char> text, Span<byte> target, out int length)
     {
         length = 0;

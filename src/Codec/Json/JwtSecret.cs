@@ -3,8 +3,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>What an operator gives to two processes, so that one takes the other's tokens. It has no text: no log can show
-/// it.</summary>
+/// <summary>A JWT secret shared by two processes. It has no string form, so it cannot leak into logs.</summary>
 public sealed class JwtSecret
 {
     /// <summary>Size in bytes.</summary>

@@ -4,16 +4,22 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Reads and writes payloads as JSON: the envelope of the Engine API, as op-node takes it in <c>admin_postUnsafePayload</c>,
-/// and the block with full transactions of <c>eth_getBlockByNumber</c>.</summary>
-/// <remarks>What is read is a block with the hash it states, of the layout that its time asks for on the chain. Whether it is on
-/// the chain is for others to find.</remarks>
+/// <summary>
+/// Reads and writes payloads as JSON: the Engine API envelope that op-node accepts in <c>admin_postUnsafePayload</c>, and the
+/// <c>eth_getBlockByNumber</c> block with full transactions.
+/// </summary>
+/// <remarks>
+/// Reading verifies the block hash, and that the payload version matches the block's timestamp. It does not establish that the
+/// block is canonical.
+/// </remarks>
 public static class PayloadJson
 {
-    /// <summary>What op-node answers when the stated hash is not that of the content. Other tools look for this text.</summary>
+    /// <summary>op-node's error for a block hash mismatch. Other tools match this text.</summary>
     public const string BadHash = "payload has bad block hash";
 
-    /// <summary>Of the Engine API the first, of blocks the second, of both the last.</summary>
+    /// <summary>
+    /// Fields of unsupported hardforks: the first is from the Engine API, the second from blocks, and the third from both.
+    /// </summary>
     private static readonly string[] s_laterFields = ["blockAccessList", "blockAccessListHash", "slotNumber"];
 
     /// <summary>Writes <c>{executionPayload, parentBeaconBlockRoot}</c>, the latter from Ecotone on.</summary>
@@ -62,14 +68,17 @@ public static class PayloadJson
         writer.WriteEndObject();
     }
 
-    /// <summary>Reads an envelope, or a bare payload as it was sent before Ecotone.</summary>
-    /// <param name="payload">The payload, checked; of no use after an error.</param>
-    /// <returns>What is wrong, or null.</returns>
-    public static string? ReadEnvelope(JsonElement json, ChainSpec chain, out ExecutionPayload payload, out PayloadVersion version)
+    /// <summary>Reads an envelope, or a bare pre-Ecotone payload.</summary>
+    /// <param name="payload">The verified payload; unusable after an error.</param>
+    /// <returns>An error message, or null.</returns>
+    public static string? ReadEnvelope(
+        JsonElement json, ChainSpec chain, out ExecutionPayload payload, out PayloadVersion version)
     {
         bool isBare = json.ValueKind == JsonValueKind.Object && !json.TryGetProperty("executionPayload", out _);
         HexFields outer = new(json);
-        HexFields fields = isBare || outer.Error is not null ? outer : new HexFields(json.GetProperty("executionPayload"), "executionPayload.");
+        HexFields fields = isBare || outer.Error is not null
+            ? outer
+            : new HexFields(json.GetProperty("executionPayload"), "executionPayload.");
         payload = ReadCommon(fields, "blockNumber", "blockHash", "feeRecipient", "prevRandao");
         version = chain.VersionAt(payload.Timestamp);
         ReadLaterFields(fields, payload, version);
@@ -86,9 +95,11 @@ public static class PayloadJson
         return fields.Error ?? outer.Error ?? CheckFields(fields) ?? Check(payload, chain, version);
     }
 
-    /// <summary>Reads a block with full transactions, which are encoded anew: a field of them that is wrong shows in the hash.</summary>
-    /// <param name="payload">The payload, checked; of no use after an error.</param>
-    /// <returns>What is wrong, or null.</returns>
+    /// <summary>
+    /// Reads a block with full transactions. They are re-encoded, so a wrong transaction field causes a hash mismatch.
+    /// </summary>
+    /// <param name="payload">The verified payload; unusable after an error.</param>
+    /// <returns>An error message, or null.</returns>
     public static string? ReadBlock(JsonElement json, ChainSpec chain, out ExecutionPayload payload, out PayloadVersion version)
     {
         HexFields fields = new(json);
@@ -97,11 +108,13 @@ public static class PayloadJson
         return ReadRest(fields, payload, version) ?? CheckFields(fields) ?? Check(payload, chain, version);
     }
 
-    /// <summary>Reads a block of somebody who may follow other rules than ours. Its fields tell its layout, and nothing is
-    /// checked: whoever checks the payload can say who is wrong.</summary>
+    /// <summary>
+    /// Reads a block from a data source that may use different chain rules. Infers the payload version from its fields and
+    /// verifies nothing, so that later verification can attribute the fault.
+    /// </summary>
     /// <param name="json">The block object, with full transactions.</param>
-    /// <param name="response">The block as a success response of payload_by_number; null after an error.</param>
-    /// <returns>What cannot be read, or null.</returns>
+    /// <param name="response">The block as a payload_by_number success response; null after an error.</param>
+    /// <returns>An error message, or null.</returns>
     public static string? ReadUnchecked(JsonElement json, ChainSpec chain, out byte[]? response)
     {
         response = null;
@@ -114,7 +127,7 @@ public static class PayloadJson
         return null;
     }
 
-    /// <summary>A field that Ethereum's Amsterdam upgrade adds, and that no payload known here has a place for.</summary>
+    /// <summary>Finds a field of Ethereum's Amsterdam hardfork, which no supported payload version can represent.</summary>
     private static string? FindLaterField(HexFields fields) => Array.Find(s_laterFields, fields.Has);
 
     private static string? CheckFields(HexFields fields)
@@ -124,8 +137,8 @@ public static class PayloadJson
         return fields.Error;
     }
 
-    /// <summary>The layout that the fields of a block show.</summary>
-    /// <param name="expected">The layout that its time asks for: some answers lack the newest field.</param>
+    /// <summary>Infers the payload version from a block's fields.</summary>
+    /// <param name="expected">The version for its timestamp, needed because some responses omit the newest field.</param>
     internal static PayloadVersion LayoutOf(HexFields fields, PayloadVersion expected) =>
         fields.Has("requestsHash") ? PayloadVersion.V4
             : fields.Has("parentBeaconBlockRoot") ? (expected == PayloadVersion.V4 ? PayloadVersion.V4 : PayloadVersion.V3)
@@ -171,13 +184,14 @@ public static class PayloadJson
             BaseFeePerGas = fields.UInt256("baseFeePerGas"),
             BlockHash = fields.Hash(hash),
         };
-        if (payload.LogsBloom.Length != PayloadLayout.LogsBloomSize) fields.Fail($"logsBloom: not {PayloadLayout.LogsBloomSize} bytes");
+        if (payload.LogsBloom.Length != PayloadLayout.LogsBloomSize)
+            fields.Fail($"logsBloom: not {PayloadLayout.LogsBloomSize} bytes");
         return payload;
     }
 
     private static void ReadLaterFields(HexFields fields, ExecutionPayload payload, PayloadVersion version)
     {
-        // The hash does not cover the list from Isthmus on, so a list that is not empty is refused whatever the version.
+        // From Isthmus on the hash does not cover the list, so a non-empty list is rejected in every version.
         if (fields.Has("withdrawals"))
         {
             foreach (JsonElement _ in fields.Items("withdrawals", 0)) fields.Fail("withdrawals: not empty");
@@ -203,7 +217,7 @@ public static class PayloadJson
 
     private static string? Check(ExecutionPayload payload, ChainSpec chain, PayloadVersion version)
     {
-        // As everywhere else: the layout follows from the number, and the time must not say otherwise.
+        // The payload version derives from the block number, and the timestamp must agree.
         if (chain.VersionAt(chain.TimestampOf(payload.BlockNumber)) != version)
             return $"the timestamp {payload.Timestamp} is of another fork than that of block {payload.BlockNumber}";
         foreach (ReadOnlyMemory<byte> transaction in payload.Transactions)

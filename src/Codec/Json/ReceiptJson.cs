@@ -9,17 +9,18 @@ using OpSync.Codec.Transactions;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Writes receipts and logs as op-geth answers <c>eth_getBlockReceipts</c> and <c>eth_getLogs</c>, and reads them
-/// back.</summary>
-/// <remarks>What the header of the block vouches for comes from the receipt. All else follows from the transactions.</remarks>
+/// <summary>
+/// Reads and writes receipts and logs in op-geth's format for <c>eth_getBlockReceipts</c> and <c>eth_getLogs</c>.
+/// </summary>
+/// <remarks>Fields that the block header commits to come from the receipt. All others derive from the transactions.</remarks>
 public static class ReceiptJson
 {
     private const int LogsMax = 1 << 20;
 
-    /// <summary>Writes all receipts of a block, or one of them.</summary>
+    /// <summary>Writes one or all receipts of a block.</summary>
     /// <param name="payload">The block.</param>
-    /// <param name="receipts">One for each of its transactions.</param>
-    /// <param name="only">Place of the transaction whose receipt is wanted; null for a list of all.</param>
+    /// <param name="receipts">One receipt per transaction.</param>
+    /// <param name="only">Index of the transaction whose receipt to write; null for an array of all.</param>
     public static void Write(
         Utf8JsonWriter writer, ExecutionPayloadView payload, ChainSpec chain, IReadOnlyList<Receipt> receipts, int? only = null)
     {
@@ -46,11 +47,11 @@ public static class ReceiptJson
     }
 
     /// <summary>Writes a log.</summary>
-    /// <param name="timestampMs">Time of the block in milliseconds, where the chain has them.</param>
+    /// <param name="timestampMs">Block time in milliseconds, on chains that have it.</param>
     /// <param name="transaction">Hash of the transaction.</param>
-    /// <param name="index">Place of the transaction in the block.</param>
-    /// <param name="logIndex">Place of the log in the block.</param>
-    /// <param name="isRemoved">Whether the block has left the chain.</param>
+    /// <param name="index">Index of the transaction in the block.</param>
+    /// <param name="logIndex">Index of the log in the block.</param>
+    /// <param name="isRemoved">Whether the block was reorged out.</param>
     public static void WriteLog(
         Utf8JsonWriter writer, LogView log, BlockId block, ulong timestamp, ulong? timestampMs, Hash32 transaction, int index,
         int logIndex, bool isRemoved = false)
@@ -73,9 +74,9 @@ public static class ReceiptJson
     }
 
     /// <summary>Reads the receipts of a block.</summary>
-    /// <param name="json">The answer to <c>eth_getBlockReceipts</c>.</param>
-    /// <param name="receipts">What is hashed of them, and of deposits the nonce.</param>
-    /// <returns>What is wrong, with the field's name; or null.</returns>
+    /// <param name="json">The result of <c>eth_getBlockReceipts</c>.</param>
+    /// <param name="receipts">Their consensus fields, plus the nonce of deposits.</param>
+    /// <returns>An error message with the field name, or null.</returns>
     public static string? Read(JsonElement json, out Receipt[] receipts)
     {
         receipts = [];
@@ -91,8 +92,8 @@ public static class ReceiptJson
         return null;
     }
 
-    /// <summary>Reads one receipt, as <c>eth_getTransactionReceipt</c> gives it.</summary>
-    /// <returns>What is wrong, with the field's name; or null.</returns>
+    /// <summary>Reads one receipt in the format of <c>eth_getTransactionReceipt</c>.</summary>
+    /// <returns>An error message with the field name, or null.</returns>
     public static string? ReadOne(JsonElement json, out Receipt receipt)
     {
         HexFields fields = new(json);
@@ -165,7 +166,7 @@ public static class ReceiptJson
         writer.WriteEndObject();
     }
 
-    /// <summary>What a block says of all its receipts.</summary>
+    /// <summary>Block-level values shared by all of its receipts.</summary>
     private readonly record struct BlockFigures(
         L1Fees? Fees, ulong? TimestampMs, IReadOnlyDictionary<ulong, ulong> Refunds);
 

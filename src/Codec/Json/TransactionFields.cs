@@ -11,7 +11,7 @@ namespace OpSync.Codec.Json;
 /// <summary>Reads the fields of a JSON transaction in the order in which its RLP list has them.</summary>
 internal static class TransactionFields
 {
-    /// <summary>What the RLP can be longer than its text: by what stands for fields that are not there.</summary>
+    /// <summary>Bytes by which the RLP can exceed the JSON size, because of defaults for missing fields.</summary>
     private const int ExtraBufferSize = 512;
 
     private static readonly string[]
@@ -26,8 +26,8 @@ internal static class TransactionFields
         s_setCode = [.. s_dynamicFee[..^3], "authorizationList", "yParity", "r", "s"],
         s_feeCurrency = [.. s_dynamicFee[..^3], "feeCurrency", "yParity", "r", "s"];
 
-    /// <param name="bytes">The transaction as a block carries it; of no use after an error.</param>
-    /// <returns>What is wrong, with the field's name; or null.</returns>
+    /// <param name="bytes">The encoded transaction; unusable after an error.</param>
+    /// <returns>An error message with the field name, or null.</returns>
     public static string? Read(JsonElement json, TransactionType type, out byte[] bytes)
     {
         bytes = [];

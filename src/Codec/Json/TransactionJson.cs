@@ -7,12 +7,12 @@ using OpSync.Codec.Transactions;
 
 namespace OpSync.Codec.Json;
 
-/// <summary>Where a transaction stands.</summary>
+/// <summary>The block context of a transaction.</summary>
 /// <param name="BlockNumber">Height of the block.</param>
-/// <param name="BlockTimestamp">Time of the block, seconds since 1970.</param>
-/// <param name="BaseFeePerGas">Base fee of the block, from which the price paid follows.</param>
-/// <param name="Version">Layout of the payload: from Canyon on deposits have receipts of version 1.</param>
-/// <param name="Receipts">Those of the block, which have the nonces of its deposits; null where they are not known.</param>
+/// <param name="BlockTimestamp">Unix time of the block in seconds.</param>
+/// <param name="BaseFeePerGas">Base fee of the block, which determines the effective gas price.</param>
+/// <param name="Version">Payload version. From Canyon on, deposit receipts have version 1.</param>
+/// <param name="Receipts">The block's receipts, which contain the deposit nonces; null if unknown.</param>
 public readonly record struct TransactionPosition(
     Hash32 BlockHash, ulong BlockNumber, ulong BlockTimestamp, UInt256 BaseFeePerGas, PayloadVersion Version,
     IReadOnlyList<Receipt>? Receipts = null)
@@ -21,18 +21,21 @@ public readonly record struct TransactionPosition(
     public ulong? BlockTimestampMs { get; init; }
 }
 
-/// <summary>Writes transactions as execution clients do, and reads them back (execution-apis; OP Stack deposits spec).</summary>
-/// <remarks>Execution clients have no form for a transaction that they cannot read. Here it has its place in the block and
-/// <c>{type, hash, input}</c>: <c>input</c> is all that stands behind the type byte, or all of it for the oldest type, which has no such
-/// byte.</remarks>
+/// <summary>
+/// Reads and writes transactions in the JSON format of execution clients (execution-apis; OP Stack deposits spec).
+/// </summary>
+/// <remarks>
+/// Execution clients have no format for an undecodable transaction. OpSync writes its block position and <c>{type, hash,
+/// input}</c>, where <c>input</c> is everything after the type byte, or the whole transaction for the legacy type.
+/// </remarks>
 public static class TransactionJson
 {
     /// <summary>From here on the first byte is no type but the beginning of an RLP list (EIP-2718).</summary>
     private const byte ListMin = 0xc0;
 
-    /// <summary>Writes a transaction object. <c>from</c> is null where no account can have made the signature.</summary>
-    /// <param name="transaction">The bytes that the block carries, whatever they are.</param>
-    /// <param name="index">Place within the block.</param>
+    /// <summary>Writes a transaction object. <c>from</c> is null if the signature is invalid.</summary>
+    /// <param name="transaction">The raw transaction bytes, which need not be decodable.</param>
+    /// <param name="index">Index in the block.</param>
     public static void Write(Utf8JsonWriter writer, ReadOnlySpan<byte> transaction, in TransactionPosition position, int index)
     {
         writer.WriteStartObject();
@@ -46,10 +49,12 @@ public static class TransactionJson
         writer.WriteEndObject();
     }
 
-    /// <summary>Reads a transaction object to the bytes that a block carries. What follows from other fields (hash, from, yParity beside v)
-    /// is not looked at, except where the hash is all that vouches for the bytes.</summary>
-    /// <param name="bytes">The transaction; of no use after an error.</param>
-    /// <returns>What is wrong, with the field's name; or null.</returns>
+    /// <summary>
+    /// Converts a transaction object to its block encoding. Derived fields (hash, from, and the redundant one of v and yParity)
+    /// are ignored, except that a raw transaction is verified against its hash.
+    /// </summary>
+    /// <param name="bytes">The encoded transaction; unusable after an error.</param>
+    /// <returns>An error message with the field name, or null.</returns>
     public static string? Read(JsonElement json, out byte[] bytes)
     {
         bytes = [];
@@ -72,7 +77,7 @@ public static class TransactionJson
         writer.WriteData("input"u8, hasType ? transaction[1..] : transaction);
     }
 
-    /// <summary>Takes <c>{type, hash, input}</c> for the bytes it was made of, if their hash says so.</summary>
+    /// <summary>Reconstructs a raw transaction from <c>{type, hash, input}</c>, if the hash matches.</summary>
     private static bool TryReadRaw(JsonElement json, byte type, out byte[] bytes)
     {
         HexFields fields = new(json);
@@ -82,7 +87,8 @@ public static class TransactionJson
         return fields.Error is null && Keccak256.Hash(bytes) == hash;
     }
 
-    private static void WriteFields(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
+    private static void WriteFields(
+        Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
         if (transaction.TryGetSender(out Address sender)) writer.WriteData("from"u8, sender);
         else writer.WriteNull("from"u8);
@@ -116,7 +122,7 @@ public static class TransactionJson
 
     private static void WriteFees(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
-        // In another currency the base fee is another, and only the receipt has it.
+        // With a fee currency, the base fee differs and is available only in the receipt.
         UInt256 baseFee = position.Receipts?.ElementAtOrDefault(index).BaseFee ?? position.BaseFeePerGas;
         writer.WriteQuantity("gasPrice"u8, transaction.PriceAt(baseFee));
         if (!transaction.FeeCurrency.IsEmpty) writer.WriteData("feeCurrency"u8, transaction.FeeCurrency);
@@ -126,7 +132,8 @@ public static class TransactionJson
         writer.WriteQuantity("maxPriorityFeePerGas"u8, transaction.MaxPriorityFeePerGas);
     }
 
-    private static void WriteDeposit(Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
+    private static void WriteDeposit(
+        Utf8JsonWriter writer, TransactionView transaction, in TransactionPosition position, int index)
     {
         // As execution clients do: 0 where the receipt has none. Without a number ethers throws.
         writer.WriteQuantity("nonce"u8, position.Receipts?.ElementAtOrDefault(index).DepositNonce ?? 0);

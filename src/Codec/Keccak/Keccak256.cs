@@ -17,10 +17,10 @@ public static class Keccak256
     /// <summary>The hash of a message of any length. Allocates nothing.</summary>
     public static Hash32 Hash(ReadOnlySpan<byte> message) => Hash([], message);
 
-    /// <summary>The hash of two pieces that follow each other.</summary>
-    /// <param name="head">First piece, shorter than a block.</param>
-    /// <param name="body">Second piece, any length.</param>
-    /// <param name="forceScalar">Whether to do without vectors.</param>
+    /// <summary>Hashes the concatenation of two spans.</summary>
+    /// <param name="head">First part, shorter than a block.</param>
+    /// <param name="body">Second part, any length.</param>
+    /// <param name="forceScalar">True to disable SIMD.</param>
     internal static Hash32 Hash(scoped ReadOnlySpan<byte> head, ReadOnlySpan<byte> body, bool forceScalar = false)
     {
         Span<ulong> state = stackalloc ulong[KeccakPermutation.Words];
@@ -59,10 +59,10 @@ public static class Keccak256
         block[BlockSize - 1] |= 0x80;
     }
 
-    /// <summary>Takes blocks of <see cref="BlockSize"/> bytes into the state.</summary>
+    /// <summary>Absorbs blocks of <see cref="BlockSize"/> bytes into the state.</summary>
     /// <param name="state">The 25 words.</param>
-    /// <param name="blocks">Whole blocks, end to end.</param>
-    /// <param name="forceScalar">Whether to do without vectors.</param>
+    /// <param name="blocks">Complete, consecutive blocks.</param>
+    /// <param name="forceScalar">True to disable SIMD.</param>
     internal static void Absorb(Span<ulong> state, ReadOnlySpan<byte> blocks, bool forceScalar = false)
     {
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(blocks);

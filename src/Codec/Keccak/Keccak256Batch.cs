@@ -9,17 +9,19 @@ namespace OpSync.Codec.Keccak;
 /// to their end together. Allocates nothing; safe to call from any number of threads.</remarks>
 public static unsafe class Keccak256Batch
 {
-    /// <summary>Messages ordered at a time; a larger batch is worked off in pieces of this size.</summary>
+    /// <summary>Number of messages sorted at a time; a larger batch is processed in chunks of this size.</summary>
     private const int OrderedMax = 512;
 
     /// <summary>Hashes all messages.</summary>
-    /// <param name="heads">Buffer of the first pieces.</param>
-    /// <param name="bodies">Buffer of the second pieces.</param>
+    /// <param name="heads">Buffer of the first parts.</param>
+    /// <param name="bodies">Buffer of the second parts.</param>
     /// <param name="messages">The messages; they may overlap.</param>
     /// <param name="hashes">One hash per message, in the same order.</param>
-    /// <param name="backend">Instructions to use; the default is the best of this processor.</param>
-    /// <exception cref="ArgumentException">A message lies outside its buffer, a head is a block or longer, there is too little
-    /// room for the hashes, or the processor lacks the backend.</exception>
+    /// <param name="backend">Instruction set to use; defaults to the best available.</param>
+    /// <exception cref="ArgumentException">
+    /// A message is outside its buffer, a head is not shorter than a block, the output is too small, or the processor does not
+    /// support the backend.
+    /// </exception>
     public static void Hash(
         ReadOnlySpan<byte> heads,
         ReadOnlySpan<byte> bodies,
@@ -174,8 +176,10 @@ public static unsafe class Keccak256Batch
         hash = new Hash32(MemoryMarshal.AsBytes(output));
     }
 
-    /// <summary>Progress of one message. Whole blocks are read where they lie; the first one of a message with a head, and the
-    /// last one with its padding, are put together in the lane's edge buffer.</summary>
+    /// <summary>
+    /// Progress of one message. Complete blocks are read in place. The first block of a message with a head, and the padded last
+    /// block, are assembled in the lane's edge buffer.
+    /// </summary>
     private struct Lane
     {
         public byte* Edge;

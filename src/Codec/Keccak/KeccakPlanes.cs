@@ -19,7 +19,7 @@ internal static class KeccakPlanes
     private const byte ChiTable = 0b1101_0010;
     private const byte SelectTable = 0b1100_1010;
 
-    /// <summary>Whether this processor can do it.</summary>
+    /// <summary>Whether this processor supports AVX-512.</summary>
     public static bool IsSupported => Avx512F.IsSupported;
 
     /// <summary>Takes whole blocks into the state.</summary>
@@ -34,7 +34,7 @@ internal static class KeccakPlanes
         Plane turn3 = Vector512.Create(3ul, 4, 0, 1, 2, 0, 0, 0);
         Plane turn4 = Vector512.Create(4ul, 0, 1, 2, 3, 0, 0, 0);
 
-        // Rotations of the step rho, where its words lie once a row is gathered.
+        // Rotation amounts of the rho step, in the lane order of a gathered row.
         Plane rho0 = Vector512.Create(0ul, 44, 43, 21, 14, 0, 0, 0);
         Plane rho1 = Vector512.Create(3ul, 45, 61, 28, 20, 0, 0, 0);
         Plane rho2 = Vector512.Create(18ul, 1, 6, 25, 8, 0, 0, 0);

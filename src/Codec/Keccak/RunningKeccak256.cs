@@ -3,8 +3,8 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Keccak;
 
-/// <summary>Keccak-256 of a message that comes piece by piece, with a digest at any point. Not thread-safe.</summary>
-/// <remarks>For one message that is all there see <see cref="Keccak256"/>.</remarks>
+/// <summary>Incremental Keccak-256 that can produce a digest at any point. Not thread-safe.</summary>
+/// <remarks>For a complete message, use <see cref="Keccak256"/>.</remarks>
 public sealed class RunningKeccak256
 {
     private readonly ulong[] _state = new ulong[KeccakPermutation.Words];

@@ -6,12 +6,14 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The fields of a block header, whose RLP is what the block hash is the hash of.</summary>
-/// <remarks>A header is the payload with roots in place of the lists. Fields that no L2 block sets otherwise are constants
-/// here: no ommers, difficulty and nonce 0, no requests.</remarks>
+/// <summary>The fields of a block header. The block hash is the hash of their RLP encoding.</summary>
+/// <remarks>
+/// A header is the payload with roots in place of the lists. Fields that never vary on L2 are constants: no ommers, zero
+/// difficulty and nonce, and no requests.
+/// </remarks>
 public readonly ref struct BlockHeaderView
 {
-    /// <summary>Bytes of an encoded header at most.</summary>
+    /// <summary>Maximum size of an encoded header in bytes.</summary>
     public const int SizeMax = 768;
 
     // The logs bloom alone needs a header with two bytes of length.
@@ -34,10 +36,10 @@ public readonly ref struct BlockHeaderView
     /// <summary>Decides which of the later fields a header has.</summary>
     public required PayloadVersion Version { get; init; }
 
-    /// <summary>Hash of the block below.</summary>
+    /// <summary>Hash of the parent block.</summary>
     public required Hash32 ParentHash { get; init; }
 
-    /// <summary>Who receives the fees.</summary>
+    /// <summary>Address that receives the fees.</summary>
     public required Address FeeRecipient { get; init; }
 
     /// <summary>Root of the state after the block.</summary>
@@ -61,7 +63,7 @@ public readonly ref struct BlockHeaderView
     /// <summary>Gas the block uses.</summary>
     public required ulong GasUsed { get; init; }
 
-    /// <summary>Seconds since 1970.</summary>
+    /// <summary>Unix time in seconds.</summary>
     public required ulong Timestamp { get; init; }
 
     /// <summary>Up to <see cref="ExecutionPayloadView.ExtraDataMax"/> bytes.</summary>

@@ -2,12 +2,12 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>What was learned of a block while its bytes were checked.</summary>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
-/// <param name="Version">Layout of the payload.</param>
-/// <param name="SszLength">Size of the SSZ in bytes, envelope included.</param>
-/// <param name="TransactionCount">Transactions in the block.</param>
+/// <summary>Block metadata extracted during verification.</summary>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
+/// <param name="Version">The payload version.</param>
+/// <param name="SszLength">Size of the SSZ in bytes, including the envelope.</param>
+/// <param name="TransactionCount">Number of transactions.</param>
 public readonly record struct BlockInfo(
     ulong Number, Hash32 Hash, Hash32 ParentHash, ulong Timestamp, PayloadVersion Version, int SszLength, int TransactionCount)
 {

@@ -30,8 +30,8 @@ public static class BlockSignature
         return Keccak256.Hash(signed);
     }
 
-    /// <summary>Recovers who signed a block.</summary>
-    /// <returns>False if nobody can have made this signature.</returns>
+    /// <summary>Recovers the signer of a block.</summary>
+    /// <returns>False if the signature is invalid.</returns>
     public static bool TryRecover(ulong chainId, ReadOnlySpan<byte> ssz, ReadOnlySpan<byte> signature, out Address signer) =>
         Secp256k1Ecdsa.TryRecoverAddress(HashOf(chainId, ssz).Bytes, signature, out signer);
 }

@@ -1,10 +1,15 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The distance between blocks from some height on.</summary>
-/// <param name="FromNumber">The last block that came at the old distance; the next one is the first at the new.</param>
-/// <param name="Milliseconds">Distance, 1 to <see cref="MillisecondsMax"/>. Timestamps keep whole seconds; some chains have several blocks in one.</param>
+/// <summary>The block time from a given height on.</summary>
+/// <param name="FromNumber">The last block at the previous block time; the next block is the first at this one.</param>
+/// <param name="Milliseconds">
+/// Block time, 1 to <see cref="MillisecondsMax"/>. Timestamps are whole seconds, so on some chains several blocks share one.
+/// </param>
 public readonly record struct BlockTime(ulong FromNumber, ulong Milliseconds)
 {
-    /// <summary>Longest distance: as many seconds as 32 bits hold, which is what a rollup configuration may say of its first one.</summary>
+    /// <summary>
+    /// Maximum block time: the largest 32-bit number of seconds, which is the limit for the initial block time in a rollup
+    /// config.
+    /// </summary>
     public const ulong MillisecondsMax = 1_000ul * uint.MaxValue;
 }

@@ -4,9 +4,11 @@ using OpSync.Codec.Snappy;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Looks at an answer that was refused, and finds out whether another layout would make a good block of it.</summary>
-/// <remarks>Only for blame and for words: what is found here is never accepted. A liar who sends such blocks gains nothing but that his
-/// charge waits until the true block of the height is known.</remarks>
+/// <summary>Checks whether a rejected response would be a valid block under another payload version.</summary>
+/// <remarks>
+/// Used only for fault attribution and diagnostics; the block is never accepted. A malicious peer that sends such blocks only
+/// delays its penalty until the real block at that height is known.
+/// </remarks>
 internal static class ChainRulesMismatchFinder
 {
     /// <summary>Version numbers on the wire that a later protocol might use. Greater ones are junk.</summary>
@@ -17,17 +19,20 @@ internal static class ChainRulesMismatchFinder
 
     private static readonly PayloadVersion[] s_versions = Enum.GetValues<PayloadVersion>();
 
-    /// <summary>What speaks for wrong rules, or null if the answer is bad by any rules.</summary>
-    /// <param name="response">All bytes of the answer.</param>
-    /// <param name="number">The height asked for.</param>
-    /// <param name="scratch">Room for the content; it is overwritten.</param>
-    /// <param name="backend">Instructions to hash with.</param>
-    public static ChainRulesMismatch? Find(ChainSpec chain, ReadOnlySpan<byte> response, ulong number, Span<byte> scratch, KeccakBackend backend)
+    /// <summary>Returns the mismatch, or null if the response is invalid under any rules.</summary>
+    /// <param name="response">All bytes of the response.</param>
+    /// <param name="number">The requested height.</param>
+    /// <param name="scratch">Buffer for the decompressed content; overwritten.</param>
+    /// <param name="backend">Instruction set for hashing.</param>
+    public static ChainRulesMismatch? Find(
+        ChainSpec chain, ReadOnlySpan<byte> response, ulong number, Span<byte> scratch, KeccakBackend backend)
     {
         if (response.Length < PayloadByNumber.ResponseHeaderSize || response[0] != (byte)ResultCode.Success) return null;
         uint wireVersion = BinaryPrimitives.ReadUInt32LittleEndian(response[1..]);
         if (wireVersion > WireVersionMax) return null;
-        if (SnappyFraming.Decode(response[PayloadByNumber.ResponseHeaderSize..], scratch, out int length, out _) != SnappyFault.None) return null;
+        if (SnappyFraming.Decode(response[PayloadByNumber.ResponseHeaderSize..], scratch, out int length, out _)
+            != SnappyFault.None)
+            return null;
 
         ReadOnlySpan<byte> ssz = scratch[..length];
         ulong timeExpected = chain.TimestampOf(number);
@@ -35,19 +40,26 @@ internal static class ChainRulesMismatchFinder
         if (wireVersion > latest.ToWire()) return Unknown();
         foreach (PayloadVersion version in s_versions)
         {
-            if (version.ToWire() != wireVersion || ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload) != PayloadFault.None) continue;
-            if (payload.BlockNumber != number || payload.Transactions.ContainsEmpty() || payload.ComputeBlockHash(backend) != payload.BlockHash) return null;
+            if (version.ToWire() != wireVersion
+                || ExecutionPayloadView.Read(ssz, version, out ExecutionPayloadView payload) != PayloadFault.None)
+                continue;
+            if (payload.BlockNumber != number || payload.Transactions.ContainsEmpty()
+                || payload.ComputeBlockHash(backend) != payload.BlockHash)
+                return null;
             return Compare(chain, version, in payload);
         }
 
         // The fixed part of a layout ends where the extra data begins, and so far each layout only added to the one before.
-        if (wireVersion != latest.ToWire() || ssz.Length < PayloadLayout.PrefixSize(latest) + PayloadLayout.FixedSize(latest)) return null;
+        if (wireVersion != latest.ToWire() || ssz.Length < PayloadLayout.PrefixSize(latest) + PayloadLayout.FixedSize(latest))
+            return null;
         ReadOnlySpan<byte> body = ssz[PayloadLayout.PrefixSize(latest)..];
         uint extraDataAt = BinaryPrimitives.ReadUInt32LittleEndian(body[PayloadLayout.ExtraDataOffset..]);
-        bool isLater = extraDataAt > PayloadLayout.FixedSize(latest) && extraDataAt <= PayloadLayout.FixedSize(latest) + GrowthMax && extraDataAt <= body.Length;
+        bool isLater = extraDataAt > PayloadLayout.FixedSize(latest)
+            && extraDataAt <= PayloadLayout.FixedSize(latest) + GrowthMax && extraDataAt <= body.Length;
         return isLater && BinaryPrimitives.ReadUInt64LittleEndian(body[PayloadLayout.BlockNumber..]) == number ? Unknown() : null;
 
-        ChainRulesMismatch Unknown() => new(ChainRulesMismatchKind.UnknownFork, number, default, default, false, 0, timeExpected, 0);
+        ChainRulesMismatch Unknown() =>
+            new(ChainRulesMismatchKind.UnknownFork, number, default, default, false, 0, timeExpected, 0);
     }
 
     private static ChainRulesMismatch? Compare(ChainSpec chain, PayloadVersion found, in ExecutionPayloadView payload)
@@ -55,7 +67,9 @@ internal static class ChainRulesMismatchFinder
         ulong number = payload.BlockNumber, timeExpected = chain.TimestampOf(number);
         PayloadVersion expected = chain.VersionAt(timeExpected);
         if (payload.Timestamp != timeExpected)
-            return new ChainRulesMismatch(ChainRulesMismatchKind.OtherTime, number, payload.BlockHash, default, false, payload.Timestamp, timeExpected, BlockTimeOf(chain, in payload));
+            return new ChainRulesMismatch(
+                ChainRulesMismatchKind.OtherTime, number, payload.BlockHash, default,
+                false, payload.Timestamp, timeExpected, BlockTimeOf(chain, in payload));
         if (found == expected) return null;
         Fork fork = FirstWith(found > expected ? found : expected);
         return new ChainRulesMismatch(
@@ -63,7 +77,7 @@ internal static class ChainRulesMismatchFinder
             number, payload.BlockHash, fork, chain.Forks[fork] is not null, payload.Timestamp, timeExpected, 0);
     }
 
-    /// <summary>The block time by which a block has its timestamp if all before it came at the same distance, or 0.</summary>
+    /// <summary>Returns the constant block time since genesis that would explain the block's timestamp, or 0.</summary>
     private static ulong BlockTimeOf(ChainSpec chain, in ExecutionPayloadView payload)
     {
         if (payload.BlockNumber <= chain.Genesis.Number || payload.Timestamp <= chain.GenesisTime) return 0;

@@ -2,9 +2,11 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>What has to be known of an L2 chain to judge its blocks. One instance serves the whole process. Only the
-/// times of forks that are still to come can change: see <see cref="AdoptForkTimes"/>.</summary>
-/// <remarks>Files: see <see cref="RollupConfig"/>. Known chains: see <see cref="Networks"/>.</remarks>
+/// <summary>
+/// The chain rules needed to validate an L2 chain's blocks. One instance is shared by the whole process. Only the times of future
+/// hardforks can change; see <see cref="AdoptForkTimes"/>.
+/// </summary>
+/// <remarks>See <see cref="RollupConfig"/> for files and <see cref="Networks"/> for known chains.</remarks>
 public sealed class ChainSpec
 {
     /// <summary>The sequencing window of most chains.</summary>
@@ -14,12 +16,12 @@ public sealed class ChainSpec
 
     private readonly BlockTime[] _blockTimes;
 
-    // Time of the first block of each entry, in milliseconds; wide, because numbers may come from strangers.
+    // Time of each entry's first block in milliseconds. 128 bits wide, because block numbers may be untrusted.
     private readonly UInt128[] _startTimes;
 
     private readonly ulong? _denimTime;
 
-    private volatile ChainSpec? _updated;   // what was taken since
+    private volatile ChainSpec? _updated;   // the latest hot-reloaded settings
 
     /// <summary>Creates a chain.</summary>
     /// <param name="chainId">L2 chain id.</param>
@@ -54,7 +56,7 @@ public sealed class ChainSpec
     /// <summary>The known network whose built-in rules these are, for messages; null if they come from a file.</summary>
     public string? Network { get; init; }
 
-    /// <summary>The first block of the chain in its present form: not 0 where an older chain came before.</summary>
+    /// <summary>The first OP Stack block. Its number is not 0 if the chain was migrated from an older one.</summary>
     public BlockId Genesis { get; }
 
     /// <summary>Timestamp of the genesis block, seconds since 1970.</summary>
@@ -63,8 +65,10 @@ public sealed class ChainSpec
     /// <summary>The L1 block that the genesis block builds on.</summary>
     public BlockId L1Genesis { get; }
 
-    /// <summary>L1 blocks within which what an L1 block began has to be there: the sequencing window; with data outside of L1,
-    /// the time to challenge and to resolve it, if that is longer.</summary>
+    /// <summary>
+    /// Number of L1 blocks within which an epoch's data must be available: the sequencing window or, with alt-DA, the challenge
+    /// and resolve windows if they are longer.
+    /// </summary>
     public ulong SequencingWindow { get; init; } = SequencingWindowDefault;
 
     /// <summary>Fork times.</summary>
@@ -77,22 +81,27 @@ public sealed class ChainSpec
         init => (_denimTime, FirstDenimBlock) = (value, value is { } time ? FirstNumberFrom(time) : null);
     }
 
-    /// <summary>When Base's forks before Denim become active. Blocks do not show them, but execution clients tell chains apart
-    /// by them.</summary>
+    /// <summary>
+    /// Activation times of Base's hardforks before Denim. They do not affect the block format, but are part of the fork ID.
+    /// </summary>
     public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks { get => _updated?.BaseForks ?? field; init; }
 
-    /// <summary>Whether the chain is one of Base's, which have forks and execution clients of their own.</summary>
+    /// <summary>Whether this is a Base chain, which has its own hardforks and execution clients.</summary>
     public bool IsBaseChain => DenimTime is not null || BaseForks != default;
 
-    /// <summary>The first block of Denim. From it on a block says its milliseconds: see <see cref="TimeDeposit"/>.</summary>
+    /// <summary>
+    /// The first Denim block. From this block on, each block includes its milliseconds; see <see cref="TimeDeposit"/>.
+    /// </summary>
     public ulong? FirstDenimBlock { get; private init; }
 
     /// <summary>Block times; the first entry is that of genesis.</summary>
     public ReadOnlySpan<BlockTime> BlockTimes => _blockTimes;
 
-    /// <summary>True if other rules differ from these in nothing but the times of forks that both have after a moment. Then all
-    /// that was found of blocks so far holds. Denim is no such fork: it changes the times of blocks.</summary>
-    /// <param name="unixSeconds">Seconds since 1970.</param>
+    /// <summary>
+    /// Returns true if the other spec differs only in the times of hardforks that are still in the future in both, so that all
+    /// earlier validation results remain valid. Denim is excluded, because it changes block times.
+    /// </summary>
+    /// <param name="unixSeconds">The current Unix time in seconds.</param>
     public bool CanAdoptForkTimes(ChainSpec other, ulong unixSeconds)
     {
         ArgumentNullException.ThrowIfNull(other);
@@ -106,7 +115,7 @@ public sealed class ChainSpec
             .Concat([c.BaseForks.Azul, c.BaseForks.Beryl, c.BaseForks.Cobalt]).Select(t => t <= unixSeconds ? t : null);
     }
 
-    /// <summary>Goes on with the fork times of other rules, which <see cref="CanAdoptForkTimes"/> has allowed.</summary>
+    /// <summary>Adopts the hardfork times of another spec that <see cref="CanAdoptForkTimes"/> has accepted.</summary>
     public void AdoptForkTimes(ChainSpec now)
     {
         if (now != this) _updated = now;
@@ -118,18 +127,20 @@ public sealed class ChainSpec
     /// <summary>The layout of payloads of that time.</summary>
     public PayloadVersion VersionAt(ulong timestamp) => Forks.VersionAt(timestamp);
 
-    /// <summary>The timestamp that a block of this number has, in seconds since 1970.</summary>
-    /// <param name="number">Any number. Below genesis the answer is that of genesis, beyond all time the largest number.</param>
-    /// <remarks>Several blocks may have the same: lag and age follow from <see cref="TimeOf"/>.</remarks>
+    /// <summary>Returns the Unix timestamp in seconds of the block with this number.</summary>
+    /// <param name="number">Any number. Below genesis the result is the genesis time; on overflow it saturates.</param>
+    /// <remarks>Several blocks may share a timestamp, so use <see cref="TimeOf"/> for lag and age.</remarks>
     public ulong TimestampOf(ulong number) => Saturate(MillisecondsOf(number) / MillisecondsPerSecond);
 
-    /// <summary>When a block of this number is due, to the millisecond, but not beyond the year 5000.</summary>
-    /// <param name="number">Any number. Below genesis the answer is that of genesis.</param>
+    /// <summary>Returns the scheduled time of a block with millisecond precision, capped at about the year 5000.</summary>
+    /// <param name="number">Any number. Below genesis the result is the genesis time.</param>
     public DateTimeOffset TimeOf(ulong number) => DateTimeOffset.FromUnixTimeMilliseconds(
         (long)UInt128.Min(MillisecondsOf(number), MillisecondsPerSecond * RollupConfig.TimeMax));
 
-    /// <summary>How many blocks the chain makes in a time, at its pace from a height on; 1 at least. Whoever keeps so many keeps
-    /// as long a time of every chain.</summary>
+    /// <summary>
+    /// Returns the number of blocks produced in a duration at the block time of a given height, at least 1. Converts time-based
+    /// limits to block counts for any chain.
+    /// </summary>
     public ulong BlocksIn(TimeSpan time, ulong number) =>
         Math.Max(1, (ulong)Math.Max(0, time.TotalMilliseconds) / _blockTimes[EntryOf(number)].Milliseconds);
 
@@ -139,31 +150,33 @@ public sealed class ChainSpec
     {
         if (unixSeconds < GenesisTime) return null;
 
-        // Timestamps lose their fraction, so a block may stand anywhere in the second.
+        // Timestamps are truncated to seconds, so include the whole second.
         UInt128 now = (UInt128)unixSeconds * MillisecondsPerSecond + (MillisecondsPerSecond - 1);
         int entry = _blockTimes.Length - 1;
         while (now < _startTimes[entry]) entry--;
         UInt128 number = _blockTimes[entry].FromNumber + (now - _startTimes[entry]) / _blockTimes[entry].Milliseconds;
 
-        // Between two entries the old distance ends at the change.
+        // An entry's block time applies only up to the next entry.
         if (entry + 1 < _blockTimes.Length) number = UInt128.Min(number, _blockTimes[entry + 1].FromNumber);
         return Saturate(number);
     }
 
-    /// <summary>Says what is wrong with a list of block times, or null.</summary>
+    /// <summary>Validates a list of block times. Returns an error message, or null.</summary>
     internal static string? FindBlockTimeError(ulong genesisNumber, ReadOnlySpan<BlockTime> blockTimes)
     {
-        if (blockTimes.IsEmpty || blockTimes[0].FromNumber != genesisNumber) return "the first block time does not start at genesis";
+        if (blockTimes.IsEmpty || blockTimes[0].FromNumber != genesisNumber)
+            return "the first block time does not start at genesis";
         for (int i = 0; i < blockTimes.Length; i++)
         {
             if (blockTimes[i].Milliseconds is 0 or > BlockTime.MillisecondsMax) return "a block time is 0 or too large";
-            if (i > 0 && blockTimes[i].FromNumber <= blockTimes[i - 1].FromNumber) return "block times are not in ascending order";
+            if (i > 0 && blockTimes[i].FromNumber <= blockTimes[i - 1].FromNumber)
+                return "block times are not in ascending order";
         }
 
         return null;
     }
 
-    /// <summary>The first block that is as late as a time, or later.</summary>
+    /// <summary>Returns the first block at or after a time.</summary>
     private ulong FirstNumberFrom(ulong unixSeconds)
     {
         UInt128 time = (UInt128)unixSeconds * MillisecondsPerSecond;
@@ -174,7 +187,7 @@ public sealed class ChainSpec
         return Saturate(_blockTimes[entry].FromNumber + (time - _startTimes[entry] + distance - 1) / distance);
     }
 
-    /// <summary>The entry whose distance leads from a block to the next one.</summary>
+    /// <summary>Returns the entry that gives the interval from a block to the next one.</summary>
     private int EntryOf(ulong number)
     {
         int entry = _blockTimes.Length - 1;

@@ -4,15 +4,17 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>An execution payload to be filled in and written as SSZ. For reading see <see cref="ExecutionPayloadView"/>.</summary>
+/// <summary>
+/// An execution payload to be filled in and written as SSZ. For reading see <see cref="ExecutionPayloadView"/>.
+/// </summary>
 /// <remarks>The version is a parameter of every method that needs it: it follows from the fork schedule, never from which
 /// fields are set. The withdrawals list is always empty.</remarks>
 public sealed class ExecutionPayload
 {
-    /// <summary>Hash of the block below.</summary>
+    /// <summary>Hash of the parent block.</summary>
     public Hash32 ParentHash { get; set; }
 
-    /// <summary>Who receives the fees.</summary>
+    /// <summary>Address that receives the fees.</summary>
     public Address FeeRecipient { get; set; }
 
     /// <summary>Root of the state after the block.</summary>
@@ -36,7 +38,7 @@ public sealed class ExecutionPayload
     /// <summary>Gas the block uses.</summary>
     public ulong GasUsed { get; set; }
 
-    /// <summary>Seconds since 1970.</summary>
+    /// <summary>Unix time in seconds.</summary>
     public ulong Timestamp { get; set; }
 
     /// <summary>Up to <see cref="ExecutionPayloadView.ExtraDataMax"/> bytes.</summary>

@@ -4,11 +4,13 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>An execution payload, in its envelope from version 3 on, read from SSZ where it lies. Copies nothing.</summary>
-/// <remarks>The rules are those of op-node's decoder (op-service/eth/ssz.go), with one more: the withdrawals list is empty.</remarks>
+/// <summary>Zero-copy view of an SSZ execution payload, including its envelope from version 3 on.</summary>
+/// <remarks>
+/// Applies the rules of op-node's decoder (op-service/eth/ssz.go), and also requires an empty withdrawals list.
+/// </remarks>
 public readonly ref struct ExecutionPayloadView
 {
-    /// <summary>Extra data in bytes at most.</summary>
+    /// <summary>Maximum size of the extra data in bytes.</summary>
     public const int ExtraDataMax = 32;
 
     private readonly ReadOnlySpan<byte> _envelope;
@@ -28,10 +30,10 @@ public readonly ref struct ExecutionPayloadView
     /// <summary>The layout.</summary>
     public PayloadVersion Version { get; }
 
-    /// <summary>Hash of the block below.</summary>
+    /// <summary>Hash of the parent block.</summary>
     public Hash32 ParentHash => Hash(PayloadLayout.ParentHash);
 
-    /// <summary>Who receives the fees.</summary>
+    /// <summary>Address that receives the fees.</summary>
     public Address FeeRecipient => new(_payload.Slice(PayloadLayout.FeeRecipient, Address.Size));
 
     /// <summary>Root of the state after the block.</summary>
@@ -55,7 +57,7 @@ public readonly ref struct ExecutionPayloadView
     /// <summary>Gas the block uses.</summary>
     public ulong GasUsed => UInt64(PayloadLayout.GasUsed);
 
-    /// <summary>Seconds since 1970.</summary>
+    /// <summary>Unix time in seconds.</summary>
     public ulong Timestamp => UInt64(PayloadLayout.Timestamp);
 
     /// <summary>Up to <see cref="ExtraDataMax"/> bytes.</summary>

@@ -1,6 +1,6 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The upgrades of the OP Stack in their order. A fork includes all earlier ones.</summary>
+/// <summary>The OP Stack hardforks in activation order. Each includes all earlier ones.</summary>
 public enum Fork : byte
 {
     /// <summary>The first protocol with payloads of this form; active from genesis.</summary>
@@ -18,10 +18,10 @@ public enum Fork : byte
     /// <summary>Payload version 3.</summary>
     Ecotone,
 
-    /// <summary>Nothing in a payload.</summary>
+    /// <summary>Does not change the payload format.</summary>
     Fjord,
 
-    /// <summary>Nothing in a payload.</summary>
+    /// <summary>Does not change the payload format.</summary>
     Granite,
 
     /// <summary>9 bytes of extra data.</summary>
@@ -33,7 +33,7 @@ public enum Fork : byte
     /// <summary>17 bytes of extra data; blobGasUsed carries the data availability footprint.</summary>
     Jovian,
 
-    /// <summary>Nothing in a payload.</summary>
+    /// <summary>Does not change the payload format.</summary>
     Karst,
 
     /// <summary>Transactions of type 0x7D; once called Interop.</summary>

@@ -5,7 +5,7 @@ namespace OpSync.Codec.OpStack;
 /// <summary>When each fork of a chain becomes active, in seconds since 1970. Immutable.</summary>
 public sealed class ForkSchedule : IEquatable<ForkSchedule>
 {
-    /// <summary>Forks there are.</summary>
+    /// <summary>Number of hardforks.</summary>
     public const int Count = (int)Fork.Lagoon + 1;
 
     private readonly ulong?[] _times;
@@ -78,5 +78,6 @@ public sealed class ForkSchedule : IEquatable<ForkSchedule>
     public override bool Equals(object? obj) => Equals(obj as ForkSchedule);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => HashCode.Combine(this[Fork.Canyon], this[Fork.Ecotone], this[Fork.Isthmus], this[Fork.Lagoon]);
+    public override int GetHashCode() =>
+        HashCode.Combine(this[Fork.Canyon], this[Fork.Ecotone], this[Fork.Isthmus], this[Fork.Lagoon]);
 }

@@ -1,31 +1,30 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The rule that decided on a gossiped block: the first one that it breaks, in op-node's order (op-node
-/// p2p/gossip.go).</summary>
+/// <summary>The first validation rule that a gossiped block violates, in op-node's order (op-node p2p/gossip.go).</summary>
 public enum GossipRule : byte
 {
-    /// <summary>It breaks none: it is relayed and stored.</summary>
+    /// <summary>The block is valid, and is relayed and stored.</summary>
     None = 0,
 
     /// <summary>The data does not begin with a length.</summary>
     BadLength,
 
-    /// <summary>It would unpack to more than 10 MiB.</summary>
+    /// <summary>The decompressed size exceeds 10 MiB.</summary>
     TooLarge,
 
-    /// <summary>It would unpack to less than a signature and one byte.</summary>
+    /// <summary>The decompressed size is less than a signature plus one byte.</summary>
     TooShort,
 
-    /// <summary>It cannot be unpacked.</summary>
+    /// <summary>The data cannot be decompressed.</summary>
     BadSnappy,
 
-    /// <summary>No signer is known here. Not the sender's fault.</summary>
+    /// <summary>No signer is configured. The sender is not at fault.</summary>
     NoSigner,
 
-    /// <summary>Somebody else than the signer signed it.</summary>
+    /// <summary>The block was not signed by the expected signer.</summary>
     WrongSigner,
 
-    /// <summary>It is no payload of its topic's layout.</summary>
+    /// <summary>The data is not a valid payload of its topic's version.</summary>
     BadPayload,
 
     /// <summary>It is more than a minute old.</summary>
@@ -40,36 +39,44 @@ public enum GossipRule : byte
     /// <summary>It has blob gas that blocks of its time cannot have.</summary>
     BlobGas,
 
-    /// <summary>The configured fork times give blocks of its time another layout, or none of them is that of Jovian and it has
-    /// the blob gas of Jovian. Perhaps they are wrong, so the sender is not to blame.</summary>
+    /// <summary>
+    /// The configured hardfork times imply a different payload version, or the block uses Jovian blob gas and Jovian is not
+    /// configured. The local config may be wrong, so the sender is not penalized.
+    /// </summary>
     OtherLayout,
 
-    /// <summary>It is of Base and does not say its time as <see cref="OpStack.TimeDeposit"/> demands (base/base
-    /// block_validity.rs).</summary>
+    /// <summary>
+    /// A Base block lacks the valid <see cref="OpStack.TimeDeposit"/> that it requires, or has an unexpected one (base/base
+    /// block_validity.rs).
+    /// </summary>
     TimeDeposit,
 
-    /// <summary>Six other blocks of its height were taken already.</summary>
+    /// <summary>Six other blocks were already accepted at this height.</summary>
     TooManyOfHeight,
 
-    /// <summary>It was taken already.</summary>
+    /// <summary>The block was already accepted.</summary>
     Seen,
 
-    /// <summary>Something that was signed before is refused, and this block does not hang on what is known to be right. Whoever
-    /// relays it breaks no rule.</summary>
+    /// <summary>
+    /// An earlier signed block was rejected, and this block does not descend from a block known to be valid. The relaying peer is
+    /// not at fault.
+    /// </summary>
     Unlinked,
 }
 
-/// <summary>What a rule means for a message that breaks it.</summary>
+/// <summary>Classifies gossip rule violations.</summary>
 public static class GossipRules
 {
-    /// <summary>True if the message is dropped and nobody is blamed.</summary>
+    /// <summary>True if the message is dropped without a penalty.</summary>
     public static bool IsIgnored(this GossipRule rule) =>
         rule is GossipRule.NoSigner or GossipRule.OtherLayout or GossipRule.Seen or GossipRule.Unlinked;
 
-    /// <summary>True if the message is dropped and its sender should have known.</summary>
+    /// <summary>True if the message is dropped and its sender should have rejected it.</summary>
     public static bool IsRejected(this GossipRule rule) => rule != GossipRule.None && !rule.IsIgnored();
 
-    /// <summary>True if the bytes alone prove the fault: neither our clock nor our configuration can be the cause.</summary>
+    /// <summary>
+    /// True if the bytes alone prove misbehavior, so that neither our clock nor our configuration can be the cause.
+    /// </summary>
     public static bool ProvesMisbehavior(this GossipRule rule) =>
         rule is GossipRule.BadLength or GossipRule.TooLarge or GossipRule.TooShort or GossipRule.BadSnappy;
 }

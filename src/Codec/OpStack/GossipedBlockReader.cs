@@ -6,15 +6,15 @@ using OpSync.Codec.Snappy;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Reads gossiped blocks and judges them by every rule that needs no memory of earlier ones.</summary>
+/// <summary>Decodes gossiped blocks and applies all stateless validation rules.</summary>
 /// <remarks>
 /// <code>
 /// data = snappy block format( signature (65) || SSZ of the payload, with its envelope from version 3 on )
 /// </code>
-/// Owned by one thread. Holds a buffer of 10 MiB, of which the operating system backs only what the largest block so far has
+/// Not thread-safe. Holds a 10 MiB buffer, of which the operating system commits only the pages that the largest block so far has
 /// touched.
 /// </remarks>
-/// <param name="chain">The chain that blocks have to be of.</param>
+/// <param name="chain">The expected chain.</param>
 public sealed class GossipedBlockReader(ChainSpec chain)
 {
     /// <summary>Bytes of an id.</summary>
@@ -27,13 +27,13 @@ public sealed class GossipedBlockReader(ChainSpec chain)
     /// <summary>The signature of the last block that broke no rule. Valid until the next read.</summary>
     public ReadOnlySpan<byte> Signature => _scratch.AsSpan(0, BlockSignature.Size);
 
-    /// <summary>The time that the last signed block gave, also if that was against the rules.</summary>
+    /// <summary>Timestamp of the last correctly signed block, even if it was out of range.</summary>
     public ulong Timestamp { get; private set; }
 
-    /// <summary>Judges a message.</summary>
-    /// <param name="version">Layout of the topic on which it came.</param>
-    /// <param name="block">The block, as far as it was read.</param>
-    /// <param name="signer">Who signed it, as far as it was read.</param>
+    /// <summary>Decodes and validates a message.</summary>
+    /// <param name="version">Payload version of the message's topic.</param>
+    /// <param name="block">The block, if decoding got that far.</param>
+    /// <param name="signer">The recovered signer, if decoding got that far.</param>
     public GossipRule Read(
         ReadOnlySpan<byte> data, PayloadVersion version, BlockSigners signers, long unixSeconds, out L2BlockRef block,
         out Address signer)
@@ -87,7 +87,7 @@ public sealed class GossipedBlockReader(ChainSpec chain)
 
     private GossipRule Decompress(ReadOnlySpan<byte> data, out int length)
     {
-        // A length that the bytes cannot yield is no reason to look further, and op-node finds it when it unpacks.
+        // Stop early if the data cannot produce the declared length. op-node detects this during decompression.
         SnappyFault fault = SnappyBlock.TryReadLength(data, out length, out _);
         if (fault == SnappyFault.TooLarge || length > _scratch.Length) return GossipRule.TooLarge;
         if (fault == SnappyFault.BadHeader || data.IsEmpty) return GossipRule.BadLength;
@@ -119,11 +119,11 @@ public static class GossipTimes
     public const long FutureMaxSeconds = 5;
 }
 
-/// <summary>Whose signatures on blocks count.</summary>
+/// <summary>The addresses whose block signatures are accepted.</summary>
 /// <param name="Current">The signer, or null if none is known.</param>
-/// <param name="Previous">The one before, for a while after a change; or null.</param>
+/// <param name="Previous">The previous signer, for a while after a rotation; otherwise null.</param>
 public readonly record struct BlockSigners(Address? Current, Address? Previous = null)
 {
-    /// <summary>True if signatures of this address count.</summary>
+    /// <summary>True if this address's signatures are accepted.</summary>
     public bool Contains(Address address) => Current == address || Previous == address;
 }

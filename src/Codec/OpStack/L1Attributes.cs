@@ -4,9 +4,9 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>What the first transaction of a block says of L1: the deposit that calls the L1Block contract.</summary>
-/// <param name="Origin">The L1 block that the L2 block belongs to.</param>
-/// <param name="SequenceNumber">Distance to the first L2 block of that origin.</param>
+/// <summary>The L1 attributes in a block's first transaction, the deposit that calls the L1Block contract.</summary>
+/// <param name="Origin">The L1 origin of the L2 block.</param>
+/// <param name="SequenceNumber">Offset from the first L2 block with that origin.</param>
 public readonly record struct L1Attributes(BlockId Origin, ulong SequenceNumber)
 {
     /// <summary>Type byte of deposit transactions (OP Stack deposits spec).</summary>
@@ -26,9 +26,10 @@ public readonly record struct L1Attributes(BlockId Origin, ulong SequenceNumber)
     private const int WordSize = 32;
 
     /// <summary>Reads the attributes from the first transaction of a block.</summary>
-    /// <returns>False when it is no such deposit: a block without one is legal.</returns>
-    /// <remarks>The format is told by the selector, not by the fork: the first block of a fork still uses the format
-    /// before.</remarks>
+    /// <returns>False if it is not an L1 attributes deposit, which is legal.</returns>
+    /// <remarks>
+    /// The selector determines the format, because the first block of a hardfork still uses the previous format.
+    /// </remarks>
     public static bool TryRead(ReadOnlySpan<byte> transaction, out L1Attributes attributes)
     {
         attributes = default;
@@ -36,7 +37,8 @@ public readonly record struct L1Attributes(BlockId Origin, ulong SequenceNumber)
         return (BinaryPrimitives.ReadUInt32BigEndian(data), data.Length) switch
         {
             (BedrockSelector, BedrockSize) => TryReadWords(data, out attributes),
-            (EcotoneSelector, EcotoneSize) or (IsthmusSelector, IsthmusSize) or (JovianSelector, JovianSize) => TryReadPacked(data, out attributes),
+            (EcotoneSelector, EcotoneSize) or (IsthmusSelector, IsthmusSize) or (JovianSelector, JovianSize) =>
+                TryReadPacked(data, out attributes),
             _ => false,
         };
     }

@@ -3,13 +3,15 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Reads a number of L1 blocks out of a rollup configuration. These keys say nothing about blocks, so a value of another
-/// form is no reason to refuse the file.</summary>
+/// <summary>
+/// Reads a number of L1 blocks from a rollup config. These keys do not affect block validation, so an unexpected format does not
+/// invalidate the file.
+/// </summary>
 internal sealed class L1WindowJsonConverter : JsonConverter<ulong?>
 {
     private static readonly string[] s_parts = ["da_challenge_window", "da_resolve_window"];
 
-    /// <summary>Blocks of a window at most: years.</summary>
+    /// <summary>Maximum window in blocks, equivalent to many years.</summary>
     private const ulong Max = 100_000_000;
 
     public override ulong? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)

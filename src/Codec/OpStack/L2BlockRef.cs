@@ -2,11 +2,11 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>An L2 block and its place in L1, as op-node names it in its RPC answers.</summary>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
-/// <param name="L1Origin">The L1 block it belongs to; null for a block that does not say.</param>
-/// <param name="SequenceNumber">Distance to the first L2 block of that origin; 0 without one.</param>
+/// <summary>An L2 block reference with its L1 origin, as in op-node's RPC responses.</summary>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
+/// <param name="L1Origin">The L1 origin; null if the block has no L1 attributes.</param>
+/// <param name="SequenceNumber">Offset from the first L2 block with that origin; 0 without an origin.</param>
 public readonly record struct L2BlockRef(BlockId Id, Hash32 ParentHash, ulong Timestamp, BlockId? L1Origin, ulong SequenceNumber)
 {
     /// <summary>Reads the reference of a block whose stated hash was checked.</summary>

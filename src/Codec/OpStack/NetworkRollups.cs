@@ -1,8 +1,10 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Writes the rollup configuration of a chain as op-node answers <c>optimism_rollupConfig</c>.</summary>
-/// <remarks>Of a known network it has the keys that say nothing about blocks too: readers in other languages fail without them.
-/// Of another chain it has what <see cref="RollupConfig.Write"/> knows.</remarks>
+/// <summary>Writes a chain's rollup config in the format of <c>optimism_rollupConfig</c>.</summary>
+/// <remarks>
+/// For a known network this includes the keys that OpSync does not use, because other parsers require them. For other chains it
+/// has only the keys of <see cref="RollupConfig.Write"/>.
+/// </remarks>
 public static class NetworkRollups
 {
     /// <summary>UTF-8 that <see cref="RollupConfig.TryRead"/> reads back to an equal chain.</summary>

@@ -2,8 +2,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>What the program itself has to know of single chains. The other facts stand in
-/// <see cref="SuperchainRegistry"/>.</summary>
+/// <summary>Chain-specific facts that the code depends on. All others are in <see cref="SuperchainRegistry"/>.</summary>
 public static class Networks
 {
     /// <summary>OP Mainnet. Its genesis is the migration block: older blocks have another form.</summary>
@@ -12,12 +11,16 @@ public static class Networks
     /// <summary>OP Sepolia.</summary>
     public static ChainSpec OpSepolia { get; } = Get("op-sepolia");
 
-    /// <summary>Who signed the blocks of a known chain when this program was made; null for any other chain. The signer may
-    /// change: L1 knows who it is now.</summary>
+    /// <summary>
+    /// Returns a known chain's block signer as of this release, or null for other chains. The signer may rotate; L1 has the
+    /// current one.
+    /// </summary>
     public static Address? SignerOf(ulong chainId) => SuperchainRegistry.SignerOf(chainId);
 
-    /// <summary>True for chains whose safe blocks other chains can make invalid: from Lagoon on OP Mainnet with Unichain, and
-    /// their test networks. Only an op-supernode, or a node that follows one, knows of it.</summary>
+    /// <summary>
+    /// True if interop is active, so that other chains can invalidate this chain's safe blocks: OP Mainnet, Unichain and their
+    /// testnets from Lagoon on. Only an op-supernode, or a node that follows one, detects this.
+    /// </summary>
     public static bool HasInterop(ulong chainId, DateTimeOffset now)
     {
         // Both chains of a pair begin in the same second.

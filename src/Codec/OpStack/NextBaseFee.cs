@@ -3,14 +3,13 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The base fee that follows from a block for the next one (EIP-1559; OP Stack specs, "holocene" and
-/// "jovian").</summary>
+/// <summary>Computes the base fee of the next block (EIP-1559; OP Stack specs, "holocene" and "jovian").</summary>
 /// <remarks>
-/// From Holocene on, the extra data of the block says how fast the fee moves:
+/// From Holocene on, the block's extra data contains the parameters:
 /// <code>
-/// version 0 | denominator, 4 bytes | elasticity, 4 bytes        from Jovian on: version 1, and behind it the least fee, 8 bytes
+/// version 0 | denominator, 4 bytes | elasticity, 4 bytes        from Jovian on: version 1, followed by the minimum fee, 8 bytes
 /// </code>
-/// Until then these are the usual ones of the OP Stack.
+/// Earlier blocks use the OP Stack defaults.
 /// </remarks>
 public static class NextBaseFee
 {
@@ -33,7 +32,7 @@ public static class NextBaseFee
             if (extra.Length >= ParametersSize + MinBaseFeeSize)
             {
                 minBaseFee = BinaryPrimitives.ReadUInt64BigEndian(extra[ParametersSize..]);
-                used = Math.Max(used, payload.BlobGasUsed);   // the room that data takes on L1 counts as well
+                used = Math.Max(used, payload.BlobGasUsed);   // the data availability footprint also counts
             }
         }
 

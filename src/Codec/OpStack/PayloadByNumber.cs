@@ -26,8 +26,8 @@ public static class PayloadByNumber
     /// <summary>Writes a request of <see cref="RequestSize"/> bytes.</summary>
     public static void WriteRequest(ulong number, Span<byte> target) => BinaryPrimitives.WriteUInt64LittleEndian(target, number);
 
-    /// <summary>Reads a request. What follows its bytes is not looked at, as in op-node.</summary>
-    /// <returns>False when it is shorter than <see cref="RequestSize"/>.</returns>
+    /// <summary>Parses a request. Ignores trailing bytes, as op-node does.</summary>
+    /// <returns>False if it is shorter than <see cref="RequestSize"/>.</returns>
     public static bool TryReadRequest(ReadOnlySpan<byte> source, out ulong number) =>
         BinaryPrimitives.TryReadUInt64LittleEndian(source, out number);
 }

@@ -1,10 +1,11 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Why a response, or a payload from anywhere else, is not a good block. See <see cref="PayloadFaults"/> for what each
-/// one means for its sender.</summary>
+/// <summary>
+/// Why a response or other payload is not a valid block. <see cref="PayloadFaults"/> determines whether the sender is at fault.
+/// </summary>
 public enum PayloadFault : byte
 {
-    /// <summary>Nothing is wrong.</summary>
+    /// <summary>No fault.</summary>
     None = 0,
 
     /// <summary>The stream ended without a byte.</summary>
@@ -16,10 +17,10 @@ public enum PayloadFault : byte
     /// <summary>Result code 2: the peer finds the number out of range.</summary>
     InvalidRequest,
 
-    /// <summary>Any other result code: the peer has too much to do, or failed.</summary>
+    /// <summary>Any other result code: the peer is overloaded or failed.</summary>
     ServerError,
 
-    /// <summary>The answer stops in the middle.</summary>
+    /// <summary>The response is truncated.</summary>
     Truncated,
 
     /// <summary>More bytes than a response may have, or that its content may have.</summary>
@@ -43,7 +44,7 @@ public enum PayloadFault : byte
     /// <summary>The transactions list is not where it can be.</summary>
     BadTransactionsOffset,
 
-    /// <summary>The offsets in the transactions list descend, leave it, or do not begin behind themselves.</summary>
+    /// <summary>The transaction offsets decrease, exceed the list, or do not start right after the offset table.</summary>
     BadTransactions,
 
     /// <summary>More transactions than a block may have.</summary>
@@ -65,11 +66,13 @@ public enum PayloadFault : byte
     WrongHash,
 }
 
-/// <summary>Judges faults.</summary>
+/// <summary>Classifies payload faults.</summary>
 public static class PayloadFaults
 {
-    /// <summary>True for bytes that no honest and working peer sends. A refusal is a clear answer, and an honest server whose
-    /// deadline passes while it writes ends its stream in the middle.</summary>
+    /// <summary>
+    /// True for data that no honest, working peer sends. Excludes error responses, and truncation, which an honest server causes
+    /// when its write deadline expires.
+    /// </summary>
     public static bool IsMalformed(this PayloadFault fault) => fault is not (
         PayloadFault.None or PayloadFault.NotFound or PayloadFault.InvalidRequest or PayloadFault.ServerError
         or PayloadFault.Empty or PayloadFault.Truncated);

@@ -1,7 +1,9 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Where the fields of a payload stand in SSZ. Offsets in bytes from the start of the payload, behind the envelope's
-/// root. Integers are little-endian. Source: op-node op-service/eth/ssz.go.</summary>
+/// <summary>
+/// SSZ field offsets in bytes from the start of the payload, after the envelope's root. Integers are little-endian. Source:
+/// op-node op-service/eth/ssz.go.
+/// </summary>
 internal static class PayloadLayout
 {
     public const int ParentHash = 0;

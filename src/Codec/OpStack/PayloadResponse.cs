@@ -22,22 +22,25 @@ public static class PayloadResponse
         return PayloadByNumber.ResponseHeaderSize + SnappyFraming.Encode(ssz, target[PayloadByNumber.ResponseHeaderSize..]);
     }
 
-    /// <summary>Writes what stands in front of a payload. With the SSZ behind it, that is a plain response: one that is not
-    /// packed yet. It never travels.</summary>
-    /// <param name="target">Room for <see cref="PayloadByNumber.ResponseHeaderSize"/>.</param>
+    /// <summary>
+    /// Writes the response header. Followed by uncompressed SSZ, it forms a plain response, which is used only internally.
+    /// </summary>
+    /// <param name="target">At least <see cref="PayloadByNumber.ResponseHeaderSize"/> bytes.</param>
     public static void WritePlainHead(PayloadVersion version, Span<byte> target)
     {
         target[0] = (byte)ResultCode.Success;
         BinaryPrimitives.WriteUInt32LittleEndian(target[1..], version.ToWire());
     }
 
-    /// <summary>Marks a response whose block has fields that no payload known here has a place for. It is refused, and
-    /// <see cref="PayloadResponseReader.FindRulesMismatch"/> tells why. It never travels.</summary>
-    /// <param name="response">A success response, or the head of one.</param>
+    /// <summary>
+    /// Marks a response whose block has fields of an unsupported hardfork. Such a response is rejected, and
+    /// <see cref="PayloadResponseReader.FindRulesMismatch"/> reports why. Used only internally.
+    /// </summary>
+    /// <param name="response">A success response or its header.</param>
     public static void MarkLaterFork(Span<byte> response) =>
         BinaryPrimitives.WriteUInt32LittleEndian(response[1..], ChainRulesMismatchFinder.WireVersionMax);
 
-    /// <summary>Packs a plain response.</summary>
+    /// <summary>Compresses a plain response.</summary>
     public static byte[] Pack(ReadOnlySpan<byte> plain)
     {
         ReadOnlySpan<byte> ssz = plain[PayloadByNumber.ResponseHeaderSize..];
@@ -47,11 +50,11 @@ public static class PayloadResponse
         return packed[..(PayloadByNumber.ResponseHeaderSize + size)];
     }
 
-    /// <summary>Unpacks the payload of a response that was checked before: one from the store.</summary>
-    /// <param name="version">Layout of the payload.</param>
-    /// <param name="payload">The payload; it lives as long as the buffer.</param>
-    /// <param name="ssz">The buffer, from the shared pool. The caller gives it back.</param>
-    /// <returns>False if it is damaged.</returns>
+    /// <summary>Decompresses the payload of a stored, previously verified response.</summary>
+    /// <param name="version">The payload version.</param>
+    /// <param name="payload">The payload, valid as long as the buffer is.</param>
+    /// <param name="ssz">A buffer from the shared pool, which the caller returns.</param>
+    /// <returns>False if the response is corrupt.</returns>
     public static bool TryUnpack(
         ReadOnlySpan<byte> response, PayloadVersion version, out ExecutionPayloadView payload, out byte[] ssz)
     {

@@ -5,12 +5,16 @@ using OpSync.Codec.Snappy;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Checks responses of payload_by_number completely: result code, version, snappy, SSZ, number, fork, block hash.
-/// What it accepts is the block with the hash it reports; whether that block is on the chain is for others to find.</summary>
-/// <remarks>Owned by one thread. Holds a buffer of <see cref="PayloadByNumber.SizeMax"/> bytes, of which the operating system
-/// backs only what the largest block so far has touched.</remarks>
-/// <param name="chain">The chain that blocks have to be of.</param>
-/// <param name="backend">Instructions to hash with.</param>
+/// <summary>
+/// Fully verifies payload_by_number responses: result code, version, snappy, SSZ, number, hardfork and block hash. It does not
+/// establish that the block is canonical.
+/// </summary>
+/// <remarks>
+/// Not thread-safe. Holds a buffer of <see cref="PayloadByNumber.SizeMax"/> bytes, of which the operating system commits only the
+/// pages that the largest block so far has touched.
+/// </remarks>
+/// <param name="chain">The expected chain.</param>
+/// <param name="backend">Instruction set for hashing.</param>
 public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend = KeccakBackend.Auto)
 {
     private const uint BareVersion = 0;
@@ -29,16 +33,15 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
     /// <summary>Header of the last block in RLP, which its hash was made from. Valid until the next read.</summary>
     public ReadOnlySpan<byte> Header => _header.AsSpan(0, _length > 0 ? _headerLength : 0);
 
-    /// <summary>Checks a response.</summary>
-    /// <param name="response">All bytes of the stream, from the result code on.</param>
-    /// <param name="number">The number that was asked for.</param>
-    /// <param name="info">What is known of the block, when there is no fault.</param>
-    /// <param name="isPlain">True for one of <see cref="PayloadResponse.WritePlainHead"/>: nobody has packed it yet.</param>
+    /// <summary>Verifies a response.</summary>
+    /// <param name="response">All bytes of the stream, starting with the result code.</param>
+    /// <param name="number">The requested block number.</param>
+    /// <param name="info">The block's metadata, if there is no fault.</param>
+    /// <param name="isPlain">True for an uncompressed response from <see cref="PayloadResponse.WritePlainHead"/>.</param>
     /// <remarks>
-    /// The layout follows from the time that a block of this number has on the chain, as in op-node, and neither the version
-    /// on the wire nor the timestamp in the payload may belong to another layout. On a chain whose block time changed this
-    /// needs the changes in the <see cref="ChainSpec"/>. To take the payload's own timestamp alone would do without them, but
-    /// would let a peer choose by which rules its bytes are read.
+    /// As in op-node, the payload version derives from the scheduled time of the block number, and both the wire version and the
+    /// payload's timestamp must agree with it. This requires any block time changes to be in the <see cref="ChainSpec"/>. Using
+    /// only the payload's timestamp would avoid that, but would let a peer choose the rules by which its data is parsed.
     /// </remarks>
     public PayloadFault Read(ReadOnlySpan<byte> response, ulong number, out BlockInfo info, bool isPlain = false)
     {
@@ -79,21 +82,26 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
         return PayloadFault.None;
     }
 
-    /// <summary>Of a response that <see cref="Read"/> found malformed: whether it is a good block by other rules than the chain's. Forgets
-    /// the last block.</summary>
+    /// <summary>
+    /// Checks whether a response that <see cref="Read"/> rejected is a valid block under different chain rules. Discards the last
+    /// block.
+    /// </summary>
     public ChainRulesMismatch? FindRulesMismatch(ReadOnlySpan<byte> response, ulong number, bool isPlain = false)
     {
         _length = 0;
-        return ChainRulesMismatchFinder.Find(chain, isPlain ? PayloadResponse.Pack(response) : response, number, _scratch, backend);
+        return ChainRulesMismatchFinder.Find(
+            chain, isPlain ? PayloadResponse.Pack(response) : response, number, _scratch, backend);
     }
 
     /// <summary>True if the last response held a block and may be kept and served as it is.</summary>
     public bool CanStoreAsIs => _length > 0 && _isOurFraming;
 
-    /// <summary>The last accepted block as a response, in an array of exact size to keep and to serve.</summary>
+    /// <summary>Returns the last accepted block as an exactly sized response for storing and serving.</summary>
     /// <param name="response">The bytes that were read.</param>
-    /// <returns>The same bytes, unless they contain what snappy does not need or are larger than our own encoding can get:
-    /// nobody else decides what we store and send.</returns>
+    /// <returns>
+    /// The same bytes, or a re-encoding if they contain optional snappy chunks or exceed our maximum encoded size, so that a peer
+    /// cannot control what we store and send.
+    /// </returns>
     /// <exception cref="InvalidOperationException">The last read did not accept a block.</exception>
     public byte[] ToWire(ReadOnlySpan<byte> response)
     {
@@ -149,9 +157,11 @@ public sealed class PayloadResponseReader(ChainSpec chain, KeccakBackend backend
         return PayloadFault.None;
     }
 
-    /// <summary>A stream that ends between two chunks is a whole stream of less content. The encoders of op-node and of this
-    /// codec fill every chunk but the last one, so such a cut is told by the size. Only faults that a missing end can bring
-    /// about are excused by it: from version 2 on the withdrawals offset shows it before the hash does.</summary>
+    /// <summary>
+    /// Detects a stream that was truncated between chunks and so is still valid snappy. op-node and this codec fill every chunk
+    /// except the last, so the size reveals such a cut. Only faults that truncation can cause qualify: from version 2 on, the
+    /// withdrawals offset fails before the hash does.
+    /// </summary>
     private bool IsCutBetweenChunks(PayloadFault fault, int length) => length % SnappyFraming.ChunkContentMax == 0 && fault switch
     {
         PayloadFault.TooShort => true,

@@ -17,10 +17,10 @@ public static class PayloadSsz
     }
 
     /// <summary>Writes the payload, in its envelope from version 3 on.</summary>
-    /// <param name="header">Its header.</param>
-    /// <param name="hash">Its hash.</param>
-    /// <param name="source">Where the transactions lie.</param>
-    /// <param name="transactions">The place of each one, counted from the start.</param>
+    /// <param name="header">The block header.</param>
+    /// <param name="hash">The block hash.</param>
+    /// <param name="source">The buffer that contains the transactions.</param>
+    /// <param name="transactions">The range of each transaction, from the start of the buffer.</param>
     /// <param name="target">Exactly <see cref="SizeOf"/> bytes.</param>
     public static void Write(
         in BlockHeaderView header, Hash32 hash, ReadOnlySpan<byte> source, ReadOnlySpan<Range> transactions, Span<byte> target)

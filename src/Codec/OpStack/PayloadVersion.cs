@@ -19,7 +19,7 @@ public enum PayloadVersion : byte
 /// <summary>What follows from a payload version.</summary>
 public static class PayloadVersions
 {
-    /// <summary>True where 32 bytes of parent beacon block root stand before the payload.</summary>
+    /// <summary>True if the 32-byte parent beacon block root precedes the payload.</summary>
     public static bool HasEnvelope(this PayloadVersion version) => version >= PayloadVersion.V3;
 
     /// <summary>The version number on the wire of payload_by_number: 0 for a bare payload, 1 for an envelope (op-node

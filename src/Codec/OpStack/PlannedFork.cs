@@ -1,8 +1,8 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>An upgrade of a chain that is still to come.</summary>
-/// <param name="Name">As the networks call it.</param>
-/// <param name="Time">When it becomes active, in seconds since 1970.</param>
+/// <summary>An upcoming hardfork.</summary>
+/// <param name="Name">Its official name.</param>
+/// <param name="Time">Its activation time, in Unix seconds.</param>
 public readonly record struct PlannedFork(string Name, ulong Time)
 {
     /// <summary>The first upgrade after a time; null if none is known.</summary>

@@ -1,6 +1,8 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>First byte of a response of payload_by_number (op-node p2p/sync.go). Peers may send others; they mean failure.</summary>
+/// <summary>
+/// First byte of a response of payload_by_number (op-node p2p/sync.go). Peers may send others; they mean failure.
+/// </summary>
 public enum ResultCode : byte
 {
     /// <summary>The block follows.</summary>

@@ -4,11 +4,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Reads and writes a rollup configuration, the JSON file that op-node takes with <c>--rollup.config</c> and returns
-/// from <c>optimism_rollupConfig</c>.</summary>
-/// <remarks>Keys that say nothing about blocks are ignored and not written. One key is our own, for chains whose block time
-/// changed after genesis: <c>opsync_block_times</c>, a list of <c>{"from_number": 100, "milliseconds": 500}</c>. The old key
-/// <c>interop_time</c> stands for <c>lagoon_time</c> where that one is missing. Keys of relatives: see <see cref="RollupVariants"/>.</remarks>
+/// <summary>
+/// Reads and writes a rollup config: the JSON file that op-node accepts with <c>--rollup.config</c> and returns from
+/// <c>optimism_rollupConfig</c>.
+/// </summary>
+/// <remarks>
+/// Keys that do not affect blocks are ignored and not written. OpSync adds one key for chains whose block time changed after
+/// genesis: <c>opsync_block_times</c>, a list of <c>{"from_number": 100, "milliseconds": 500}</c>. The legacy key
+/// <c>interop_time</c> is used if <c>lagoon_time</c> is missing. For keys of OP Stack variants, see <see cref="RollupVariants"/>.
+/// </remarks>
 public static class RollupConfig
 {
     /// <summary>Largest file in bytes; real ones have about 2 kB.</summary>
@@ -17,7 +21,7 @@ public static class RollupConfig
     /// <summary>Changes of the block time in one file at most.</summary>
     public const int BlockTimeChangesMax = 256;
 
-    /// <summary>Highest time that can be meant, in seconds since 1970: a greater one is in milliseconds.</summary>
+    /// <summary>Maximum plausible Unix time in seconds. A larger value must be in milliseconds.</summary>
     public const ulong TimeMax = 100_000_000_000;
 
     /// <summary>The old key of <see cref="Fork.Lagoon"/>. op-node ignores it since the fork has its new name.</summary>
@@ -28,17 +32,20 @@ public static class RollupConfig
 
     /// <summary>Keys that a configuration may lack.</summary>
     public static IReadOnlyList<string> OptionalKeys { get; } =
-        [.. Enumerable.Range((int)Fork.Regolith, ForkSchedule.Count - 1).Select(f => KeyOf((Fork)f)), InteropKey, "opsync_block_times"];
+    [
+        .. Enumerable.Range((int)Fork.Regolith, ForkSchedule.Count - 1).Select(f => KeyOf((Fork)f)),
+        InteropKey, "opsync_block_times"
+    ];
 
-    /// <summary>Reads a configuration.</summary>
-    /// <param name="json">UTF-8 without a byte order mark, and JSON without comments.</param>
+    /// <summary>Parses a rollup config.</summary>
+    /// <param name="json">UTF-8 JSON without a byte order mark or comments.</param>
     /// <param name="chain">The chain, or null.</param>
-    /// <param name="error">What is wrong, with the key, in words for the person who wrote the file; or null.</param>
+    /// <param name="error">A human-readable error that names the key, or null.</param>
     public static bool TryRead(
         ReadOnlySpan<byte> json, [NotNullWhen(true)] out ChainSpec? chain, [NotNullWhen(false)] out string? error) =>
         TryReadOf(null, json, out chain, out error);
 
-    /// <summary>The same for what is built in of a known network.</summary>
+    /// <summary>Parses a rollup config, recording the name of the built-in network that it belongs to.</summary>
     internal static bool TryReadOf(
         string? network, ReadOnlySpan<byte> json, [NotNullWhen(true)] out ChainSpec? chain,
         [NotNullWhen(false)] out string? error)
@@ -57,7 +64,9 @@ public static class RollupConfig
         }
         catch (JsonException e)
         {
-            error = e.Path is null or "$" ? $"no JSON object of a rollup configuration: {e.Message}" : $"{e.Path[2..]}: {Explain(e)}";
+            error = e.Path is null or "$"
+                ? $"no JSON object of a rollup configuration: {e.Message}"
+                : $"{e.Path[2..]}: {Explain(e)}";
         }
 
         return chain is not null;
@@ -101,7 +110,7 @@ public static class RollupConfig
         return JsonSerializer.SerializeToUtf8Bytes(file, RollupConfigJson.Default.RollupConfigFile);
     }
 
-    /// <summary>Says what a value must be where the serializer names types of this program.</summary>
+    /// <summary>Replaces serializer errors that name internal types with the expected kind of value.</summary>
     private static string Explain(JsonException fault)
     {
         if (!fault.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal)) return fault.Message;
@@ -122,7 +131,10 @@ public static class RollupConfig
         if (!TryReadId("genesis.l1", genesis.L1, out BlockId l1, out error)) return null;
         if (!TryReadId("genesis.l2", genesis.L2, out BlockId l2, out error)) return null;
         if (genesis.L2Time is not { } genesisTime) return Fail("genesis.l2_time: missing", out error);
-        if (genesisTime > TimeMax) return Fail($"genesis.l2_time: {genesisTime} is beyond the year 5000; it is a number of seconds, not milliseconds", out error);
+        if (genesisTime > TimeMax)
+            return Fail(
+                $"genesis.l2_time: {genesisTime} is beyond the year 5000; it is a number of seconds, not milliseconds",
+                out error);
         if (file.L2ChainId is not { } id || id is { Number: 0, Name: null }) return Fail("l2_chain_id: missing or 0", out error);
         ulong chainId = id.Name is null ? id.Number : SuperchainRegistry.FindId(l2) ?? 0;
         if (chainId == 0)
@@ -148,11 +160,13 @@ public static class RollupConfig
             blockTimes.Add(new(change.FromNumber, change.Milliseconds));
         }
 
-        // A first change at genesis stands for block_time, which cannot say a fraction of a second.
-        if (blockTimes.Count == 0 || blockTimes[0].FromNumber != l2.Number) blockTimes.Insert(0, new(l2.Number, 1_000 * blockTime));
+        // An entry at genesis overrides block_time, which cannot express fractions of a second.
+        if (blockTimes.Count == 0 || blockTimes[0].FromNumber != l2.Number)
+            blockTimes.Insert(0, new(l2.Number, 1_000 * blockTime));
 
-        // Whoever lists the changes need not have them follow from fork times.
-        if (changes.Length == 0 && RollupVariants.AddBlockTimes(file, genesisTime, blockTimes) is { } late) return Fail(late, out error);
+        // An explicit list of changes overrides those derived from hardfork times.
+        if (changes.Length == 0 && RollupVariants.AddBlockTimes(file, genesisTime, blockTimes) is { } late)
+            return Fail(late, out error);
         if (ChainSpec.FindBlockTimeError(l2.Number, blockTimes.ToArray()) is { } wrong)
             return Fail($"opsync_block_times: {wrong}", out error);
         return new ChainSpec(chainId, l2, genesisTime, l1, forks, blockTimes.ToArray())

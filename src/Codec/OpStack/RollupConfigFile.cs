@@ -2,8 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The keys of a rollup configuration that are used, as they stand in the file.</summary>
-/// <remarks>Forks are written without a time too: null says that none is planned, and a missing key that nobody thought of it.</remarks>
+/// <summary>The rollup config keys that OpSync uses, in file format.</summary>
+/// <remarks>
+/// Unscheduled hardforks are written as null: null means not scheduled, whereas a missing key may be an oversight.
+/// </remarks>
 internal sealed class RollupConfigFile
 {
     public RollupConfigGenesis? Genesis { get; set; }
@@ -16,7 +18,7 @@ internal sealed class RollupConfigFile
     [JsonConverter(typeof(L1WindowJsonConverter))]
     public ulong? SeqWindowSize { get; set; }
 
-    /// <summary>Blocks to challenge and to resolve data that lies outside of L1.</summary>
+    /// <summary>Challenge and resolve windows of alt-DA, in L1 blocks.</summary>
     [JsonConverter(typeof(L1WindowJsonConverter))]
     public ulong? AltDa { get; set; }
 
@@ -56,22 +58,24 @@ internal sealed class RollupConfigFile
     /// <summary>What <see cref="LagoonTime"/> was called before; read and never written.</summary>
     public ulong? InteropTime { get; set; }
 
-    /// <summary>Of opBNB; see <see cref="RollupVariants"/>.</summary>
+    /// <summary>opBNB only; see <see cref="RollupVariants"/>.</summary>
     public ulong? VoltaTime { get; set; }
 
-    /// <summary>Of opBNB.</summary>
+    /// <summary>opBNB only.</summary>
     public ulong? FourierTime { get; set; }
 
-    /// <summary>Of Mantle.</summary>
+    /// <summary>Mantle only.</summary>
     public ulong? MantleSkadiTime { get; set; }
 
-    /// <summary>Of Base.</summary>
+    /// <summary>Base only.</summary>
     public RollupConfigBase? Base { get; set; }
 
     public RollupConfigBlockTime?[]? OpsyncBlockTimes { get; set; }
 
-    /// <summary>The old key is older than Jovian and Karst, so files have it without them. A fork needs all earlier ones: there the key
-    /// is ignored, so that the file can still be read.</summary>
+    /// <summary>
+    /// The legacy key predates Jovian and Karst, so some files have it without them. A hardfork requires all earlier ones, so the
+    /// key is then ignored and the file remains valid.
+    /// </summary>
     private ulong? UsableInteropTime => InteropTime >= KarstTime ? InteropTime : null;
 
     public ulong? GetTime(Fork fork) => fork switch
@@ -155,7 +159,7 @@ internal sealed class RollupConfigBlockTime
 
 /// <summary>Serializer code for the file, written at compile time.</summary>
 [JsonSourceGenerationOptions(
-    AllowDuplicateProperties = false,   // of two values for one key nobody can tell which was meant
+    AllowDuplicateProperties = false,   // duplicate keys are ambiguous
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     WriteIndented = true)]

@@ -1,25 +1,26 @@
 namespace OpSync.Codec.OpStack;
 
-/// <summary>What relatives of the OP Stack write into their rollup configurations besides, and what follows from it for blocks.</summary>
+/// <summary>Rollup config keys of OP Stack variants, and their effect on blocks.</summary>
 /// <remarks>
-/// opBNB (op-node/rollup/types.go): blocks come every 500 ms from <c>volta_time</c> on and every 250 ms from <c>fourier_time</c> on.
-/// Mantle (op-node/p2p/sync.go): payloads have the form of Isthmus from <c>mantle_skadi_time</c> on; the keys of the OP Stack count later.
-/// Base (docs.base.org, Denim): blocks come every 200 ms from the first one at or after <c>base.denim</c> on, though
+/// opBNB (op-node/rollup/types.go): the block time is 500 ms from <c>volta_time</c> and 250 ms from <c>fourier_time</c>.
+/// Mantle (op-node/p2p/sync.go): payloads use the Isthmus format from <c>mantle_skadi_time</c>; the standard OP Stack keys take
+/// effect later.
+/// Base (docs.base.org, Denim): the block time is 200 ms from the first block at or after <c>base.denim</c>, although
 /// <c>block_time</c> stays 2.
 /// </remarks>
 internal static class RollupVariants
 {
     private const ulong VoltaMilliseconds = 500, FourierMilliseconds = 250, DenimMilliseconds = 200;
 
-    /// <summary>Gives forks that the payloads show the time at which they show them.</summary>
+    /// <summary>Sets the hardforks that change the payload format to the time at which the variant adopts that format.</summary>
     public static void AdjustForks(RollupConfigFile file, Span<ulong?> times)
     {
         if (file.MantleSkadiTime is not { } skadi) return;
         for (Fork fork = Fork.Canyon; fork <= Fork.Isthmus; fork++) times[(int)fork] = skadi;
     }
 
-    /// <summary>Adds the changes of the block time that follow from fork times.</summary>
-    /// <returns>What is wrong with one of them, or null.</returns>
+    /// <summary>Adds the block time changes that derive from hardfork times.</summary>
+    /// <returns>An error message, or null.</returns>
     public static string? AddBlockTimes(RollupConfigFile file, ulong genesisTime, List<BlockTime> times)
     {
         UInt128 start = (UInt128)1_000 * genesisTime;

@@ -6,12 +6,12 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The chains that are known by name, with the names that op-node has for them.</summary>
+/// <summary>The built-in chains, under op-node's network names.</summary>
 /// <remarks>
 /// <code>
-/// SuperchainRegistry.txt      the registry's chains, copied, each with its rollup configuration
-///   + SuperchainAdditions.txt what live chains have besides, and chains that the registry lacks
-///   = a rollup configuration, which is read like anybody's file
+/// SuperchainRegistry.txt      a copy of the registry's chains, each with its rollup config
+///   + SuperchainAdditions.txt additional keys of live chains, and chains missing from the registry
+///   = a rollup config, parsed like any other file
 /// </code>
 /// </remarks>
 public static class SuperchainRegistry
@@ -24,7 +24,7 @@ public static class SuperchainRegistry
     private static readonly Lazy<ChainSpec[]> Chains = new(static () =>
         [.. Names.Select(static name => TryGet(name, out ChainSpec? chain, out _) ? chain : null).OfType<ChainSpec>()]);
 
-    /// <summary>Chains that op-node has left out since v1.21.0. People have data of them, so their names stay.</summary>
+    /// <summary>Chains that op-node removed in v1.21.0. Their names stay, because users have data for them.</summary>
     private static readonly string[] RemovedFromRegistry =
     [
         "automata-mainnet", "lisk-mainnet", "lisk-sepolia", "mint-mainnet", "polynomial-mainnet", "redstone-mainnet",
@@ -34,13 +34,13 @@ public static class SuperchainRegistry
     /// <summary>The names, for messages and help.</summary>
     public static IReadOnlyCollection<string> Names => [.. Copied.Value.Keys.Union(Added.Value.Keys)];
 
-    /// <summary>True if nobody keeps the fork times of a known chain up to date any more.</summary>
+    /// <summary>True if a built-in chain's hardfork times are no longer maintained.</summary>
     public static bool IsRemovedFromRegistry(string name) => RemovedFromRegistry.Contains(name);
 
-    /// <summary>Finds a chain by its name.</summary>
+    /// <summary>Finds a chain by name.</summary>
     /// <param name="name">One of <see cref="Names"/>, in lower case.</param>
     /// <param name="chain">The chain, or null.</param>
-    /// <param name="rollup">What op-node answers for <c>optimism_rollupConfig</c>: also the keys that say nothing about blocks.</param>
+    /// <param name="rollup">The full <c>optimism_rollupConfig</c> result, including keys that OpSync does not use.</param>
     public static bool TryGet(string name, [NotNullWhen(true)] out ChainSpec? chain, out ReadOnlyMemory<byte> rollup)
     {
         chain = null;
@@ -53,15 +53,14 @@ public static class SuperchainRegistry
         return true;
     }
 
-    /// <summary>The name as this class has it. Of main networks the chain alone will do:
-    /// <c>unichain</c>.</summary>
+    /// <summary>Returns the registered name. Mainnets can be given without a suffix, such as <c>unichain</c>.</summary>
     public static string FullName(string name)
     {
         string main = $"{name}-mainnet";
         return !Names.Contains(name) && Names.Contains(main) ? main : name;
     }
 
-    /// <summary>Who signs the new blocks of a chain; null where that is not known.</summary>
+    /// <summary>Returns a chain's block signer, or null if it is unknown.</summary>
     internal static Address? SignerOf(ulong chainId) =>
         Signers.Value.TryGetValue(chainId, out Address signer) ? signer : null;
 

@@ -3,8 +3,9 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>What an op-node answers to <c>optimism_syncStatus</c> (op-service/eth/sync_status.go). Numbers are JSON
-/// numbers.</summary>
+/// <summary>
+/// The result of op-node's <c>optimism_syncStatus</c> (op-service/eth/sync_status.go). Numbers are JSON numbers.
+/// </summary>
 public sealed record SyncStatus
 {
     /// <summary>The L1 block that derivation has come to.</summary>
@@ -40,8 +41,8 @@ public sealed record SyncStatus
     /// <summary>Derived from L1.</summary>
     public required L2BlockRef LocalSafeL2 { get; init; }
 
-    /// <summary>Reads the answer of an op-node of any age.</summary>
-    /// <returns>What is wrong, or null.</returns>
+    /// <summary>Parses the result from any op-node version.</summary>
+    /// <returns>An error message, or null.</returns>
     public static string? Read(JsonElement json, out SyncStatus? status)
     {
         status = null;
@@ -70,10 +71,10 @@ public sealed record SyncStatus
         return null;
     }
 
-    /// <summary>Reads an L2 block reference as op-node writes it, in other answers too.</summary>
-    /// <param name="json">The answer.</param>
-    /// <param name="key">Where the reference stands in it.</param>
-    /// <returns>Null if there is none that can be read.</returns>
+    /// <summary>Reads an L2 block reference from any op-node response.</summary>
+    /// <param name="json">The response.</param>
+    /// <param name="key">The property that contains the reference.</param>
+    /// <returns>Null if it is missing or invalid.</returns>
     public static L2BlockRef? ReadBlock(JsonElement json, string key)
     {
         SyncStatusReader reader = new(json);
@@ -81,7 +82,10 @@ public sealed record SyncStatus
         return reader.Error is null && IsKnown(block) ? block : null;
     }
 
-    /// <summary>This status with other safe and finalized blocks, for a reader who is to hear of nothing else.</summary>
+    /// <summary>
+    /// Returns a copy with the given safe and finalized heads and all other L2 heads set to the safe one, so that the caller sees
+    /// no other blocks.
+    /// </summary>
     public SyncStatus With(L2BlockRef safe, L2BlockRef finalized) => this with
     {
         SafeL2 = safe,
@@ -92,11 +96,13 @@ public sealed record SyncStatus
         CrossUnsafeL2 = safe,
     };
 
-    /// <summary>Whether the node knows where its chain stands. One that has just started says zero for every head.</summary>
+    /// <summary>Whether the node has initialized its heads. A node that has just started reports zero for all of them.</summary>
     public bool HasHeads => IsKnown(UnsafeL2) && IsKnown(SafeL2);
 
-    /// <summary>This status, and for what the node does not know yet what it said before. The pending block is left as
-    /// it is: there often is none.</summary>
+    /// <summary>
+    /// Returns this status with unknown heads filled in from an earlier one. The pending safe head is left unchanged, because it
+    /// is often absent.
+    /// </summary>
     public SyncStatus WithFallback(SyncStatus earlier) => this with
     {
         CurrentL1 = Known(CurrentL1, earlier.CurrentL1),
@@ -109,14 +115,14 @@ public sealed record SyncStatus
         LocalSafeL2 = Known(LocalSafeL2, earlier.LocalSafeL2),
     };
 
-    /// <summary>False for the zeros that stand for a block that a node does not know.</summary>
+    /// <summary>False for the all-zero reference that a node reports for an unknown block.</summary>
     public static bool IsKnown(L2BlockRef block) => block.Id.Hash != default;
 
     private static L2BlockRef Known(L2BlockRef now, L2BlockRef earlier) => IsKnown(now) ? now : earlier;
 
     private static L1BlockRef Known(L1BlockRef now, L1BlockRef earlier) => now.Id.Hash != default ? now : earlier;
 
-    /// <summary>Writes it as an op-node of today answers.</summary>
+    /// <summary>Writes the status in the format of current op-node versions.</summary>
     public void Write(Utf8JsonWriter writer)
     {
         writer.WriteStartObject();

@@ -3,10 +3,10 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>Reads block references out of a sync status and remembers the first thing that is wrong.</summary>
+/// <summary>Reads block references from a sync status and records the first error.</summary>
 internal sealed class SyncStatusReader(JsonElement json)
 {
-    /// <summary>What is wrong, with the key; null while nothing is.</summary>
+    /// <summary>The first error, including the key; null if there is none.</summary>
     public string? Error { get; private set; } = json.ValueKind == JsonValueKind.Object ? null : "the status is no object";
 
     /// <summary>Whether the key is there.</summary>

@@ -4,12 +4,14 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The second transaction of every Base block from Denim on. Five blocks have the same timestamp in seconds, and this
-/// deposit says the milliseconds.</summary>
+/// <summary>
+/// The second transaction of every Base block from Denim on. Five blocks share a timestamp in seconds, and this deposit carries
+/// the milliseconds.
+/// </summary>
 /// <remarks>
-/// Nobody can choose anything in it: all its bytes follow from the number of the block and its time.
-/// Source: docs.base.org, Denim, "200ms Native Blocks". OP chains have another contract at the same address from Lagoon on. So
-/// the deposit is told by its sender and selector, and looked for only on a chain that has Denim.
+/// The deposit is fully determined by the block's number and time.
+/// Source: docs.base.org, Denim, "200ms Native Blocks". From Lagoon on, OP chains have a different contract at the same address,
+/// so the deposit is identified by sender and selector, and only on chains with Denim.
 /// </remarks>
 public static class TimeDeposit
 {
@@ -48,8 +50,10 @@ public static class TimeDeposit
         BinaryPrimitives.WriteUInt16BigEndian(target[MillisecondsAt..], (ushort)milliseconds);
     }
 
-    /// <summary>The time of a block that has this deposit, in milliseconds since 1970; null for any other. Nobody can choose the
-    /// source hash of a deposit, so none of another kind looks like it.</summary>
+    /// <summary>
+    /// Returns the Unix time in milliseconds of a block that has this deposit, or null. Users cannot choose a deposit's source
+    /// hash, so no other deposit can imitate it.
+    /// </summary>
     public static ulong? TimeOf(in ExecutionPayloadView block)
     {
         if (block.Transactions.Count < 2 || block.Transactions[1].Length != Size) return null;
@@ -61,8 +65,9 @@ public static class TimeDeposit
         return deposit.SequenceEqual(expected) ? (block.Timestamp * 1_000) + milliseconds : null;
     }
 
-    /// <summary>True if a block says its time as its chain demands: from Denim on by this deposit and no other like it, before
-    /// Denim by none. A chain without Denim demands nothing.</summary>
+    /// <summary>
+    /// Validates a block's time deposit: exactly one from Denim on, and none before. Always true on chains without Denim.
+    /// </summary>
     public static bool IsValid(ChainSpec chain, in ExecutionPayloadView block)
     {
         if (chain.FirstDenimBlock is not { } first) return true;

@@ -5,11 +5,11 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.OpStack;
 
-/// <summary>The transactions of a payload: views of the bytes they came in. Their content is not looked at.</summary>
-/// <remarks>In SSZ the list is a table of offsets, relative to the list, and then the transactions end to end.</remarks>
+/// <summary>Zero-copy view of a payload's transactions. Their content is not validated.</summary>
+/// <remarks>In SSZ the list is a table of offsets, relative to the list, followed by the concatenated transactions.</remarks>
 public readonly ref struct TransactionList
 {
-    /// <summary>Transactions in a payload at most (op-node op-service/eth/ssz.go).</summary>
+    /// <summary>Maximum number of transactions per payload (op-node op-service/eth/ssz.go).</summary>
     public const int CountMax = 1 << 20;
 
     private readonly ReadOnlySpan<byte> _list;

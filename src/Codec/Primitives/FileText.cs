@@ -6,8 +6,8 @@ using System.Text.Unicode;
 
 namespace OpSync.Codec.Primitives;
 
-/// <summary>Turns the bytes of a text file into UTF-8, however an editor saved them: UTF-8 or UTF-16, with or without a byte order mark.</summary>
-/// <remarks>UTF-16 without a mark is known by its first letter, which is ASCII in every file read here.</remarks>
+/// <summary>Converts a text file to UTF-8 from UTF-8 or UTF-16, with or without a byte order mark.</summary>
+/// <remarks>UTF-16 without a mark is detected by its first character, which is ASCII in every supported file.</remarks>
 public static class FileText
 {
     /// <summary>Gives the text as UTF-8 without a mark.</summary>
@@ -17,9 +17,12 @@ public static class FileText
     public static bool TryRead(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> text, [NotNullWhen(false)] out string? error)
     {
         ReadOnlySpan<byte> span = bytes.Span;
-        if (span.StartsWith((ReadOnlySpan<byte>)[0xff, 0xfe])) return TryReadUtf16(span[2..], isBigEndian: false, out text, out error);
-        if (span.StartsWith((ReadOnlySpan<byte>)[0xfe, 0xff])) return TryReadUtf16(span[2..], isBigEndian: true, out text, out error);
-        if (span.Length >= 2 && (span[0] == 0) != (span[1] == 0)) return TryReadUtf16(span, isBigEndian: span[0] == 0, out text, out error);
+        if (span.StartsWith((ReadOnlySpan<byte>)[0xff, 0xfe]))
+            return TryReadUtf16(span[2..], isBigEndian: false, out text, out error);
+        if (span.StartsWith((ReadOnlySpan<byte>)[0xfe, 0xff]))
+            return TryReadUtf16(span[2..], isBigEndian: true, out text, out error);
+        if (span.Length >= 2 && (span[0] == 0) != (span[1] == 0))
+            return TryReadUtf16(span, isBigEndian: span[0] == 0, out text, out error);
 
         text = span.StartsWith("\uFEFF"u8) ? bytes[3..] : bytes;
         error = Utf8.IsValid(text.Span) ? null : $"not UTF-8, line {LineOfFault(text.Span)}";
@@ -27,19 +30,26 @@ public static class FileText
         return error is null;
     }
 
-    private static bool TryReadUtf16(ReadOnlySpan<byte> bytes, bool isBigEndian, out ReadOnlyMemory<byte> text, [NotNullWhen(false)] out string? error)
+    private static bool TryReadUtf16(
+        ReadOnlySpan<byte> bytes, bool isBigEndian, out ReadOnlyMemory<byte> text, [NotNullWhen(false)] out string? error)
     {
         char[] letters = new char[bytes.Length / sizeof(char)];
         for (int i = 0; i < letters.Length; i++)
-            letters[i] = isBigEndian ? (char)(bytes[2 * i] << 8 | bytes[2 * i + 1]) : (char)(bytes[2 * i + 1] << 8 | bytes[2 * i]);
+            letters[i] = isBigEndian
+                ? (char)(bytes[2 * i] << 8 | bytes[2 * i + 1])
+                : (char)(bytes[2 * i + 1] << 8 | bytes[2 * i]);
 
-        // One letter takes three bytes at most. A NUL is a letter to UTF-16 and in no text: it shows UTF-32, or bytes that are no text.
+        // A UTF-16 code unit needs at most 3 bytes. NUL is valid UTF-16 but never appears in text, so it indicates UTF-32 or
+        // binary data.
         byte[] target = new byte[3 * letters.Length];
         OperationStatus status = Utf8.FromUtf16(letters, target, out int read, out int written, replaceInvalidSequences: false);
         int fault = letters.AsSpan(0, read).IndexOf('\0');
         bool isText = status == OperationStatus.Done && fault < 0 && bytes.Length % sizeof(char) == 0;
         text = isText ? target.AsMemory(0, written) : default;
-        error = isText ? null : $"neither UTF-8 nor UTF-16, line {LineAt(MemoryMarshal.Cast<char, ushort>(letters.AsSpan(0, fault < 0 ? read : fault)), '\r', '\n')}";
+        error = isText
+            ? null
+            : $"neither UTF-8 nor UTF-16, "
+                + $"line {LineAt(MemoryMarshal.Cast<char, ushort>(letters.AsSpan(0, fault < 0 ? read : fault)), '\r', '\n')}";
         return isText;
     }
 
@@ -57,7 +67,9 @@ public static class FileText
         int line = 1;
         for (int i = 0; i < before.Length; i++)
         {
-            if (before[i].Equals(lineFeed) || (before[i].Equals(carriageReturn) && !(i + 1 < before.Length && before[i + 1].Equals(lineFeed)))) line++;
+            if (before[i].Equals(lineFeed)
+                || (before[i].Equals(carriageReturn) && !(i + 1 < before.Length && before[i + 1].Equals(lineFeed))))
+                line++;
         }
 
         return line;

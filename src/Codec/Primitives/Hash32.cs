@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Codec.Primitives;
 
-/// <summary>32 bytes: a Keccak-256 hash or any other 32-byte field, in the order in which they stand on the wire.</summary>
+/// <summary>A Keccak-256 hash or any other 32-byte value, in wire byte order.</summary>
 [StructLayout(LayoutKind.Sequential)]
 [JsonConverter(typeof(Hash32JsonConverter))]
 public readonly struct Hash32 : IEquatable<Hash32>, IComparable<Hash32>
@@ -59,7 +59,9 @@ public readonly struct Hash32 : IEquatable<Hash32>, IComparable<Hash32>
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is Hash32 other && Equals(other);
 
-    /// <summary>Hashes are uniformly distributed unless somebody chose them, so the words are mixed with the process seed.</summary>
+    /// <summary>
+    /// Mixes the words with the per-process seed, because attacker-chosen values need not be uniformly distributed.
+    /// </summary>
     public override int GetHashCode() => HashCode.Combine(_a, _b, _c, _d);
 
     /// <inheritdoc/>

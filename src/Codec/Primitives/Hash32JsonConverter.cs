@@ -11,5 +11,6 @@ public sealed class Hash32JsonConverter : JsonConverter<Hash32>
         Hash32.TryParse(reader.GetString(), out Hash32 hash) ? hash : throw new JsonException("This is not a 32-byte hex hash.");
 
     /// <inheritdoc/>
-    public override void Write(Utf8JsonWriter writer, Hash32 value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
+    public override void Write(Utf8JsonWriter writer, Hash32 value, JsonSerializerOptions options) =>
+        writer.WriteStringValue(value.ToString());
 }

@@ -9,7 +9,9 @@ public static class Hex
     /// <summary><c>0x</c> and two digits per byte.</summary>
     public static string Encode(ReadOnlySpan<byte> bytes) => string.Concat("0x", Convert.ToHexStringLower(bytes));
 
-    /// <summary>Decodes exactly <c>target.Length</c> bytes; the prefix may be absent. False leaves the target undefined.</summary>
+    /// <summary>
+    /// Decodes exactly <c>target.Length</c> bytes; the prefix may be absent. False leaves the target undefined.
+    /// </summary>
     public static bool TryDecodeExact([NotNullWhen(true)] string? text, Span<byte> target)
     {
         if (text is null) return false;
@@ -27,7 +29,8 @@ public static class Hex
         ReadOnlySpan<char> digits = WithoutPrefix(text);
         if (digits.Length % 2 != 0) return false;
         byte[] target = new byte[digits.Length / 2];
-        if (Convert.FromHexString(digits, target, out _, out int written) != OperationStatus.Done || written != target.Length) return false;
+        if (Convert.FromHexString(digits, target, out _, out int written) != OperationStatus.Done || written != target.Length)
+            return false;
         bytes = target;
         return true;
     }

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace OpSync.Codec.Primitives;
 
-/// <summary>Names and words of strangers, as logs and pages can have them: without line breaks and terminal escapes.</summary>
+/// <summary>Sanitizes untrusted strings for logs and the dashboard by replacing line breaks and terminal escapes.</summary>
 public static class PlainText
 {
-    /// <summary>The beginning of a text, with a question mark for each character that is not in ASCII's printable part.</summary>
+    /// <summary>Truncates a string and replaces each character outside printable ASCII with a question mark.</summary>
     public static string ToPrintableAscii(ReadOnlySpan<char> text, int lengthMax) =>
         string.Create(Math.Min(text.Length, lengthMax), text, static (kept, text) =>
         {
@@ -14,12 +14,15 @@ public static class PlainText
         });
 
     /// <summary>As <see cref="ToPrintableAscii(ReadOnlySpan{char}, int)"/>, for bytes as they came.</summary>
-    public static string ToPrintableAscii(ReadOnlySpan<byte> text, int lengthMax) => ToPrintableAscii(Encoding.Latin1.GetString(text), lengthMax);
+    public static string ToPrintableAscii(ReadOnlySpan<byte> text, int lengthMax) =>
+        ToPrintableAscii(Encoding.Latin1.GetString(text), lengthMax);
 
-    /// <summary>A text of others without what would move a cursor, change colours, begin a line or turn the direction of
-    /// writing. Letters of all languages stay.</summary>
-    /// <param name="text">Anything.</param>
-    /// <param name="replacement">Stands in the place of each such character.</param>
+    /// <summary>
+    /// Replaces characters that could move the cursor, change colors, start a line or change the text direction. Letters of all
+    /// languages are preserved.
+    /// </summary>
+    /// <param name="text">Untrusted text.</param>
+    /// <param name="replacement">The replacement character.</param>
     public static string Clean(string text, char replacement = '\uFFFD') =>
         text.Any(IsUnsafe) ? string.Concat(text.Select(c => IsUnsafe(c) ? replacement : c)) : text;
 

@@ -1,13 +1,13 @@
 namespace OpSync.Codec.Primitives;
 
-/// <summary>Things of blocks that were asked for lately, for the next caller.</summary>
-/// <remarks>Thread-safe. Whoever was not asked for the longest is forgotten first.</remarks>
-/// <param name="bytesMax">Bytes of all that are kept.</param>
-/// <param name="sizeOf">Bytes of one.</param>
+/// <summary>LRU cache of per-block values, bounded by total size.</summary>
+/// <remarks>Thread-safe.</remarks>
+/// <param name="bytesMax">Maximum total size in bytes.</param>
+/// <param name="sizeOf">Returns the size of one value.</param>
 public class SizedLruCache<T>(long bytesMax, Func<T, int> sizeOf)
     where T : class
 {
-    /// <summary>What an entry takes besides its bytes.</summary>
+    /// <summary>Per-entry overhead in bytes.</summary>
     private const int EntryBytes = 200;
 
     private readonly Lock _lock = new();
@@ -15,7 +15,7 @@ public class SizedLruCache<T>(long bytesMax, Func<T, int> sizeOf)
     private readonly LinkedList<(Hash32 Block, T Thing)> _byUse = [];   // the latest first
     private long _bytes;
 
-    /// <summary>The thing of a block, or null.</summary>
+    /// <summary>Returns the cached value for a block, or null.</summary>
     public T? Find(Hash32 block)
     {
         lock (_lock)
@@ -27,7 +27,7 @@ public class SizedLruCache<T>(long bytesMax, Func<T, int> sizeOf)
         }
     }
 
-    /// <summary>Keeps the thing of a block.</summary>
+    /// <summary>Caches the value for a block.</summary>
     public void Add(Hash32 block, T value)
     {
         lock (_lock)

@@ -2,10 +2,14 @@ using System.Buffers;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>Tells how long data would be once it is packed with FastLZ, level 1. From Fjord on transactions pay for that length
-/// (OP Stack specs, "Fjord L1-Cost fee changes").</summary>
-/// <remarks>Nothing is packed. The rules of the search belong to the protocol: each hash of three bytes remembers its last place,
-/// a match may lie 8,191 bytes back, and the last 13 bytes are never the start of one.</remarks>
+/// <summary>
+/// Computes the length of data after FastLZ level 1 compression. From Fjord on, L1 fees depend on this length (OP Stack specs,
+/// "Fjord L1-Cost fee changes").
+/// </summary>
+/// <remarks>
+/// Produces no output. The match rules are part of the protocol: each 3-byte hash stores its last position, a match may be up to
+/// 8,191 bytes back, and no match starts in the last 13 bytes.
+/// </remarks>
 internal static class FastLz
 {
     private const int HashBits = 13;
@@ -43,8 +47,8 @@ internal static class FastLz
         return length + LiteralsLength(data.Length - copied);
     }
 
-    /// <summary>Moves to the next place whose three bytes stood there before.</summary>
-    /// <returns>The place before; -1 if there is none up to the limit.</returns>
+    /// <summary>Advances to the next position whose 3 bytes occurred earlier.</summary>
+    /// <returns>The earlier position; -1 if there is none before the limit.</returns>
     private static int FindMatch(ReadOnlySpan<byte> data, int[] positions, ref int at, int limit)
     {
         for (; at < limit; at++)

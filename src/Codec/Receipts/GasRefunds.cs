@@ -5,11 +5,11 @@ using OpSync.Codec.Transactions;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>Gas that the sequencer gave back to transactions of a block, on OP Stack chains from Lagoon on.</summary>
+/// <summary>Gas that the sequencer refunded to a block's transactions, on OP Stack chains from Lagoon on.</summary>
 /// <remarks>
-/// The last transaction of the block says it; no receipt does.
+/// The refunds are in the block's last transaction, not in the receipts.
 /// <code>
-/// 0x7d [ version 1, number of the block, [ [ place of a transaction, gas ], ... ] ]
+/// 0x7d [ version 1, block number, [ [ transaction index, gas ], ... ] ]
 /// </code>
 /// Source: op-alloy, <c>consensus/src/post_exec</c>.
 /// </remarks>
@@ -17,7 +17,7 @@ public static class GasRefunds
 {
     private const ulong Version = 1;
 
-    /// <summary>The gas by the place of the transaction; empty where the block says nothing that can be read.</summary>
+    /// <summary>Returns the refunds by transaction index; empty if the block has no valid refund list.</summary>
     public static IReadOnlyDictionary<ulong, ulong> Read(ExecutionPayloadView payload)
     {
         if (payload.Transactions.Count == 0) return ReadOnlyDictionary<ulong, ulong>.Empty;

@@ -3,9 +3,9 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>What a header says of the logs and receipts of its block.</summary>
+/// <summary>The receipts root and logs bloom of a header.</summary>
 /// <param name="root">The receipts root.</param>
-/// <param name="bloom">The filter of the logs.</param>
+/// <param name="bloom">The logs bloom.</param>
 public readonly ref struct HeaderLogs(Hash32 root, ReadOnlySpan<byte> bloom)
 {
     /// <summary>Fields in front: parent, ommers, fee recipient, state root, transactions root.</summary>
@@ -17,7 +17,7 @@ public readonly ref struct HeaderLogs(Hash32 root, ReadOnlySpan<byte> bloom)
     /// <summary>The filter of the logs: see <see cref="LogsBloom"/>.</summary>
     public ReadOnlySpan<byte> Bloom { get; } = bloom;
 
-    /// <summary>Reads a header as RLP. Its other fields are not looked at.</summary>
+    /// <summary>Reads both fields from an RLP header, ignoring the others.</summary>
     public static bool TryRead(ReadOnlySpan<byte> rlp, out HeaderLogs logs)
     {
         logs = default;

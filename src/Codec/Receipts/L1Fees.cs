@@ -73,8 +73,8 @@ public sealed class L1Fees
     /// <summary>Gas of the block's data footprint that a byte takes; null before Jovian.</summary>
     public ushort? DaFootprintScalar { get; }
 
-    /// <summary>Reads what the fees of a block depend on; null where its first transaction does not tell.</summary>
-    /// <remarks>The first block of a fork still has the attributes of the one before, and is charged by them.</remarks>
+    /// <summary>Reads a block's L1 fee parameters; null if its first transaction has none.</summary>
+    /// <remarks>The first block of a hardfork still has the previous attributes, and its fees use them.</remarks>
     public static L1Fees? From(ExecutionPayloadView payload, ChainSpec chain)
     {
         return payload.Transactions.Count > 0 && L1Attributes.TryRead(payload.Transactions[0], out _)
@@ -82,7 +82,7 @@ public sealed class L1Fees
             ? new L1Fees(call, chain.ForkAt(payload.Timestamp)) : null;
     }
 
-    /// <summary>What a transaction pays in wei, the gas that this stands for, and the block's footprint that it takes.</summary>
+    /// <summary>Returns a transaction's L1 fee in wei, its L1 gas, and its data availability footprint.</summary>
     public (UInt256 Fee, UInt256 Gas, ulong Footprint) ComputeFee(ReadOnlySpan<byte> transaction)
     {
         int zeros = transaction.Count((byte)0);
@@ -112,7 +112,7 @@ public sealed class L1Fees
         return Number(bytes);
     }
 
-    /// <summary>No fee that was ever charged is larger than a word; the inputs of a strange block might be.</summary>
+    /// <summary>Converts with saturation. No real fee exceeds 256 bits, but a malformed block's inputs might.</summary>
     private static UInt256 Word(BigInteger value)
     {
         byte[] bytes = value.ToByteArray(isUnsigned: true, isBigEndian: true);

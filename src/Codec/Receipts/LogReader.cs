@@ -3,8 +3,7 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>Goes through the logs of a receipt where they lie: <c>[address, [topic, ...], data]</c> each. Copies
-/// nothing.</summary>
+/// <summary>Zero-copy reader for the logs of a receipt, each <c>[address, [topic, ...], data]</c>.</summary>
 /// <param name="items">The items of the list, without its header.</param>
 public ref struct LogReader(ReadOnlySpan<byte> items)
 {
@@ -12,7 +11,7 @@ public ref struct LogReader(ReadOnlySpan<byte> items)
 
     private RlpReader _items = new(items);
 
-    /// <summary>True behind the last log.</summary>
+    /// <summary>True after the last log.</summary>
     public readonly bool IsEnd => _items.IsEnd;
 
     /// <summary>Reads the next log.</summary>

@@ -29,7 +29,7 @@ public static class LogsBloom
         }
     }
 
-    /// <summary>What <see cref="MayHave"/> looks for: worked out once for many blocks.</summary>
+    /// <summary>Computes the bits that <see cref="MayHave"/> tests, for reuse across many blocks.</summary>
     public static ulong BitsOf(ReadOnlySpan<byte> value) => BinaryPrimitives.ReadUInt64BigEndian(Keccak256.Hash(value).Bytes);
 
     /// <summary>False if no log of the block has the value.</summary>

@@ -2,14 +2,14 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>What the execution of a transaction left behind (EIP-658; OP Stack deposits spec).</summary>
-/// <param name="Type">Type byte of the transaction; 0 for the oldest kind.</param>
-/// <param name="IsSuccess">False if the execution was reverted.</param>
-/// <param name="CumulativeGasUsed">Gas that the block had used behind this transaction.</param>
-/// <param name="Logs">The items of the list of logs, as RLP: see <see cref="LogReader"/>.</param>
-/// <param name="DepositNonce">Of deposits from Regolith on: the sender's nonce.</param>
-/// <param name="DepositVersion">Of deposits from Canyon on, whose nonce the block vouches for.</param>
-/// <param name="BaseFee">Of Celo's transactions with fees in another currency: the base fee in that one.</param>
+/// <summary>A transaction receipt (EIP-658; OP Stack deposits spec).</summary>
+/// <param name="Type">Type byte of the transaction; 0 for legacy.</param>
+/// <param name="IsSuccess">False if the execution reverted.</param>
+/// <param name="CumulativeGasUsed">Gas used in the block up to and including this transaction.</param>
+/// <param name="Logs">The RLP items of the log list; see <see cref="LogReader"/>.</param>
+/// <param name="DepositNonce">The sender's nonce, for deposits from Regolith on.</param>
+/// <param name="DepositVersion">Set for deposits from Canyon on, whose nonce is covered by the receipts root.</param>
+/// <param name="BaseFee">For Celo transactions with a fee currency: the base fee in that currency.</param>
 public readonly record struct Receipt(
     byte Type, bool IsSuccess, ulong CumulativeGasUsed, ReadOnlyMemory<byte> Logs, ulong? DepositNonce = null,
     ulong? DepositVersion = null, UInt256? BaseFee = null)
@@ -18,7 +18,7 @@ public readonly record struct Receipt(
     public LogReader ReadLogs() => new(Logs.Span);
 }
 
-/// <summary>A log where it lies.</summary>
+/// <summary>Zero-copy view of a log.</summary>
 public readonly ref struct LogView
 {
     /// <summary>A hash as RLP.</summary>

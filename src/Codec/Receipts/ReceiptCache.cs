@@ -2,6 +2,6 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>Receipts that were asked for lately. One for all chains of a process.</summary>
-/// <param name="bytesMax">Bytes of all that are kept. A usual block has a few thousand.</param>
+/// <summary>LRU cache of receipts, shared by all chains of a process.</summary>
+/// <param name="bytesMax">Maximum total size in bytes. A typical block has a few thousand.</param>
 public sealed class ReceiptCache(long bytesMax) : SizedLruCache<byte[]>(bytesMax, static list => list.Length);

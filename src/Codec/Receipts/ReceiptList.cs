@@ -7,19 +7,19 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.Receipts;
 
-/// <summary>The receipts of a block, in the form in which execution clients send them (eth/69, EIP-7642).</summary>
+/// <summary>The receipts of a block in the eth/69 wire format (EIP-7642).</summary>
 /// <remarks>
 /// <code>
 /// [[type, status, cumulative gas, [log, ...]], ...]      a deposit also has its nonce, and from Canyon on a version; on Celo one
 ///                                                        of type 0x7b has a base fee
 /// </code>
-/// What the header vouches for is another encoding: with the bloom filter of each receipt, the type in front, and nonce and
-/// version of deposits only from Canyon on (op-geth core/types/receipt.go). Before eth/69 clients sent that one too, and some
-/// still do, so it is read as well. A filter that is sent is not looked at: it follows from the logs.
+/// The receipts root uses a different encoding: with a type prefix, each receipt's bloom filter, and the deposit nonce and
+/// version only from Canyon on (op-geth core/types/receipt.go). Clients sent that encoding before eth/69, and some still do, so
+/// it is also accepted. A received bloom filter is ignored, because it derives from the logs.
 /// </remarks>
 public static class ReceiptList
 {
-    /// <summary>Receipts of a block at most, as transactions.</summary>
+    /// <summary>Maximum number of receipts per block, the same as for transactions.</summary>
     private const int CountMax = OrderedTrie.CountMax;
 
     private const int TypeMax = 0x7f;
@@ -40,7 +40,7 @@ public static class ReceiptList
         {
             if (found.Count == CountMax) return false;
             if (!TryBegin(ref list, out ulong type, out bool isOld, out RlpReader fields)) return false;
-            int end = rlp.Length - list.Rest.Length;   // the list is the end of the bytes, and a receipt that of what was read
+            int end = rlp.Length - list.Rest.Length;   // offset of this receipt's end; the outer list ends the input
             if (!fields.TryReadUInt64(out ulong status) || status > 1 || !fields.TryReadUInt64(out ulong gas)
                 || (isOld && !fields.TryReadString(out _)) || !fields.TryReadList(out RlpReader logs)
                 || !LogReader.IsWellFormed(logs.Rest))
@@ -64,16 +64,16 @@ public static class ReceiptList
         return true;
     }
 
-    /// <summary>Reads what tells the type of a receipt.</summary>
-    /// <param name="isOld">Whether the bloom filter stands before the logs.</param>
-    /// <param name="fields">What follows behind the type.</param>
+    /// <summary>Reads a receipt's type and detects its encoding.</summary>
+    /// <param name="isOld">True if a bloom filter precedes the logs.</param>
+    /// <param name="fields">The fields after the type.</param>
     private static bool TryBegin(ref RlpReader list, out ulong type, out bool isOld, out RlpReader fields)
     {
         type = 0;
         isOld = true;
         if (list.TryReadList(out fields))
         {
-            // The oldest kind of receipt has no type in the old form: its third item is the filter.
+            // A legacy receipt in the old encoding has no type: its third item is the bloom filter.
             RlpReader ahead = fields;
             isOld = ahead.TryReadString(out _) && ahead.TryReadString(out _)
                 && ahead.TryReadString(out ReadOnlySpan<byte> third) && third.Length == LogsBloom.Size;
@@ -139,7 +139,7 @@ public static class ReceiptList
         }
     }
 
-    /// <summary>Writes a receipt as its root has it.</summary>
+    /// <summary>Writes a receipt in the encoding used for the receipts root.</summary>
     private static int WriteHashed(in Receipt receipt, ReadOnlySpan<byte> bloom, bool hasNonce, Span<byte> target)
     {
         int size = 1 + RlpWriter.UInt64Size(receipt.CumulativeGasUsed) + RlpWriter.StringSize(bloom)

@@ -61,7 +61,8 @@ public ref struct RlpReader(ReadOnlySpan<byte> source)
     public bool TryReadList(out RlpReader items)
     {
         items = default;
-        if (!TrySplit(_rest, out bool isList, out ReadOnlySpan<byte> payload, out ReadOnlySpan<byte> rest) || !isList) return false;
+        if (!TrySplit(_rest, out bool isList, out ReadOnlySpan<byte> payload, out ReadOnlySpan<byte> rest) || !isList)
+            return false;
         items = new RlpReader(payload);
         _rest = rest;
         return true;

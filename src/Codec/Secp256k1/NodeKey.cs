@@ -109,7 +109,7 @@ public sealed class NodeKey : IDisposable
     /// <summary>The id of the node, never the secret.</summary>
     public override string ToString() => PublicKey.Id.ToString();
 
-    // The library would hash the point; here it stays as it is. Data is where the first byte of the compressed form goes.
+    // Copies the point instead of hashing it, as the library would. The data pointer receives the compressed form's prefix byte.
     private static unsafe int KeepPoint(Span<byte> output, ReadOnlySpan<byte> x, ReadOnlySpan<byte> y, nint data)
     {
         x.CopyTo(output);
@@ -117,6 +117,6 @@ public sealed class NodeKey : IDisposable
         return 1;
     }
 
-    // The library refuses no key that was good once, but zeros.
+    // The library rejects a previously valid key only after it has been zeroed.
     private static ObjectDisposedException Disposed() => new(nameof(NodeKey));
 }

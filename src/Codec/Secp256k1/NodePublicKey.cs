@@ -55,7 +55,7 @@ public sealed class NodePublicKey : IEquatable<NodePublicKey>
             bytes = uncompressed;
         }
 
-        // The library would also read the hybrid forms 06 and 07, which nobody here writes.
+        // Reject the hybrid formats 06 and 07, which the library would accept but no peer uses.
         bool isKnownForm = bytes.Length switch
         {
             CompressedSize => bytes[0] is 2 or 3,

@@ -4,13 +4,13 @@ using Secp256k1Net;
 
 namespace OpSync.Codec.Secp256k1;
 
-/// <summary>Who signed, by the signature alone, as Ethereum asks. SEC 1, section 4.1. Keys are
-/// <see cref="NodeKey"/>s.</summary>
-/// <remarks>The curve itself is bitcoin-core's libsecp256k1. Only public values go in and come out. Nothing is
-/// allocated.</remarks>
+/// <summary>
+/// Recovers signers from signatures, as Ethereum requires (SEC 1, section 4.1). For private keys, see <see cref="NodeKey"/>.
+/// </summary>
+/// <remarks>Uses bitcoin-core's libsecp256k1. Handles only public values and allocates nothing.</remarks>
 public static class Secp256k1Ecdsa
 {
-    /// <summary>Its functions only read it, so that all threads share one.</summary>
+    /// <summary>Shared by all threads, because the library only reads its context.</summary>
     internal static readonly Secp256k1Net.Secp256k1 Library = new();
 
     /// <summary>Bytes of a signed hash.</summary>
@@ -25,12 +25,14 @@ public static class Secp256k1Ecdsa
     /// <summary>Bytes of a point and of a recoverable signature in the library's own form.</summary>
     internal const int NativePointSize = 64, NativeSignatureSize = 65;
 
-    /// <summary>Recovers the public key that made a signature. SEC 1, section 4.1.6.</summary>
-    /// <param name="hash">32 bytes: what was signed.</param>
-    /// <param name="signature">65 bytes: r, s, recovery id. The id is 0 or 1 (27 and 28 are refused, and so are 2 and 3, which
-    /// stand for an r that no honest signer meets). A high s is taken.</param>
+    /// <summary>Recovers the public key from a signature. SEC 1, section 4.1.6.</summary>
+    /// <param name="hash">The signed 32-byte hash.</param>
+    /// <param name="signature">
+    /// 65 bytes: r, s and a recovery ID of 0 or 1. Rejects 27 and 28, and also 2 and 3, which denote an r that no honest signer
+    /// produces. Accepts a high s.
+    /// </param>
     /// <param name="publicKey">Receives <see cref="PublicKeySize"/> bytes.</param>
-    /// <returns>False where the lengths are others, or no key makes this signature; the target then is not written.</returns>
+    /// <returns>False if a length is wrong or the signature is invalid; the target is then unchanged.</returns>
     /// <exception cref="ArgumentException">The target is too small.</exception>
     public static bool TryRecover(ReadOnlySpan<byte> hash, ReadOnlySpan<byte> signature, Span<byte> publicKey)
     {
@@ -56,7 +58,8 @@ public static class Secp256k1Ecdsa
     /// <exception cref="ArgumentException">Another length.</exception>
     public static Address AddressOf(ReadOnlySpan<byte> publicKey)
     {
-        if (publicKey.Length != PublicKeySize) throw new ArgumentException($"A key has {PublicKeySize} bytes.", nameof(publicKey));
+        if (publicKey.Length != PublicKeySize)
+            throw new ArgumentException($"A key has {PublicKeySize} bytes.", nameof(publicKey));
         Hash32 hash = Keccak256.Hash(publicKey[1..]);
         return new Address(hash.Bytes[(Hash32.Size - Address.Size)..]);
     }
@@ -69,6 +72,7 @@ public static class Secp256k1Ecdsa
 
     private static void ThrowIfTooSmall(Span<byte> publicKey)
     {
-        if (publicKey.Length < PublicKeySize) throw new ArgumentException($"A key needs {PublicKeySize} bytes.", nameof(publicKey));
+        if (publicKey.Length < PublicKeySize)
+            throw new ArgumentException($"A key needs {PublicKeySize} bytes.", nameof(publicKey));
     }
 }

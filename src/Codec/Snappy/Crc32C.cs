@@ -50,7 +50,8 @@ public static class Crc32C
     /// Snappy framing format, section 3.</summary>
     public static uint Mask(uint sum) => BitOperations.RotateRight(sum, 15) + 0xa282ead8;
 
-    private static ulong LittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
+    private static ulong LittleEndian(ulong word) =>
+        BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
     private static uint Advanced(uint sum, ReadOnlySpan<uint> table) =>
         table[(byte)sum] ^ table[256 + (byte)(sum >> 8)] ^ table[512 + (byte)(sum >> 16)] ^ table[768 + (int)(sum >> 24)];

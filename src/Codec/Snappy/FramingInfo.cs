@@ -1,6 +1,8 @@
 namespace OpSync.Codec.Snappy;
 
-/// <summary>What a decoder saw in a framed stream beside its content.</summary>
-/// <param name="HasOptionalChunks">The stream has chunks that carry no content: padding, skippable types, or a stream
-/// identifier that is not the first chunk. Its sender chose bytes that nobody needs.</param>
+/// <summary>Properties of a framed stream other than its content.</summary>
+/// <param name="HasOptionalChunks">
+/// True if the stream has chunks without content: padding, skippable types, or a repeated stream identifier. These are
+/// unnecessary bytes that the sender controls.
+/// </param>
 public readonly record struct FramingInfo(bool HasOptionalChunks);

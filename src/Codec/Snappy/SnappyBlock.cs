@@ -1,9 +1,12 @@
 namespace OpSync.Codec.Snappy;
 
-/// <summary>Snappy's block format: the length of the content as a varint, then literals and copies.
-/// See google/snappy, format_description.txt.</summary>
-/// <remarks>The methods keep no state. A target is filled from its start. Snappier compresses. What comes from others is
-/// read here: it must take no memory, and a block that ends early is no wrong one, which Snappier does not tell apart.</remarks>
+/// <summary>
+/// Snappy's block format: the content length as a varint, then literals and copies. See google/snappy, format_description.txt.
+/// </summary>
+/// <remarks>
+/// Stateless; output is written at the start of the target. Compression uses Snappier. Untrusted input is decompressed here,
+/// because that must not allocate and must distinguish truncated from invalid blocks, which Snappier does not.
+/// </remarks>
 public static class SnappyBlock
 {
     /// <summary>Bytes of a length field at most: 32 bits in groups of seven.</summary>
@@ -25,15 +28,18 @@ public static class SnappyBlock
     public static int Compress(ReadOnlySpan<byte> source, Span<byte> target)
     {
         if (target.Length < CompressedSizeMax(source.Length))
-            throw new ArgumentException($"{source.Length} bytes need a target of {CompressedSizeMax(source.Length)}.", nameof(target));
+            throw new ArgumentException(
+                $"{source.Length} bytes need a target of {CompressedSizeMax(source.Length)}.", nameof(target));
 
         return Snappier.Snappy.Compress(source, target);
     }
 
-    /// <summary>Reads the length of the content, so that the caller can judge it before it takes memory.</summary>
-    /// <param name="headerSize">Bytes of the length field.</param>
-    /// <returns><see cref="SnappyFault.Truncated"/> also where so few bytes follow that they cannot yield that length: no
-    /// element yields more than 64 bytes from 3. <see cref="SnappyFault.TooLarge"/> for 2 GiB and more.</returns>
+    /// <summary>Reads the content length, so that the caller can validate it before allocating.</summary>
+    /// <param name="headerSize">Size of the length field.</param>
+    /// <returns>
+    /// <see cref="SnappyFault.Truncated"/> also if too few bytes follow to produce that length: an element yields at most 64
+    /// bytes from 3. <see cref="SnappyFault.TooLarge"/> for 2 GiB or more.
+    /// </returns>
     public static SnappyFault TryReadLength(ReadOnlySpan<byte> source, out int length, out int headerSize)
     {
         length = 0;

@@ -3,8 +3,10 @@ using System.Runtime.Intrinsics;
 
 namespace OpSync.Codec.Snappy;
 
-/// <summary>Expands the elements of one snappy block. Every length and offset is hostile until it was compared with the room on
-/// both sides; the wide copies run only where their whole width lies inside both spans.</summary>
+/// <summary>
+/// Decompresses the elements of one snappy block. Every length and offset is untrusted and bounds-checked against input and
+/// output. Wide copies run only where their full width fits in both spans.
+/// </summary>
 internal static unsafe class SnappyDecompressor
 {
     /// <summary>Fills <paramref name="target"/> exactly.</summary>
@@ -84,10 +86,12 @@ internal static unsafe class SnappyDecompressor
         return output == targetEnd ? SnappyFault.None : SnappyFault.Truncated;
     }
 
-    /// <summary>Repeats <paramref name="count"/> bytes (1 to 64) that begin <paramref name="offset"/> bytes before
-    /// <paramref name="output"/>; the two ranges may overlap, which repeats a pattern.</summary>
-    /// <param name="offset">1 or more; that many bytes lie before the output.</param>
-    /// <param name="capacity">Bytes that may be written, at least <paramref name="count"/>.</param>
+    /// <summary>
+    /// Copies <paramref name="count"/> bytes (1 to 64) from <paramref name="offset"/> bytes before <paramref name="output"/>. The
+    /// ranges may overlap, which repeats a pattern.
+    /// </summary>
+    /// <param name="offset">At least 1, and at most the number of bytes already written.</param>
+    /// <param name="capacity">Number of writable bytes, at least <paramref name="count"/>.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static void CopyBack(byte* output, long offset, int count, long capacity)
     {

@@ -3,7 +3,7 @@ namespace OpSync.Codec.Snappy;
 /// <summary>Why snappy data was not accepted.</summary>
 public enum SnappyFault : byte
 {
-    /// <summary>Nothing is wrong.</summary>
+    /// <summary>No fault.</summary>
     None,
 
     /// <summary>The data ends early: every byte that is there could belong to valid data.</summary>

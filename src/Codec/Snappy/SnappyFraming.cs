@@ -18,7 +18,8 @@ public static class SnappyFraming
     private const byte Identifier = 0xff;
 
     /// <summary>The first chunk of every stream.</summary>
-    private static ReadOnlySpan<byte> StreamIdentifier => [0xff, 0x06, 0x00, 0x00, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59];   // "sNaPpY"
+    // "sNaPpY"
+    private static ReadOnlySpan<byte> StreamIdentifier => [0xff, 0x06, 0x00, 0x00, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59];
 
     /// <summary>The size that <see cref="Encode"/> and the reference encoder reach at most, in bytes.</summary>
     /// <param name="length">Bytes of content, 0 or more.</param>
@@ -38,7 +39,8 @@ public static class SnappyFraming
     public static int Encode(ReadOnlySpan<byte> source, Span<byte> target)
     {
         if (target.Length < EncodedSizeMax(source.Length))
-            throw new ArgumentException($"{source.Length} bytes need a target of {EncodedSizeMax(source.Length)}.", nameof(target));
+            throw new ArgumentException(
+                $"{source.Length} bytes need a target of {EncodedSizeMax(source.Length)}.", nameof(target));
 
         StreamIdentifier.CopyTo(target);
         int written = StreamIdentifier.Length;
@@ -97,7 +99,8 @@ public static class SnappyFraming
         SnappyFault fault = StartStream(ref source);
         while (fault == SnappyFault.None && !source.IsEmpty)
         {
-            fault = NextChunk(ref source, target.Length - total, out byte type, out ReadOnlySpan<byte> body, out int contentLength);
+            fault = NextChunk(
+                ref source, target.Length - total, out byte type, out ReadOnlySpan<byte> body, out int contentLength);
             if (fault != SnappyFault.None) break;
             if (type > Raw)
             {
@@ -130,13 +133,15 @@ public static class SnappyFraming
         return SnappyFault.None;
     }
 
-    /// <summary>Takes one chunk off the front. Types, sizes and limits are judged before the body has to be there.</summary>
-    /// <param name="source">At least one byte; afterwards what follows the chunk.</param>
-    /// <param name="bytesLeft">Bytes of content that are still allowed.</param>
+    /// <summary>Consumes one chunk. Validates its type, size and limits before requiring its body.</summary>
+    /// <param name="source">At least one byte; advanced past the chunk.</param>
+    /// <param name="bytesLeft">Remaining allowed content bytes.</param>
     /// <param name="type">The chunk's type byte.</param>
-    /// <param name="body">All after the chunk's header.</param>
-    /// <param name="contentLength">Bytes of content the chunk declares, at most <paramref name="bytesLeft"/> and
-    /// <see cref="ChunkContentMax"/>; 0 for a chunk that carries none.</param>
+    /// <param name="body">The bytes after the chunk's header.</param>
+    /// <param name="contentLength">
+    /// The declared content size, at most <paramref name="bytesLeft"/> and <see cref="ChunkContentMax"/>; 0 for a chunk without
+    /// content.
+    /// </param>
     private static SnappyFault NextChunk(
         ref ReadOnlySpan<byte> source, int bytesLeft, out byte type, out ReadOnlySpan<byte> body, out int contentLength)
     {
@@ -176,7 +181,8 @@ public static class SnappyFraming
     private static SnappyFault MeasureCompressed(int size, ReadOnlySpan<byte> body, bool isComplete, out int contentLength)
     {
         contentLength = 0;
-        if (size < ChecksumSize || size > ChecksumSize + SnappyBlock.CompressedSizeMax(ChunkContentMax)) return SnappyFault.BadChunk;
+        if (size < ChecksumSize || size > ChecksumSize + SnappyBlock.CompressedSizeMax(ChunkContentMax))
+            return SnappyFault.BadChunk;
         if (!isComplete) return SnappyFault.Truncated;
 
         SnappyFault fault = SnappyBlock.TryReadLength(body[ChecksumSize..], out contentLength, out _);

@@ -5,11 +5,13 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Answers <c>eth_getProof</c> from the nodes of a state, wherever they are kept. It also gives the values alone, for
-/// the other questions about an account.</summary>
+/// <summary>
+/// Builds an <c>eth_getProof</c> response from trie nodes, independently of where they are stored. Also provides the plain values
+/// for other account queries.
+/// </summary>
 /// <remarks>
-/// The caller looks up <see cref="NeededNodes"/> and hands the result to <see cref="TryAdvance"/> until nothing is wanted. All slots go
-/// down side by side, so the rounds are as many as the tries are deep.
+/// The caller fetches the nodes in <see cref="NeededNodes"/> and passes them to <see cref="TryAdvance"/> until none are needed.
+/// All slots are traversed in parallel, so the number of rounds equals the depth of the tries.
 /// </remarks>
 public sealed class AccountProof
 {
@@ -19,8 +21,8 @@ public sealed class AccountProof
     private readonly List<TrieLookup> _storage = [];
 
     /// <param name="root">State root of the block.</param>
-    /// <param name="slots">Storage keys of up to 32 bytes, as they were asked for. How many is for the caller to limit.</param>
-    /// <exception cref="ArgumentException">A longer key.</exception>
+    /// <param name="slots">The requested storage keys, up to 32 bytes each. The caller limits their number.</param>
+    /// <exception cref="ArgumentException">A key is too long.</exception>
     public AccountProof(Hash32 root, Address address, IReadOnlyList<ReadOnlyMemory<byte>> slots)
     {
         if (slots.Any(s => s.Length > Hash32.Size))
@@ -31,20 +33,20 @@ public sealed class AccountProof
         ReadAccount();
     }
 
-    /// <summary>The account, once it is found; null as long as it is not, and if there is none.</summary>
+    /// <summary>The account; null until it is found, or if it does not exist.</summary>
     public StateAccount? Account { get; private set; }
 
-    /// <summary>Hashes of the nodes needed next, each once; none when all is there.</summary>
+    /// <summary>Distinct hashes of the nodes needed next; empty when the proof is complete.</summary>
     public IReadOnlyList<Hash32> NeededNodes => [.. PendingLookups.Select(l => l.Next!.Value).Distinct()];
 
-    /// <summary>The value of a slot, by its position in what was asked for.</summary>
+    /// <summary>Returns the value of the requested slot at an index.</summary>
     public UInt256 ValueAt(int slot) =>
         _storage.Count > 0 && _storage[slot].Value is { } value && StorageValue.TryRead(value.Span, out UInt256 number)
             ? number
             : default;
 
-    /// <summary>Takes a node that was wanted.</summary>
-    /// <returns>False if it is no node of a state trie, or leads to something that is no account or value.</returns>
+    /// <summary>Advances the lookups with a needed node.</summary>
+    /// <returns>False if it is not a valid trie node, or leads to an invalid account or value.</returns>
     public bool TryAdvance(Hash32 hash, ReadOnlyMemory<byte> node)
     {
         foreach (TrieLookup lookup in PendingLookups.Where(l => l.Next == hash).ToArray())
@@ -56,9 +58,9 @@ public sealed class AccountProof
         return ReadAccount();
     }
 
-    /// <summary>Takes all that is wanted out of some nodes.</summary>
-    /// <param name="nodes">Nodes by their hashes.</param>
-    /// <returns>False if one is missing or is no node of a state trie.</returns>
+    /// <summary>Completes the proof from a set of nodes.</summary>
+    /// <param name="nodes">Nodes by hash.</param>
+    /// <returns>False if a node is missing or invalid.</returns>
     public bool TryAdvanceAll(IReadOnlyDictionary<Hash32, byte[]> nodes)
     {
         while (NeededNodes is { Count: > 0 } needed)
@@ -72,10 +74,10 @@ public sealed class AccountProof
         return true;
     }
 
-    /// <summary>Writes the answer as geth does.</summary>
+    /// <summary>Writes the response in geth's format.</summary>
     public void WriteTo(Utf8JsonWriter writer)
     {
-        // Of an account that is not there, geth gives zeros, not the hashes of nothing.
+        // For a missing account, geth returns zeros rather than the empty hashes.
         StateAccount account = Account ?? default;
         writer.WriteStartObject();
         writer.WriteData("address"u8, in _address);
@@ -89,7 +91,7 @@ public sealed class AccountProof
         {
             writer.WriteStartObject();
 
-            // A whole key comes back whole, a shorter one as a number.
+            // A 32-byte key is returned as data, and a shorter one as a quantity.
             if (_slots[i].Length == Hash32.Size) writer.WriteData("key"u8, _slots[i].Span);
             else writer.WriteQuantity("key"u8, UInt256.ReadBigEndian(_slots[i].Span));
             writer.WriteQuantity("value"u8, ValueAt(i));

@@ -6,8 +6,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Values as dumps write them: hex with or without <c>0x</c>, with or without leading zeros, and decimal
-/// numbers.</summary>
+/// <summary>Parses dump values: decimal numbers, and hex with optional <c>0x</c> and leading zeros.</summary>
 internal static class DumpText
 {
     /// <summary>Decimal digits of the largest number.</summary>

@@ -1,9 +1,9 @@
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Keys of a state trie as rows of half bytes, the higher one first.</summary>
+/// <summary>Reads trie keys as sequences of nibbles, high nibble first.</summary>
 public static class Nibbles
 {
-    /// <summary>Nibbles of every key: all are Keccak-256 hashes.</summary>
+    /// <summary>Number of nibbles in a key. All keys are Keccak-256 hashes.</summary>
     public const int KeyCount = 64;
 
     /// <summary>The nibble at a position.</summary>

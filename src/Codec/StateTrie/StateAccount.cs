@@ -5,19 +5,19 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>An account as it stands in the state trie (yellow paper, section 4.1).</summary>
-/// <param name="Nonce">Transactions sent, or contracts made.</param>
+/// <summary>An account as stored in the state trie (yellow paper, section 4.1).</summary>
+/// <param name="Nonce">Number of transactions sent or contracts created.</param>
 /// <param name="StorageRoot">Root of its storage.</param>
 /// <param name="CodeHash">Keccak-256 of its code.</param>
 public readonly record struct StateAccount(ulong Nonce, UInt256 Balance, Hash32 StorageRoot, Hash32 CodeHash)
 {
-    /// <summary>Bytes of an account at most.</summary>
+    /// <summary>Maximum encoded size in bytes.</summary>
     public const int SizeMax = 2 + (1 + sizeof(ulong)) + (3 * (1 + Hash32.Size));
 
     /// <summary>The root of a trie without keys.</summary>
     public static Hash32 EmptyRoot => OrderedTrie.EmptyRoot;
 
-    /// <summary>The hash of no code.</summary>
+    /// <summary>The hash of empty code.</summary>
     public static Hash32 EmptyCodeHash { get; } = Keccak256.Hash([]);
 
     /// <summary>True if it has storage.</summary>
@@ -26,10 +26,11 @@ public readonly record struct StateAccount(ulong Nonce, UInt256 Balance, Hash32 
     /// <summary>True if it has code.</summary>
     public bool HasCode => CodeHash != EmptyCodeHash;
 
-    /// <summary>The key under which a store keeps code: its hash with every bit turned.</summary>
-    /// <remarks>Nodes stand under their own hash, and a stored node proves that all below it is stored. Anybody can deploy code
-    /// that is, byte for byte, a node of somebody's storage. Under one key the code would prove what nobody has
-    /// fetched.</remarks>
+    /// <summary>Returns the store key for code: its hash with every bit inverted.</summary>
+    /// <remarks>
+    /// Nodes are stored by hash, and a stored node implies that its whole subtree is stored. Any user can deploy code that is
+    /// byte-identical to a storage node. Under a shared key, that code would mark an unfetched subtree as complete.
+    /// </remarks>
     public static Hash32 CodeKey(Hash32 codeHash)
     {
         Span<byte> key = stackalloc byte[Hash32.Size];
@@ -51,8 +52,8 @@ public readonly record struct StateAccount(ulong Nonce, UInt256 Balance, Hash32 
         return true;
     }
 
-    /// <summary>Writes it as the value of a leaf.</summary>
-    /// <param name="target">Room for <see cref="SizeMax"/>.</param>
+    /// <summary>Encodes the value for a trie leaf.</summary>
+    /// <param name="target">At least <see cref="SizeMax"/> bytes.</param>
     /// <returns>Bytes written.</returns>
     public int Write(Span<byte> target)
     {

@@ -4,7 +4,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Makes sense of the tokens of a dump, one after the other. See <see cref="StateDumpReader"/>.</summary>
+/// <summary>Parses the JSON tokens of a state dump one at a time. See <see cref="StateDumpReader"/>.</summary>
 internal sealed class StateDumpParser
 {
     private readonly TableRowParser _row = new();
@@ -27,10 +27,10 @@ internal sealed class StateDumpParser
         /// <summary>In the object of a line: an account, a root, or something that has accounts.</summary>
         Line,
 
-        /// <summary>Among accounts by their addresses.</summary>
+        /// <summary>In the map of accounts by address.</summary>
         Accounts,
 
-        /// <summary>In one of those.</summary>
+        /// <summary>In an account of that map.</summary>
         Account,
 
         /// <summary>Among the slots of an account.</summary>
@@ -58,17 +58,18 @@ internal sealed class StateDumpParser
     /// <summary>True once there was an account, or a row of a table.</summary>
     public bool HasAccounts { get; private set; }
 
-    /// <summary>True for lines of <c>geth snapshot dump</c>: each slot has the hash of its key, and its value as it stands in the
-    /// trie.</summary>
+    /// <summary>
+    /// True for <c>geth snapshot dump</c> output, where each slot has its hashed key and its RLP-encoded value.
+    /// </summary>
     public bool IsSnapshot { get; set; }
 
-    /// <summary>Which account is being read, for a person; empty if none is named yet.</summary>
+    /// <summary>Human-readable description of the current account; empty if not yet known.</summary>
     public string Position => _draft.Address is { } address ? $", account {address}"
         : _draft.Key is { } key ? $", account with the key {key}"
         : "";
 
-    /// <summary>Takes one token.</summary>
-    /// <returns>Null, or what is wrong.</returns>
+    /// <summary>Processes one token.</summary>
+    /// <returns>An error message, or null.</returns>
     public string? Take(ref Utf8JsonReader token, ICollection<StateDumpItem> items)
     {
         if (_skipTo >= 0)
@@ -96,7 +97,8 @@ internal sealed class StateDumpParser
             case JsonTokenType.StartArray when _state is ParserState.Line or ParserState.Account && _field == Field.Unknown:
                 _skipTo = token.CurrentDepth;
                 return null;
-            case JsonTokenType.Null when _state is ParserState.Line or ParserState.Account || (_state == ParserState.Slot && !_isSlotValue):
+            case JsonTokenType.Null when _state is ParserState.Line or ParserState.Account
+                || (_state == ParserState.Slot && !_isSlotValue):
                 return null;
             case JsonTokenType.String or JsonTokenType.Number:
                 return TakeValue(token.ValueSpan, items) ? null : $"The dump has an invalid {Name}{Position}.";
@@ -118,7 +120,8 @@ internal sealed class StateDumpParser
 
     private string? TakeName(ref Utf8JsonReader token)
     {
-        if (_state == ParserState.Storage) return TakeSlot(token.ValueSpan) ? null : $"The dump has an invalid storage key{Position}.";
+        if (_state == ParserState.Storage)
+            return TakeSlot(token.ValueSpan) ? null : $"The dump has an invalid storage key{Position}.";
         if (_state == ParserState.Slot)
         {
             _isSlotValue = token.ValueTextEquals("value"u8);
@@ -127,7 +130,7 @@ internal sealed class StateDumpParser
 
         if (_state == ParserState.Accounts)
         {
-            // Where geth lacks the address, something else stands here, and the account has its key.
+            // If geth has no address, it writes a placeholder here, and the account contains its key.
             _draft = new Draft { Address = DumpText.TryReadAddress(token.ValueSpan, out Address address) ? address : null };
             return null;
         }
@@ -294,7 +297,7 @@ internal sealed class StateDumpParser
         }
     }
 
-    /// <summary>What is known of the account so far.</summary>
+    /// <summary>The account fields parsed so far.</summary>
     private struct Draft
     {
         public Address? Address;

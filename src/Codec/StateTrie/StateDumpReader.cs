@@ -2,11 +2,11 @@ using System.Text.Json;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Reads the dump of a state as it comes in, piece by piece.</summary>
+/// <summary>Streaming reader for state dumps.</summary>
 /// <remarks>
-/// These forms are known: the lines of <c>geth dump --iterative</c> and of <c>geth snapshot dump</c>, also in one list, the one
-/// object of <c>geth dump</c>, what anvil writes, and the tables of op-reth (<see cref="TableRowParser"/>). A contract may have a
-/// line of gigabytes, so that nothing is held longer than one value. One thread at a time.
+/// Supported formats: the lines of <c>geth dump --iterative</c> and <c>geth snapshot dump</c>, optionally wrapped in one array;
+/// the single object of <c>geth dump</c>; anvil's output; and op-reth's tables (<see cref="TableRowParser"/>). One contract's
+/// line may be gigabytes long, so at most one value is buffered. Not thread-safe.
 /// </remarks>
 public sealed class StateDumpReader
 {
@@ -19,11 +19,11 @@ public sealed class StateDumpReader
     private int _restSize;
     private bool _isFormatKnown;
 
-    /// <summary>Reads on.</summary>
-    /// <param name="bytes">What follows in the dump.</param>
-    /// <param name="isLast">True if nothing comes after it.</param>
-    /// <param name="items">Receives what it says; at most one item for every few bytes.</param>
-    /// <returns>Null, or what is wrong with the dump. Then there is no going on.</returns>
+    /// <summary>Reads the next chunk.</summary>
+    /// <param name="bytes">The next bytes of the dump.</param>
+    /// <param name="isLast">True for the last chunk.</param>
+    /// <param name="items">Receives the parsed items, at most one per few bytes.</param>
+    /// <returns>An error message, or null. Reading cannot continue after an error.</returns>
     public string? Read(ReadOnlySpan<byte> bytes, bool isLast, ICollection<StateDumpItem> items)
     {
         if (_restSize > 0)
@@ -36,7 +36,7 @@ public sealed class StateDumpReader
 
         if (!_isFormatKnown)
         {
-            // A snapshot has no addresses, and its slots by their hashes, but says so behind the first storage only.
+            // A snapshot has no addresses and uses hashed slot keys, but this is detectable only after the first storage object.
             bool hasAddress = bytes.IndexOf("\"address\""u8) >= 0, hasKey = bytes.IndexOf("\"key\""u8) >= 0;
             _isFormatKnown = hasAddress || hasKey || isLast || bytes.Length > ValueSizeMax;
             _parser.IsSnapshot = hasKey && !hasAddress;
@@ -74,7 +74,7 @@ public sealed class StateDumpReader
     private void SaveRemainder(ReadOnlySpan<byte> rest)
     {
         if (rest.Length > _rest.Length) _rest = new byte[Math.Max(rest.Length, 4_096)];
-        rest.CopyTo(_rest);   // may be a part of itself, further on
+        rest.CopyTo(_rest);   // source and destination may overlap
         _restSize = rest.Length;
     }
 }

@@ -13,7 +13,7 @@ namespace OpSync.Codec.StateTrie;
 /// <param name="output">Receives the text, in pieces of a few kilobytes.</param>
 public sealed class StateDumpWriter(IBufferWriter<byte> output) : IDisposable
 {
-    /// <summary>Bytes gathered before they are handed on: the storage of an account may be of any size.</summary>
+    /// <summary>Bytes buffered before a flush, because an account's storage can be of any size.</summary>
     private const int PendingMax = 16 << 10;
 
     private readonly Utf8JsonWriter _json = new(output);
@@ -48,7 +48,7 @@ public sealed class StateDumpWriter(IBufferWriter<byte> output) : IDisposable
         }
     }
 
-    /// <summary>Hands on all that was written, also in the middle of an account. Do this before the output is emptied.</summary>
+    /// <summary>Flushes all buffered output, even in the middle of an account. Call before draining the output.</summary>
     public void Flush() => _json.Flush();
 
     /// <inheritdoc/>

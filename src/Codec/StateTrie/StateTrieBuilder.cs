@@ -4,21 +4,20 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Builds a trie from its hashed keys in ascending order, and gives each node out as soon as nothing can change
-/// it.</summary>
+/// <summary>Builds a trie from hashed keys in ascending order, and emits each node as soon as it is final.</summary>
 /// <remarks>
-/// Only the branches above the last key are open, so that memory does not depend on the number of keys:
+/// Only the branches above the last key are open, so memory use does not depend on the number of keys:
 /// <code>
 ///     depth 0   [3 ..... ]            the next key closes every branch that it does not pass through,
 ///     depth 1      [a .. ]            the deepest first
 ///     depth 4         [7 ]
-///     leaf              5c21...       the last key, which waits to see where it branches off
+///     leaf              5c21...       the last key, pending until its branch point is known
 /// </code>
-/// One thread at a time. After <see cref="Finish"/> it builds another trie.
+/// Not thread-safe. Can be reused after <see cref="Finish"/>.
 /// </remarks>
 public sealed class StateTrieBuilder(TrieNodeSink sink)
 {
-    /// <summary>Bytes of a value at most: more than an account takes.</summary>
+    /// <summary>Maximum value size in bytes; larger than any account.</summary>
     public const int ValueSizeMax = 256;
 
     private const int NoBranch = -1;
@@ -32,13 +31,13 @@ public sealed class StateTrieBuilder(TrieNodeSink sink)
     private Hash32 _key;
     private int _valueSize;
 
-    /// <summary>Keys taken since the trie was begun.</summary>
+    /// <summary>Number of keys added to the current trie.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Takes the next key.</summary>
-    /// <param name="key">Greater than the one before.</param>
-    /// <param name="value">Not empty: a trie does not keep a key without a value.</param>
-    /// <exception cref="ArgumentException">A key out of order, or a value that is empty or too long.</exception>
+    /// <summary>Adds the next key.</summary>
+    /// <param name="key">Greater than the previous key.</param>
+    /// <param name="value">Not empty, because a trie does not store empty values.</param>
+    /// <exception cref="ArgumentException">The key is out of order, or the value is empty or too long.</exception>
     public void Add(in Hash32 key, ReadOnlySpan<byte> value)
     {
         if (value.Length is 0 or > ValueSizeMax)
@@ -64,7 +63,7 @@ public sealed class StateTrieBuilder(TrieNodeSink sink)
         Close(NoBranch);
         Count = 0;
 
-        // The root is hashed however small it is. Larger nodes were hashed and given out already.
+        // The root is always hashed. Larger nodes have already been hashed and emitted.
         ReadOnlySpan<byte> root = _reference.AsSpan(0, _referenceSize);
         if (root.Length == TrieChild.HashItemSize) return new Hash32(root[1..]);
         Hash32 hash = Keccak256.Hash(root);
@@ -92,7 +91,7 @@ public sealed class StateTrieBuilder(TrieNodeSink sink)
         }
     }
 
-    /// <summary>Hangs the node finished last below a branch, which is opened if it is not there yet.</summary>
+    /// <summary>Attaches the last finished node to a branch, opening the branch if necessary.</summary>
     private void Attach(int depth)
     {
         if (depth == NoBranch) return;
@@ -124,7 +123,7 @@ public sealed class StateTrieBuilder(TrieNodeSink sink)
         Complete(writer.Written);
     }
 
-    /// <summary>A node is complete: it goes out, unless it is small enough to stand in its parent.</summary>
+    /// <summary>Emits a completed node, unless it is small enough to be embedded in its parent.</summary>
     private void Complete(int size)
     {
         ReadOnlySpan<byte> node = _node.AsSpan(0, size);

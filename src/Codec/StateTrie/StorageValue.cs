@@ -3,11 +3,10 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>The value of a storage slot as it stands in the trie: an integer above zero. A slot that is zero has no
-/// leaf.</summary>
+/// <summary>Encodes a storage slot value for the trie: a nonzero integer. A zero slot has no leaf.</summary>
 public static class StorageValue
 {
-    /// <summary>Bytes of a value at most.</summary>
+    /// <summary>Maximum encoded size in bytes.</summary>
     public const int SizeMax = 1 + UInt256.Size;
 
     /// <summary>Reads the value of a leaf in a storage trie.</summary>
@@ -17,8 +16,8 @@ public static class StorageValue
         return reader.TryReadUInt256(out number) && reader.IsEnd && number != default;
     }
 
-    /// <summary>Writes it as the value of a leaf.</summary>
-    /// <param name="target">Room for <see cref="SizeMax"/>.</param>
+    /// <summary>Encodes the value for a trie leaf.</summary>
+    /// <param name="target">At least <see cref="SizeMax"/> bytes.</param>
     /// <returns>Bytes written.</returns>
     public static int Write(in UInt256 number, Span<byte> target)
     {

@@ -4,15 +4,14 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Makes sense of a row of op-reth's tables, as its command <c>db list --json</c> prints them: a list of the key and the
-/// value.</summary>
+/// <summary>Parses a row of an op-reth table, as printed by <c>db list --json</c>: an array of key and value.</summary>
 /// <remarks>
 /// <code>
 /// HashedAccounts    ["0xADDRESS-HASH", {"nonce": 1, "balance": "0x2", "bytecode_hash": "0x..." or null}]
 /// HashedStorages    ["0xADDRESS-HASH", {"key": "0xSLOT-HASH", "value": "0x3"}]
 /// Bytecodes         ["0xCODE-HASH", {"LegacyAnalyzed": {"bytecode": "0x...", "original_len": 4, "jump_table": {...}}}]
 /// </code>
-/// Versions nest code differently, so that names count and not their depth. The code is proven by its key.
+/// Versions nest code differently, so fields are matched by name regardless of depth. Code is verified against its key.
 /// </remarks>
 internal sealed class TableRowParser
 {
@@ -38,8 +37,8 @@ internal sealed class TableRowParser
         (_value, _balance, _nonce, _code, _codeSize) = (null, null, 0, null, null);
     }
 
-    /// <summary>Takes one token of a row.</summary>
-    /// <returns>Null, or what is wrong.</returns>
+    /// <summary>Processes one token of a row.</summary>
+    /// <returns>An error message, or null.</returns>
     public string? Take(ref Utf8JsonReader token, ICollection<StateDumpItem> items)
     {
         switch (token.TokenType)
@@ -113,7 +112,7 @@ internal sealed class TableRowParser
             items.Add(new StateDumpItem.Slot(slot, value) { Owner = key });
         else if (_code is { } code)
         {
-            // Behind the code there may be zeros, for whoever executes it.
+            // The code may be zero-padded for the interpreter.
             ReadOnlyMemory<byte> own = code.AsMemory(0, Math.Min(code.Length, _codeSize ?? code.Length));
             if (Keccak256.Hash(own.Span) != key) return $"The table has a code that does not have the hash {key}.";
             items.Add(new StateDumpItem.Bytecode(key, own));

@@ -2,8 +2,8 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>What a node says of a child: nothing, its hash, or the child itself where that takes less room.</summary>
-/// <param name="item">The RLP item. A view of the node.</param>
+/// <summary>A node's reference to a child: empty, a hash, or the embedded child if that is smaller.</summary>
+/// <param name="item">The RLP item, as a view of the parent node.</param>
 public readonly ref struct TrieChild(ReadOnlySpan<byte> item)
 {
     /// <summary>Bytes of a hash with its RLP header.</summary>
@@ -11,7 +11,7 @@ public readonly ref struct TrieChild(ReadOnlySpan<byte> item)
 
     private readonly ReadOnlySpan<byte> _item = item;
 
-    /// <summary>True where no key leads.</summary>
+    /// <summary>True if there is no child.</summary>
     public bool IsEmpty => _item.Length <= 1;
 
     /// <summary>True if the child is a node of its own.</summary>
@@ -20,6 +20,6 @@ public readonly ref struct TrieChild(ReadOnlySpan<byte> item)
     /// <summary>The hash of such a child.</summary>
     public Hash32 Hash => new(_item[1..]);
 
-    /// <summary>A child that stands in its parent: a whole node of less than 32 bytes.</summary>
+    /// <summary>The embedded child: a complete node of less than 32 bytes.</summary>
     public ReadOnlySpan<byte> Embedded => _item;
 }

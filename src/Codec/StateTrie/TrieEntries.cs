@@ -3,15 +3,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>Keys and values that come in any order, to be sorted for a <see cref="StateTrieBuilder"/>.</summary>
-/// <param name="bytesMax">Memory that it may take.</param>
+/// <summary>Collects unordered keys and values, and sorts them for a <see cref="StateTrieBuilder"/>.</summary>
+/// <param name="bytesMax">Memory limit in bytes.</param>
 public sealed class TrieEntries(long bytesMax)
 {
     private const int EntrySize = Hash32.Size + sizeof(ulong);
     private const int BlockBits = 18;
     private const int LengthBits = 9;
 
-    /// <summary>What is kept for the next use.</summary>
+    /// <summary>Capacity retained for reuse after clearing.</summary>
     private const int RetainedCapacityMax = 4_096;
 
     private readonly List<Entry> _entries = [];
@@ -21,14 +21,14 @@ public sealed class TrieEntries(long bytesMax)
     /// <summary>Keys held.</summary>
     public int Count => _entries.Count;
 
-    /// <summary>Takes a key.</summary>
-    /// <returns>False if there is no room for it.</returns>
+    /// <summary>Adds an entry.</summary>
+    /// <returns>False if it would exceed the memory limit.</returns>
     public bool TryAdd(in Hash32 key, ReadOnlySpan<byte> value)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, StateTrieBuilder.ValueSizeMax);
         bool isBlockFull = _blocks.Count == 0 || _used + value.Length > 1 << BlockBits;
 
-        // A list that is full doubles, and has its old half beside it for a moment.
+        // A full list doubles its capacity and briefly holds both arrays.
         long slots = _entries.Count < _entries.Capacity ? _entries.Capacity : 3L * Math.Max(4, _entries.Count);
         if ((slots * EntrySize) + ((_blocks.Count + (isBlockFull ? 1L : 0L)) << BlockBits) > bytesMax) return false;
         if (isBlockFull)
@@ -70,7 +70,7 @@ public sealed class TrieEntries(long bytesMax)
         return _blocks[(int)(offset >> BlockBits)].AsSpan((int)(offset & ((1 << BlockBits) - 1)), length);
     }
 
-    /// <summary>Forgets all, and gives large memory back.</summary>
+    /// <summary>Removes all entries and releases large buffers.</summary>
     public void Clear()
     {
         _entries.Clear();

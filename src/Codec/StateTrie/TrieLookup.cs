@@ -2,28 +2,27 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>The way from a root to one key. The caller finds each node, wherever it is kept.</summary>
-/// <remarks>The nodes passed are the proof of the key, also of one that is absent: the last of them shows that no path goes on
-/// there.</remarks>
+/// <summary>Traverses a trie from its root to one key. The caller supplies each node.</summary>
+/// <remarks>The visited nodes form the key's proof. For an absent key, the last node shows that its path ends there.</remarks>
 /// <param name="root">Root of the trie.</param>
 public sealed class TrieLookup(Hash32 root, Hash32 key)
 {
     private readonly List<ReadOnlyMemory<byte>> _nodes = [];
     private int _depth;
 
-    /// <summary>Hash of the node that is needed next; null once the way has ended.</summary>
+    /// <summary>Hash of the node needed next; null once the lookup is complete.</summary>
     public Hash32? Next { get; private set; } = root == StateAccount.EmptyRoot ? null : root;
 
     /// <summary>The nodes from the root on.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> Nodes => _nodes;
 
-    /// <summary>The value, once the way has ended; null if the key is absent.</summary>
+    /// <summary>The value once the lookup is complete; null if the key is absent.</summary>
     public ReadOnlyMemory<byte>? Value { get; private set; }
 
-    /// <summary>Goes on through the node that was asked for.</summary>
+    /// <summary>Advances through the needed node.</summary>
     /// <param name="node">Bytes with the hash <see cref="Next"/>.</param>
-    /// <returns>False if they are no node of a state trie.</returns>
-    /// <exception cref="InvalidOperationException">None was asked for.</exception>
+    /// <returns>False if the bytes are not a valid trie node.</returns>
+    /// <exception cref="InvalidOperationException">The lookup is already complete.</exception>
     public bool TryAdvance(ReadOnlyMemory<byte> node)
     {
         if (Next is null) throw new InvalidOperationException("The way has ended.");
@@ -33,10 +32,10 @@ public sealed class TrieLookup(Hash32 root, Hash32 key)
         return true;
     }
 
-    /// <summary>Finds the nodes of a key by their hashes.</summary>
+    /// <summary>Runs a lookup, fetching nodes by hash.</summary>
     /// <param name="root">Root of the trie.</param>
-    /// <param name="find">Gives the bytes of a node, or null.</param>
-    /// <param name="missing">Hash of a node that is missing or malformed, if the way has no end.</param>
+    /// <param name="find">Returns the bytes of a node, or null.</param>
+    /// <param name="missing">Hash of the missing or malformed node, if the lookup could not complete.</param>
     public static TrieLookup Run(Hash32 root, Hash32 key, Func<Hash32, ReadOnlyMemory<byte>?> find, out Hash32? missing)
     {
         TrieLookup lookup = new(root, key);
@@ -51,7 +50,7 @@ public sealed class TrieLookup(Hash32 root, Hash32 key)
         return lookup;
     }
 
-    /// <summary>Walks through a node and the children that stand in it.</summary>
+    /// <summary>Traverses a node and its embedded children.</summary>
     private void Follow(TrieNodeView view)
     {
         Next = null;
@@ -73,7 +72,7 @@ public sealed class TrieLookup(Hash32 root, Hash32 key)
                 return;
             }
 
-            // It was read with its parent.
+            // The embedded node was already validated with its parent.
             if (!TrieNodeView.TryRead(child.Embedded, _depth, out view)) throw new System.Diagnostics.UnreachableException();
         }
     }

@@ -3,7 +3,7 @@ namespace OpSync.Codec.StateTrie;
 /// <summary>The three forms of a trie node (yellow paper, appendix D).</summary>
 public enum TrieNodeKind : byte
 {
-    /// <summary>Sixteen places for children.</summary>
+    /// <summary>A node with 16 child slots.</summary>
     Branch = 1,
 
     /// <summary>A path that several keys share, and the branch below it.</summary>

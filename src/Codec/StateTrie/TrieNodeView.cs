@@ -5,21 +5,20 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.StateTrie;
 
-/// <summary>A node of a state trie, read without trust. A view of its bytes: nothing is copied.</summary>
+/// <summary>Validating, zero-copy view of a state trie node.</summary>
 /// <remarks>
-/// Only what a client would write is accepted (yellow paper, appendices C and D). Keys have 64 nibbles, so a branch has no value
-/// of its own, a leaf ends exactly there, and the depth of a node decides how long its path may be. Children that stand in the
-/// node are read with it.
+/// Accepts only the canonical encoding (yellow paper, appendices C and D). Keys have 64 nibbles, so a branch has no value, a leaf
+/// ends at exactly that depth, and a node's depth limits its path length. Embedded children are validated with their parent.
 /// </remarks>
 public readonly ref struct TrieNodeView
 {
     /// <summary>Children of a branch.</summary>
     public const int Radix = 16;
 
-    /// <summary>Bytes of a node at most: a branch of sixteen hashes.</summary>
+    /// <summary>Maximum node size in bytes: a branch with 16 hashes.</summary>
     public const int SizeMax = 3 + (Radix * TrieChild.HashItemSize) + 1;
 
-    /// <summary>A smaller node stands in its parent; a larger one by its hash.</summary>
+    /// <summary>Smaller nodes are embedded in their parent; nodes of this size or larger are referenced by hash.</summary>
     public const int HashedFrom = Hash32.Size;
 
     internal const byte OddFlag = 0x10;
@@ -46,7 +45,7 @@ public readonly ref struct TrieNodeView
         _value = value;
     }
 
-    /// <summary>Its form.</summary>
+    /// <summary>The node type.</summary>
     public TrieNodeKind Kind { get; }
 
     /// <summary>Nibbles of the path in an extension or a leaf.</summary>
@@ -65,7 +64,7 @@ public readonly ref struct TrieNodeView
     /// <summary>A nibble of the path.</summary>
     public int PathAt(int position) => Nibbles.At(_path, position + (IsOdd(_path) ? 1 : 2));
 
-    /// <summary>True if a key goes on from a depth as the path does.</summary>
+    /// <summary>Returns true if the key matches this node's path at the given depth.</summary>
     public bool IsOnPath(ReadOnlySpan<byte> key, int depth)
     {
         for (int i = 0, length = PathLength; i < length; i++)
@@ -113,7 +112,7 @@ public readonly ref struct TrieNodeView
         if (isLeaf ? end != Nibbles.KeyCount : end >= Nibbles.KeyCount || end == depth) return false;
         if (!isLeaf)
         {
-            // An extension leads to a branch. Of a child elsewhere that is seen when it is read.
+            // An extension must lead to a branch. For a hashed child, this can be seen only when the child is read.
             if (!TrySkipChild(ref rest, end, out bool isHash, out TrieNodeKind kind) || !rest.IsEnd) return false;
             if (!isHash && kind != TrieNodeKind.Branch) return false;
         }
@@ -158,7 +157,7 @@ public readonly ref struct TrieNodeView
         if (!items.TryReadList(out _)) return false;
         ReadOnlySpan<byte> node = before[..(before.Length - items.Rest.Length)];
 
-        // Each level takes bytes of its own, so that 31 bytes bound how deep this goes.
+        // Each nesting level consumes bytes, so the 31-byte limit bounds the recursion.
         if (node.Length >= HashedFrom || !TryRead(node, depth, out TrieNodeView child)) return false;
         embedded = child.Kind;
         return true;

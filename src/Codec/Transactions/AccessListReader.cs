@@ -3,14 +3,14 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.Transactions;
 
-/// <summary>Goes through an access list where it lies (EIP-2930). Copies nothing but one address at a time.</summary>
+/// <summary>Reads an access list in place (EIP-2930), copying only one address at a time.</summary>
 /// <param name="items">The items of the list, without its header.</param>
 public ref struct AccessListReader(ReadOnlySpan<byte> items)
 {
     private RlpReader _items = new(items);
     private RlpReader _keys;
 
-    /// <summary>True behind the last entry.</summary>
+    /// <summary>True after the last entry.</summary>
     public readonly bool IsEnd => _items.IsEnd;
 
     /// <summary>Moves to the next entry; its keys are given by <see cref="TryReadKey"/>.</summary>
@@ -39,7 +39,7 @@ public ref struct AccessListReader(ReadOnlySpan<byte> items)
         return true;
     }
 
-    /// <summary>True behind the last key of the entry.</summary>
+    /// <summary>True after the last key of the entry.</summary>
     public readonly bool IsEndOfKeys => _keys.IsEnd;
 
     /// <summary>Whether every entry has the right form.</summary>

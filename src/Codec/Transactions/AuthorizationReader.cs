@@ -3,13 +3,13 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Codec.Transactions;
 
-/// <summary>Goes through the authorizations of a set-code transaction where they lie (EIP-7702).</summary>
+/// <summary>Reads the authorizations of a set-code transaction in place (EIP-7702).</summary>
 /// <param name="items">The items of the list, without its header.</param>
 public ref struct AuthorizationReader(ReadOnlySpan<byte> items)
 {
     private RlpReader _items = new(items);
 
-    /// <summary>True behind the last one.</summary>
+    /// <summary>True after the last authorization.</summary>
     public readonly bool IsEnd => _items.IsEnd;
 
     /// <summary>Reads the next one.</summary>

@@ -1,6 +1,8 @@
 namespace OpSync.Codec.Transactions;
 
-/// <summary>The kinds of transactions that a block of an OP Stack chain can hold. Blob transactions (type 3) are not among them.</summary>
+/// <summary>
+/// The kinds of transactions that a block of an OP Stack chain can hold. Blob transactions (type 3) are not among them.
+/// </summary>
 public enum TransactionType : byte
 {
     /// <summary>Without a type byte: an RLP list. With or without a chain id (EIP-155).</summary>
@@ -18,8 +20,10 @@ public enum TransactionType : byte
     /// <summary>On Celo: as <see cref="DynamicFee"/>, with fees in another currency (CIP-64).</summary>
     FeeCurrency = 0x7b,
 
-    /// <summary>What the sequencer tells of the block's execution, from Lagoon on: at most one, the last of its block, unsigned. Behind the
-    /// type byte is an RLP list that begins with a version and the block number (OP Stack specs, "lagoon").</summary>
+    /// <summary>
+    /// The sequencer's post-execution data, from Lagoon on: unsigned, at most one per block, and always last. The type byte is
+    /// followed by an RLP list that starts with a version and the block number (OP Stack specs, "lagoon").
+    /// </summary>
     PostExecution = 0x7d,
 
     /// <summary>From L1, unsigned (OP Stack deposits spec).</summary>

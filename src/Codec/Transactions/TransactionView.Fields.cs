@@ -8,7 +8,7 @@ public readonly ref partial struct TransactionView
 {
     private ref struct Fields
     {
-        /// <summary>The items of the list that are signed over, as they lie.</summary>
+        /// <summary>The encoded list items that the signature covers.</summary>
         public ReadOnlySpan<byte> Unsigned;
 
         public ulong? ChainId;

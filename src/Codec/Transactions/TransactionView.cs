@@ -6,10 +6,12 @@ using OpSync.Codec.Secp256k1;
 
 namespace OpSync.Codec.Transactions;
 
-/// <summary>A transaction read where it lies, in the form in which blocks carry it (EIP-2718). Copies nothing.</summary>
-/// <remarks>Only the canonical form is accepted, so what is accepted has the same bytes after a way through
-/// JSON. Chain ids of more than 64 bits are refused: an OP Stack chain has none. Whether the transaction
-/// may be executed (fees, low s, the chain's own id) is not looked at: the block hash answers that.</remarks>
+/// <summary>Zero-copy view of a transaction in its block encoding (EIP-2718).</summary>
+/// <remarks>
+/// Accepts only the canonical encoding, so an accepted transaction round-trips through JSON to the same bytes. Rejects chain IDs
+/// above 64 bits, which no OP Stack chain uses. Does not validate execution rules (fees, low s, chain ID): the block hash covers
+/// those.
+/// </remarks>
 public readonly ref partial struct TransactionView
 {
     private readonly Fields _fields;
@@ -51,7 +53,7 @@ public readonly ref partial struct TransactionView
     /// <summary>Wei to transfer.</summary>
     public UInt256 Value => _fields.Value;
 
-    /// <summary>Call data or init code; of a post-execution transaction all behind the type byte.</summary>
+    /// <summary>Call data or init code. For a post-execution transaction, everything after the type byte.</summary>
     public ReadOnlySpan<byte> Input => _fields.Input;
 
     /// <summary>The access list; empty for types without one.</summary>
@@ -158,7 +160,9 @@ public readonly ref partial struct TransactionView
         }
     }
 
-    /// <summary>The sender: stated by a deposit, the zero address for a post-execution transaction, else recovered from the signature.</summary>
+    /// <summary>
+    /// The sender: stated by a deposit, the zero address for a post-execution transaction, else recovered from the signature.
+    /// </summary>
     /// <returns>False where no account can have made the signature.</returns>
     public bool TryGetSender(out Address sender)
     {

@@ -2,9 +2,11 @@ using System.Numerics;
 
 namespace OpSync.Codec.Trie;
 
-/// <summary>RLP of a list index, as the path of a value in an ordered trie.</summary>
-/// <remarks>The bytes stand at the top of 32 bits, so that nibbles are counted from the left and keys compare as integers. No
-/// key is a prefix of another.</remarks>
+/// <summary>RLP of a list index, used as the path of a value in an ordered trie.</summary>
+/// <remarks>
+/// The bytes are left-aligned in 32 bits, so nibbles count from the left and keys compare as integers. No key is a prefix of
+/// another.
+/// </remarks>
 internal readonly struct IndexKey
 {
     /// <summary>Keys above this index would need more than four bytes.</summary>
@@ -31,8 +33,9 @@ internal readonly struct IndexKey
         _ => new(0x8300_0000u | (uint)index, 8),
     };
 
-    /// <summary>The index that stands at a position of the key order. Only index 0 is out of place: its key 0x80 follows those
-    /// of 1 to 127.</summary>
+    /// <summary>
+    /// Returns the index at a position in key order. Only index 0 is out of order: its key 0x80 sorts after those of 1 to 127.
+    /// </summary>
     public static int IndexAt(int position, int count)
     {
         int zeroAt = Math.Min(count, 0x80) - 1;

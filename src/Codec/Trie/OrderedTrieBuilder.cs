@@ -42,7 +42,8 @@ internal ref struct OrderedTrieBuilder(ReadOnlySpan<byte> values, ReadOnlySpan<u
         Span<byte> encoded = stackalloc byte[TrieNodeWriter.BranchSizeMax];
         Finish(ref result, encoded[..TrieNodeWriter.WriteBranch(children[..childCount], branchDepth, encoded)]);
         result.Key = children[0].Key;
-        if (branchDepth > depth) Finish(ref result, encoded[..TrieNodeWriter.WriteExtension(in result, depth, branchDepth, encoded)]);
+        if (branchDepth > depth)
+            Finish(ref result, encoded[..TrieNodeWriter.WriteExtension(in result, depth, branchDepth, encoded)]);
     }
 
     private readonly IndexKey KeyAt(int position) => IndexKey.Of(IndexKey.IndexAt(position, _offsets.Length));
@@ -63,11 +64,11 @@ internal ref struct OrderedTrieBuilder(ReadOnlySpan<byte> values, ReadOnlySpan<u
         while (nodes.Length > 1) nodes = nodes[..JoinDeepest(nodes, depth)];
     }
 
-    /// <summary>The depth of the lowest branch above a node: the longest prefix it shares with a neighbour.</summary>
+    /// <summary>Returns the depth of a node's parent branch: the longest prefix that it shares with a neighbor.</summary>
     /// <param name="nodes">Nodes in key order.</param>
-    /// <param name="start">Its left neighbour stands before this. It may be a branch already: any key below it will do.</param>
-    /// <param name="end">Position of its right neighbour.</param>
-    /// <param name="depth">Depth of the subtree: without neighbours there is no branch above the node in it.</param>
+    /// <param name="start">Index after its left neighbor, which may already be a branch: any key below that works.</param>
+    /// <param name="end">Index of its right neighbor.</param>
+    /// <param name="depth">Depth of the subtree. A node without neighbors has no parent branch in it.</param>
     private static int BranchDepthOf(ReadOnlySpan<TrieNode> nodes, int start, int end, IndexKey key, int depth)
     {
         int branchDepth = depth - 1;

@@ -4,10 +4,13 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Codec.Trie;
 
-/// <summary>A finished node of a trie under construction: how its parent refers to it, and where it hangs.</summary>
+/// <summary>A finished node of a trie under construction: its reference and its position.</summary>
 internal struct TrieNode
 {
-    /// <summary>A node of fewer bytes stands in its parent itself, a larger one by its hash (yellow paper, appendix D).</summary>
+    /// <summary>
+    /// Smaller nodes are embedded in their parent; nodes of this size or larger are referenced by hash (yellow paper, appendix
+    /// D).
+    /// </summary>
     public const int HashedFrom = Hash32.Size;
 
     /// <summary>Bytes of a reference at most: a hash with its RLP header.</summary>
@@ -21,18 +24,18 @@ internal struct TrieNode
     /// <summary>The key of any value below the node; all of them agree up to <see cref="BranchDepth"/>.</summary>
     public IndexKey Key;
 
-    /// <summary>Depth in nibbles of the branch that the node hangs on; one less than the subtree's depth if there is none.</summary>
+    /// <summary>Depth in nibbles of the parent branch, or the subtree's depth minus 1 if there is none.</summary>
     public int BranchDepth;
 
-    /// <summary>Where the node lies, if it is deeper than just below its branch: an extension has to lead there. Else 0.</summary>
+    /// <summary>The node's depth if an extension is needed between it and its parent branch; otherwise 0.</summary>
     public int ExtendTo;
 
-    /// <summary>The RLP item that stands for the node in its parent.</summary>
+    /// <summary>The RLP item that references the node in its parent.</summary>
     [UnscopedRef]
     public readonly ReadOnlySpan<byte> Reference => ((ReadOnlySpan<byte>)_bytes)[.._length];
 
-    /// <summary>Takes a node small enough to stand in its parent.</summary>
-    /// <param name="rest">Its last bytes, less than <see cref="HashedFrom"/> together.</param>
+    /// <summary>Sets a node that is small enough to be embedded in its parent.</summary>
+    /// <param name="rest">Its remaining bytes. The total must be less than <see cref="HashedFrom"/>.</param>
     public void Embed(scoped ReadOnlySpan<byte> head, scoped ReadOnlySpan<byte> rest = default)
     {
         head.CopyTo(_bytes);

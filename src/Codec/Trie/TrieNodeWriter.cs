@@ -78,7 +78,8 @@ internal static class TrieNodeWriter
         return writer.Written;
     }
 
-    // Nibbles two to a byte behind the flags; an odd first one stands beside them (yellow paper, appendix C).
+    // Hex-prefix encoding: flags, then two nibbles per byte. An odd first nibble shares the flags byte (yellow paper, appendix
+    // C).
     private static int Pack(IndexKey key, int start, int end, byte flags, Span<byte> target)
     {
         int written = 0;

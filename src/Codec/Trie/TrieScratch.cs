@@ -15,7 +15,7 @@ internal sealed class TrieScratch
     [ThreadStatic]
     private static TrieScratch? _ofThread;
 
-    /// <summary>The scratch of the calling thread. A root is computed without leaving the thread, so nobody else sees it.</summary>
+    /// <summary>The calling thread's scratch space. A root is computed on a single thread, so it is never shared.</summary>
     public static TrieScratch OfThread => _ofThread ??= new TrieScratch();
 
     /// <summary>Nodes in key order.</summary>

@@ -4,15 +4,17 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks for a block by its hash, and for those below it. The answer is a list of <see cref="CheckedBlock"/>, from that
-/// block downwards.</summary>
-/// <param name="Number">Its height; null if not known. Many sources know blocks by their heights only.</param>
-/// <param name="Count">Blocks wanted: this one and those below it.</param>
+/// <summary>
+/// Requests a block by hash, together with its ancestors. The response is a list of <see cref="CheckedBlock"/> in descending
+/// order, starting at that block.
+/// </summary>
+/// <param name="Number">Block height; null if unknown. Many data sources can only look blocks up by height.</param>
+/// <param name="Count">Number of blocks requested, including this one.</param>
 [GenerateSerializer, Immutable, Alias("opsync.ancestors-question")]
 public sealed record GetAncestorsRequest(
     [property: Id(0)] Hash32 Hash, [property: Id(1)] ulong? Number, [property: Id(2)] int Count) : PeerRequest
 {
-    /// <summary>Bytes of one answer, unless a single block has more.</summary>
+    /// <summary>Maximum response size in bytes, unless a single block is larger.</summary>
     private const int BytesMax = 4 << 20;
 
     /// <inheritdoc/>

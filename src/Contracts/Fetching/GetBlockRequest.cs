@@ -4,9 +4,10 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks for one block by its height, which every node understands. The answer is a list of one
-/// <see cref="CheckedBlock"/>.</summary>
-/// <param name="Hash">Hash of the block that is wanted; null for whatever the source has there.</param>
+/// <summary>
+/// Requests one block by height, which every node supports. The response is a list of one <see cref="CheckedBlock"/>.
+/// </summary>
+/// <param name="Hash">Expected block hash; null to accept any block at that height.</param>
 [GenerateSerializer, Immutable, Alias("opsync.block-question")]
 public sealed record GetBlockRequest([property: Id(0)] ulong Number, [property: Id(1)] Hash32? Hash = null) : PeerRequest
 {
@@ -37,7 +38,7 @@ public sealed record GetBlockRequest([property: Id(0)] ulong Number, [property: 
         PayloadResponseReader reader = new(chain);
         PayloadFault fault = reader.Read(response, Number, out BlockInfo info);
 
-        // A block of another fork is no lie.
+        // A block from another branch is not misbehavior.
         if (fault == PayloadFault.NotFound || (fault == PayloadFault.None && Hash is { } hash && hash != info.Hash))
             return new ParsedResponse(BulkFault.None, BulkCode.NotFound);
         if (fault != PayloadFault.None) return new ParsedResponse(fault.IsMalformed() ? BulkFault.BadBlock : BulkFault.Truncated);
@@ -45,16 +46,16 @@ public sealed record GetBlockRequest([property: Id(0)] ulong Number, [property: 
     }
 }
 
-/// <summary>A block whose content and hash were checked.</summary>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
-/// <param name="Wire">The success response of payload_by_number. Exact size, never changed, never pooled.</param>
-/// <param name="Signature">The 65-byte signature that came with it, not checked; null if none came.</param>
+/// <summary>A block whose content and hash have been verified.</summary>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
+/// <param name="Wire">The success response of payload_by_number. Exact size, never modified, never pooled.</param>
+/// <param name="Signature">The 65-byte signature received with the block, unverified; null if there was none.</param>
 [GenerateSerializer, Immutable, Alias("opsync.checked-block")]
 public sealed record CheckedBlock(
     [property: Id(0)] BlockId Id, [property: Id(1)] Hash32 ParentHash, [property: Id(2)] ulong Timestamp,
     [property: Id(3)] byte[] Wire, [property: Id(4)] byte[]? Signature = null)
 {
-    /// <summary>A block as the check of its bytes leaves it.</summary>
+    /// <summary>Creates a block from the result of verifying its bytes.</summary>
     public static CheckedBlock Of(in BlockInfo info, byte[] wire) => new(info.Id, info.ParentHash, info.Timestamp, wire);
 }

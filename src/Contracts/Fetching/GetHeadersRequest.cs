@@ -4,9 +4,9 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks for headers from a height down. The answer is a <see cref="HeadersResponse"/>.</summary>
-/// <param name="Hash">Hash that the first one must have, or null.</param>
-/// <param name="Count">Headers wanted, 1 to 1,024.</param>
+/// <summary>Requests headers in descending order from a height. The response is a <see cref="HeadersResponse"/>.</summary>
+/// <param name="Hash">Expected hash of the first header, or null.</param>
+/// <param name="Count">Number of headers requested, 1 to 1,024.</param>
 [GenerateSerializer, Immutable, Alias("opsync.headers-question")]
 public sealed record GetHeadersRequest(
     [property: Id(0)] ulong Number, [property: Id(1)] Hash32? Hash, [property: Id(2)] int Count) : PeerRequest
@@ -51,10 +51,10 @@ public sealed record GetHeadersRequest(
         base.MustReport(outcome) || outcome is FetchOutcome.Timeout or FetchOutcome.Failed;
 }
 
-/// <summary>Headers that hang together, as their hashes.</summary>
-/// <param name="Hashes">From the height asked for downwards, 1 or more.</param>
+/// <summary>Hashes of a contiguous chain of headers.</summary>
+/// <param name="Hashes">In descending order from the requested height; at least 1.</param>
 /// <param name="BottomParent">Parent hash of the lowest header.</param>
-/// <param name="HasMore">True if the source stopped at a limit, and may have the next ones too.</param>
+/// <param name="HasMore">True if the data source stopped at a limit and may also have the next headers.</param>
 [GenerateSerializer, Immutable, Alias("opsync.headers-found")]
 public sealed record HeadersResponse(
     [property: Id(0)] Hash32[] Hashes, [property: Id(1)] Hash32 BottomParent, [property: Id(2)] bool HasMore);

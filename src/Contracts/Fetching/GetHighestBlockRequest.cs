@@ -3,8 +3,10 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks another OpSync for the highest block that it holds. The answer is its height, a <see cref="ulong"/>. It is a
-/// claim, and steers only what is asked next.</summary>
+/// <summary>
+/// Requests the highest stored block of another OpSync instance. The response is its height, a <see cref="ulong"/>. The height is
+/// unverified and only guides subsequent requests.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("opsync.newest-question")]
 public sealed record GetHighestBlockRequest : PeerRequest
 {

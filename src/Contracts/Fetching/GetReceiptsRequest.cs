@@ -4,19 +4,21 @@ using OpSync.Codec.Receipts;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks an execution client for the receipts of blocks. The answer is a <see cref="ReceiptsResponse"/>.</summary>
-/// <param name="Blocks">Whose, at most <see cref="BlocksMax"/>.</param>
+/// <summary>Requests the receipts of blocks from an execution client. The response is a <see cref="ReceiptsResponse"/>.</summary>
+/// <param name="Blocks">The blocks, at most <see cref="BlocksMax"/>.</param>
 [GenerateSerializer, Immutable, Alias("opsync.receipts-question")]
 public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blocks) : PeerRequest
 {
-    /// <summary>Blocks of one question.</summary>
+    /// <summary>Maximum number of blocks per request.</summary>
     public const int BlocksMax = 128;
 
     /// <inheritdoc/>
     public override ulong Height => Blocks[0].Block.Number;
 
-    /// <summary>Finds out whose receipts came: the root of each list tells it.</summary>
-    /// <param name="lists">What a client gave, in the order of the blocks; those that it lacks are left out, or empty.</param>
+    /// <summary>Matches each received receipt list to its block by receipts root.</summary>
+    /// <param name="lists">
+    /// The client's response, in block order; lists that the client does not have are omitted or empty.
+    /// </param>
     public ParsedResponse Check(IEnumerable<ReadOnlyMemory<byte>> lists)
     {
         ArgumentNullException.ThrowIfNull(lists);
@@ -24,7 +26,8 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
         int next = 0;
         BulkFault fault = BulkFault.None;
 
-        // Wrong receipts prove no lie. They may be of a kind that is not known here, have a field more (Celo's do), or lack one.
+        // Mismatching receipts do not prove misbehavior. They may have an unknown type, an extra field (as on Celo) or a missing
+        // one.
         foreach (ReadOnlyMemory<byte> list in lists)
         {
             if (ReceiptList.TryRead(list, out Receipt[]? receipts) && receipts.Length == 0) continue;
@@ -55,13 +58,14 @@ public sealed record GetReceiptsRequest([property: Id(0)] ReceiptsBlockRef[] Blo
     }
 }
 
-/// <summary>A block whose receipts are wanted.</summary>
-/// <param name="Root">Receipts root of its header, which proves them.</param>
+/// <summary>A block whose receipts are requested.</summary>
+/// <param name="Root">Receipts root in the block header, used to verify the receipts.</param>
 [GenerateSerializer, Immutable, Alias("opsync.receipts-place")]
 public readonly record struct ReceiptsBlockRef([property: Id(0)] BlockId Block, [property: Id(1)] Hash32 Root);
 
-/// <summary>Receipts that the headers of their blocks vouch for.</summary>
-/// <param name="Lists">Those of each block, as <see cref="ReceiptList"/> reads them; null where there are none. Never changed,
-/// never pooled.</param>
+/// <summary>Receipts that have been verified against their block headers.</summary>
+/// <param name="Lists">
+/// One list per block, in the format of <see cref="ReceiptList"/>; null if missing. Never modified, never pooled.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.receipts-found")]
 public sealed record ReceiptsResponse([property: Id(0)] byte[]?[] Lists);

@@ -3,8 +3,10 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks another OpSync for a block with the signature it came with. The answer is a <see cref="CheckedBlock"/>, whose
-/// signature is not checked.</summary>
+/// <summary>
+/// Requests a block and its original signature from another OpSync instance. The response is a <see cref="CheckedBlock"/> whose
+/// signature is not verified.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("opsync.signed-question")]
 public sealed record GetSignedBlockRequest([property: Id(0)] ulong Number) : PeerRequest
 {
@@ -40,7 +42,7 @@ public sealed record GetSignedBlockRequest([property: Id(0)] ulong Number) : Pee
         {
             ReadOnlySpan<byte> part = response[..frames.BytesNeeded];
             response = response[part.Length..];
-            if (part.Length == PayloadItem.SignatureSize) signature = part.ToArray();   // no other part is as long
+            if (part.Length == PayloadItem.SignatureSize) signature = part.ToArray();   // no other part has this length
             switch (frames.Take(part))
             {
                 case PayloadsFrame.Payload when response.Length >= frames.WireLength:

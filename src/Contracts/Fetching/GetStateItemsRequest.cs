@@ -6,12 +6,12 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks for nodes and code of a state by their hashes. The answer is a <see cref="StateItemsResponse"/>.</summary>
-/// <param name="Items">What is wanted, each once, at most 1,024.</param>
+/// <summary>Requests trie nodes and code of a state by hash. The response is a <see cref="StateItemsResponse"/>.</summary>
+/// <param name="Items">Requested items, without duplicates, at most 1,024.</param>
 [GenerateSerializer, Immutable, Alias("opsync.state-question")]
 public sealed record GetStateItemsRequest([property: Id(0)] StateItemKey[] Items) : PeerRequest
 {
-    /// <summary>Bytes of one answer, unless a single item has more.</summary>
+    /// <summary>Maximum response size in bytes, unless a single item is larger.</summary>
     private const int BytesMax = 4 << 20;
 
     /// <inheritdoc/>
@@ -29,11 +29,15 @@ public sealed record GetStateItemsRequest([property: Id(0)] StateItemKey[] Items
     public override ParsedResponse Check(ReadOnlySpan<byte> response, ChainSpec chain)
     {
         BulkFault fault = StateItemsReply.Read(response, Items.Length, out StateItemsReply? reply);
-        return reply is null ? new ParsedResponse(fault) : Check(reply.Items) with { Code = reply.Code, RetryAfter = reply.RetryAfter };
+        return reply is null
+            ? new ParsedResponse(fault)
+            : Check(reply.Items) with { Code = reply.Code, RetryAfter = reply.RetryAfter };
     }
 
-    /// <summary>Compares what came with what was asked for.</summary>
-    /// <param name="items">What the source says of each item, from the first on: its bytes, or null if it lacks the item.</param>
+    /// <summary>Verifies the received items against the requested hashes.</summary>
+    /// <param name="items">
+    /// The response for each item, starting at the first: its bytes, or null if the data source does not have it.
+    /// </param>
     public ParsedResponse Check(IReadOnlyList<byte[]?> items)
     {
         ArgumentNullException.ThrowIfNull(items);
@@ -43,7 +47,7 @@ public sealed record GetStateItemsRequest([property: Id(0)] StateItemKey[] Items
         BulkFault fault = BulkFault.None;
         foreach (byte[] bytes in items.OfType<byte[]>())
         {
-            // Whatever follows the first fault is not worth a hash.
+            // Stop hashing at the first fault.
             Hash32 hash = Keccak256.Hash(bytes);
             if (!pending.Remove(hash)) fault = BulkFault.NotAsked;
             if (fault != BulkFault.None) break;
@@ -55,10 +59,10 @@ public sealed record GetStateItemsRequest([property: Id(0)] StateItemKey[] Items
     }
 }
 
-/// <summary>Nodes and code of a state.</summary>
-/// <param name="Hashes">Hashes of what came, as computed where it arrived.</param>
-/// <param name="Values">The bytes of each. Never changed, never pooled.</param>
-/// <param name="Covered">Of the items asked for, how many the answer is about, from the first on.</param>
+/// <summary>Trie nodes and code of a state.</summary>
+/// <param name="Hashes">Hashes of the received items, computed by the receiving silo.</param>
+/// <param name="Values">The bytes of each item. Never modified, never pooled.</param>
+/// <param name="Covered">Number of requested items that the response covers, starting at the first.</param>
 [GenerateSerializer, Immutable, Alias("opsync.state-found")]
 public sealed record StateItemsResponse(
     [property: Id(0)] Hash32[] Hashes, [property: Id(1)] byte[][] Values, [property: Id(2)] int Covered);

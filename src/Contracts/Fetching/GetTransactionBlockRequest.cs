@@ -2,7 +2,9 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Fetching;
 
-/// <summary>Asks an RPC endpoint in which block a transaction is. The answer is the hash of the block, a <see cref="Hash32"/>. It
-/// is a claim, which the block itself proves.</summary>
+/// <summary>
+/// Queries an RPC endpoint for the block that contains a transaction. The response is the block hash, a <see cref="Hash32"/>,
+/// which must be verified against the block itself.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("opsync.place-question")]
 public sealed record GetTransactionBlockRequest([property: Id(0)] Hash32 Transaction) : PeerRequest;

@@ -2,11 +2,11 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Heads;
 
-/// <summary>How a chain stands towards its tip, for people and for the API.</summary>
+/// <summary>A chain's heads and sync status, for display and for the API.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.heads-report")]
 public sealed record HeadsReport
 {
-    /// <summary>The report of a chain of which no block is known.</summary>
+    /// <summary>Creates the report for a chain with no known blocks.</summary>
     public static HeadsReport Of(ulong chainId, long sequence, FollowState state, string text = "") => new()
     {
         ChainId = chainId,
@@ -22,32 +22,31 @@ public sealed record HeadsReport
         Signer = null,
     };
 
-    /// <summary>Chain.</summary>
+    /// <summary>Chain id.</summary>
     [Id(0)] public required ulong ChainId { get; init; }
 
-    /// <summary>Rises with each change of a head, of <see cref="Stored"/> or of the state.</summary>
+    /// <summary>Increases whenever a head, <see cref="Stored"/> or the state changes.</summary>
     [Id(1)] public required long Sequence { get; init; }
 
     /// <summary>Behind, caught up or live.</summary>
     [Id(2)] public required FollowState State { get; init; }
 
-    /// <summary>Why the state is as it is and what can be done, in words for a person; empty if there is nothing to
-    /// say.</summary>
+    /// <summary>Human-readable explanation of the state and suggested action; may be empty.</summary>
     [Id(3)] public required string Text { get; init; }
 
-    /// <summary>Newest block that somebody vouches for.</summary>
+    /// <summary>Latest trusted block.</summary>
     [Id(4)] public required Head? Unsafe { get; init; }
 
-    /// <summary>Newest block derived from L1, as the trusted source says.</summary>
+    /// <summary>Latest block derived from L1, as reported by the trusted source.</summary>
     [Id(5)] public required Head? Safe { get; init; }
 
-    /// <summary>Newest block derived from finalized L1 blocks, as the trusted source says.</summary>
+    /// <summary>Latest block derived from finalized L1 blocks, as reported by the trusted source.</summary>
     [Id(6)] public required Head? Finalized { get; init; }
 
-    /// <summary>The highest stored block to which the chain has no gap from <see cref="From"/> on.</summary>
+    /// <summary>Highest block of the contiguous stored chain that starts at <see cref="From"/>.</summary>
     [Id(7)] public required BlockId? Stored { get; init; }
 
-    /// <summary>The chain is kept whole from this height on.</summary>
+    /// <summary>Height from which the chain is kept contiguous.</summary>
     [Id(8)] public required ulong? From { get; init; }
 
     /// <summary>Blocks missing between <see cref="From"/> and <see cref="Unsafe"/>, as far as known.</summary>
@@ -56,49 +55,57 @@ public sealed record HeadsReport
     /// <summary>Address of the signer in hex, or null if none is known.</summary>
     [Id(10)] public required string? Signer { get; init; }
 
-    /// <summary>The signer before, while its signatures count too; or null.</summary>
+    /// <summary>The previous signer, while its signatures are still accepted; or null.</summary>
     [Id(11)] public string? PreviousSigner { get; init; }
 
-    /// <summary>Where the signer was learned: <c>configuration</c>, <c>network</c> (a known one), or <c>L1</c>.</summary>
+    /// <summary>Origin of the signer address: <c>configuration</c>, <c>network</c> (a known network) or <c>L1</c>.</summary>
     [Id(12)] public string? SignerFrom { get; init; }
 
-    /// <summary>When the signer was last confirmed by L1; null if it does not come from there.</summary>
+    /// <summary>When L1 last confirmed the signer; null if the signer is not read from L1.</summary>
     [Id(13)] public DateTimeOffset? SignerReadAt { get; init; }
 
-    /// <summary>What the trusted sources say together; null if none is configured.</summary>
+    /// <summary>Combined status of the trusted sources; null if none is configured.</summary>
     [Id(14)] public SourceReport? Source { get; init; }
 
-    /// <summary>Peers that pass new blocks on to this service.</summary>
+    /// <summary>Number of gossip mesh peers that forward new blocks to this instance.</summary>
     [Id(15)] public int MeshPeers { get; init; }
 
-    /// <summary>The latest reorganisations, oldest first, at most 16.</summary>
+    /// <summary>The latest reorgs, oldest first, at most 16.</summary>
     [Id(16)] public Reorg[] Reorganisations { get; init; } = [];
 
-    /// <summary>Newest block that the trusted source derived from L1, if it says so. With interop <see cref="Safe"/> waits below
-    /// it for other chains.</summary>
+    /// <summary>
+    /// Latest block that the trusted source derived from L1, if it reports one. With interop, <see cref="Safe"/> stays below this
+    /// block until the other chains catch up.
+    /// </summary>
     [Id(17)] public BlockId? LocalSafe { get; init; }
 
-    /// <summary>What is wrong with the clock of a silo that refuses new blocks for their time; null if nothing is.</summary>
+    /// <summary>
+    /// Describes the clock skew of a silo that rejects new blocks because of their timestamps; null if there is none.
+    /// </summary>
     [Id(18)] public string? ClockProblem { get; init; }
 
-    /// <summary>Each trusted source.</summary>
+    /// <summary>Status of each trusted source.</summary>
     [Id(19)] public SourceReport[] Sources { get; init; } = [];
 
-    /// <summary>Where trusted sources contradict each other or the sequencer, and what follows from it, for a person; null if
-    /// they do not.</summary>
+    /// <summary>
+    /// Human-readable description of a divergence among the trusted sources or from the sequencer, and its consequences; null if
+    /// they agree.
+    /// </summary>
     [Id(20)] public string? Dispute { get; init; }
 
-    /// <summary>True if no stored block is known to be right, so that nodes get none.</summary>
+    /// <summary>True if no stored block is known to be on the correct branch, in which case nodes receive no blocks.</summary>
     [Id(21)] public bool IsUnsure { get; init; }
 }
 
-/// <summary>How a trusted source of a chain answers, or all of them together.</summary>
-/// <param name="Host">Host and port. No path and no user: keys lie there.</param>
-/// <param name="Problem">Why its last answers count for nothing, for a person; null if they count.</param>
-/// <param name="StatusJson">Its last answer to <c>optimism_syncStatus</c>; null if there is none that counts.</param>
-/// <param name="Safe">What it called safe in its last answer; null if that counts for nothing, or named none.</param>
-/// <param name="Trouble">Stable name of the problem; null if there is none.</param>
-/// <param name="SilentSince">When one that is silent answered last; null if it is not silent, or has never answered.</param>
+/// <summary>Status of one trusted source of a chain, or of all of them combined.</summary>
+/// <param name="Host">Host and port. Path and user info are omitted because they may contain API keys.</param>
+/// <param name="Problem">Human-readable reason why its latest responses are ignored; null if they are used.</param>
+/// <param name="StatusJson">Its latest <c>optimism_syncStatus</c> response; null if there is no usable one.</param>
+/// <param name="Safe">The safe head in its latest response; null if the response is ignored or has none.</param>
+/// <param name="Trouble">Stable code of the problem; null if there is none.</param>
+/// <param name="SilentSince">
+/// Time of an unresponsive source's last response; null if it is responding or has never responded.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.source-report")]
 public sealed record SourceReport(
     [property: Id(0)] SourceKind Kind,

@@ -5,21 +5,24 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Contracts.Monitoring;
 
-/// <summary>Whether all is well, catches up, or is not well. Every surface says this, in these words.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>
+/// Overall health status: healthy, catching up or unhealthy. Every user interface displays this status and its text.
+/// </summary>
+/// <remarks>Sent between grains and served as JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.verdict")]
 public sealed record HealthSummary
 {
-    /// <summary>Most that are named.</summary>
+    /// <summary>Maximum number of problems listed.</summary>
     public const int ProblemsMax = 256;
 
     private const string HealthyText = "All is well.";
 
-    /// <summary>False while something is a warning or worse. What only catches up is no trouble: see
-    /// <see cref="State"/>.</summary>
+    /// <summary>
+    /// False while any problem has severity warning or higher. Catching up is not a problem: see <see cref="State"/>.
+    /// </summary>
     [JsonRequired] public bool Ok { get => Count == 0; init { } }
 
-    /// <summary>Which of the three it is.</summary>
+    /// <summary>The health state.</summary>
     [AllowedValues("well", "catchingUp", "notWell")]
     [JsonConverter(typeof(EnumText<HealthState>))]
     public HealthState State
@@ -28,7 +31,7 @@ public sealed record HealthSummary
         init { }
     }
 
-    /// <summary>The same in words.</summary>
+    /// <summary>The same as human-readable text.</summary>
     [JsonRequired]
     public string Text
     {
@@ -41,28 +44,28 @@ public sealed record HealthSummary
         init => Delay = value == HealthyText ? null : value;
     }
 
-    /// <summary>How many things are not well. Notices do not count, and what has one cause counts once.</summary>
+    /// <summary>Number of problems, excluding notices. Problems with the same cause count once.</summary>
     [Id(0), JsonRequired] public int Count { get; init; }
 
-    /// <summary>What is not well, the worst first; notices last.</summary>
+    /// <summary>Active problems, most severe first; notices last.</summary>
     [Id(1), JsonRequired] public Incident[] Troubles { get; init; } = [];
 
-    /// <summary>How the second service for the same fleet stands; null if the configuration names none.</summary>
+    /// <summary>Status of the other instance of the HA pair; null if no pair is configured.</summary>
     [Id(3), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public PairReport? Pair { get; init; }
 
-    /// <summary>While nothing is wrong: what is not where it should be yet, in a sentence. Null if everything is.</summary>
+    /// <summary>If there are no problems: one sentence on what is still catching up. Null if nothing is.</summary>
     [Id(2), JsonIgnore] public string? Delay { get; init; }
 }
 
-/// <summary>How all stands.</summary>
+/// <summary>Overall health state.</summary>
 public enum HealthState
 {
-    /// <summary>Everything is where it should be.</summary>
+    /// <summary>Healthy: everything is in sync.</summary>
     Well = 0,
 
-    /// <summary>Blocks are missing, a node is not at the tip yet, or something has begun that may be over in a moment.</summary>
+    /// <summary>Blocks are missing, a node is not at the tip yet, or a new problem is still within its grace period.</summary>
     CatchingUp = 1,
 
-    /// <summary>Somebody has to know.</summary>
+    /// <summary>Unhealthy: an operator needs to be alerted.</summary>
     NotWell = 2,
 }

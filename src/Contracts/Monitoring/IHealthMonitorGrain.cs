@@ -2,47 +2,53 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Monitoring;
 
-/// <summary>Looks at everything, says whether it is well, and remembers what was not. There is one, reached by
-/// <see cref="MonitoringGrainKey"/>.</summary>
+/// <summary>
+/// Evaluates the health of the whole instance and records incidents. A singleton, accessed through
+/// <see cref="MonitoringGrainKey"/>.
+/// </summary>
 [Alias("opsync.IWatchGrain"), Version(2)]
 public interface IHealthMonitorGrain : IGrainWithIntegerKey
 {
-    /// <summary>How everything stands, as it was a few seconds ago or later. Each silo asks all the time, so that nothing goes by
-    /// unseen.</summary>
+    /// <summary>
+    /// Returns the health status, at most a few seconds old. Each silo polls continuously so that no problem is missed.
+    /// </summary>
     [Alias("look")]
     Task<HealthSummary> Evaluate();
 
-    /// <summary>What is not well and what was not within the last week, the newest first, at most 1,024.</summary>
+    /// <summary>Returns the open incidents and those of the last week, newest first, at most 1,024.</summary>
     [Alias("incidents")]
     Task<Incident[]> GetIncidents();
 
-    /// <summary>Names certificates that run out soon, or have. Each process tells of those that it saw, every minute.</summary>
+    /// <summary>
+    /// Reports certificates that have expired or expire soon. Each process reports the ones it has seen every minute.
+    /// </summary>
     [Alias("certificates")]
     Task ReportCertificates(ExpiringCertificate[] certificates);
 
-    /// <summary>Tells how the configuration of a process stands while that is worth a word, every minute, and once when it is
-    /// over.</summary>
+    /// <summary>
+    /// Reports a process's configuration reload status: every minute while there is a problem, and once when it is resolved.
+    /// </summary>
     [Alias("configuration")]
     Task ReportConfiguration(ConfigReloadStatus status);
 }
 
-/// <summary>What has become of a change of the configuration.</summary>
-/// <param name="Process">Name of the silo or gateway; empty for one that is alone.</param>
-/// <param name="Error">Why the change does not count; null if it does.</param>
-/// <param name="Restart">Settings that count after a restart.</param>
-/// <param name="Missing">Files that are missing, and what counts meanwhile.</param>
+/// <summary>Result of a configuration reload.</summary>
+/// <param name="Process">Name of the silo or gateway; empty for a standalone process.</param>
+/// <param name="Error">Reason why the change was rejected; null if it took effect.</param>
+/// <param name="Restart">Changed settings that require a restart.</param>
+/// <param name="Missing">Missing files, and what is used in the meantime.</param>
 [GenerateSerializer, Immutable, Alias("opsync.configuration-news")]
 public sealed record ConfigReloadStatus(
     [property: Id(0)] string Process, [property: Id(1)] string? Error, [property: Id(2)] string[] Restart,
     [property: Id(3)] string[] Missing)
 {
-    /// <summary>True if there is nothing to tell.</summary>
+    /// <summary>True if there is nothing to report.</summary>
     public bool IsHealthy => this is { Error: null, Restart: [], Missing: [] };
 }
 
-/// <summary>A certificate that runs out soon, or has.</summary>
-/// <param name="Subject">Host name of the server, or what the certificate is for.</param>
-/// <param name="ExpiresAt">When it runs out.</param>
+/// <summary>A certificate that has expired or expires soon.</summary>
+/// <param name="Subject">Host name of the server, or the certificate's purpose.</param>
+/// <param name="ExpiresAt">Expiry time.</param>
 [GenerateSerializer, Immutable, Alias("opsync.ending-certificate")]
 public sealed record ExpiringCertificate([property: Id(0)] string Subject, [property: Id(1)] DateTimeOffset ExpiresAt);
 
@@ -50,20 +56,20 @@ public sealed record ExpiringCertificate([property: Id(0)] string Subject, [prop
 [Alias("opsync.IHistoryGrain"), Version(1)]
 public interface IHistoryGrain : IGrainWithIntegerKey
 {
-    /// <summary>Notes how they stand now.</summary>
+    /// <summary>Records a sample of the current metrics.</summary>
     [Alias("note")]
     Task Record(HistorySample sample);
 
-    /// <summary>How they stood, in at most 288 steps.</summary>
-    /// <param name="hours">Back from now: 1 to 168.</param>
+    /// <summary>Returns the history in at most 288 steps.</summary>
+    /// <param name="hours">Hours back from now, 1 to 168.</param>
     [Alias("get")]
     Task<HistoryReport> Get(int hours);
 }
 
-/// <summary>Builds references to the grains that watch.</summary>
+/// <summary>Builds references to the monitoring grains.</summary>
 public static class MonitoringGrainKey
 {
-    /// <summary>The grain that looks at everything.</summary>
+    /// <summary>Returns the health monitor grain.</summary>
     public static IHealthMonitorGrain GetHealthMonitor(this IGrainFactory grains) => grains.GetGrain<IHealthMonitorGrain>(0);
 
     /// <summary>The history of a chain.</summary>

@@ -3,46 +3,47 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Monitoring;
 
-/// <summary>Something that is not well, or was not.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>An open or resolved incident.</summary>
+/// <remarks>Sent between grains and served as JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.incident")]
 public sealed record Incident
 {
-    /// <summary>Rises with each incident of the service.</summary>
+    /// <summary>Increases with each incident of the instance.</summary>
     [Id(0)] public required long Id { get; init; }
 
-    /// <summary>Stable name of what is wrong, for programs.</summary>
+    /// <summary>Stable, machine-readable code of the problem.</summary>
     [Id(1)] public required string Code { get; init; }
 
-    /// <summary>How bad it is.</summary>
+    /// <summary>Severity.</summary>
     [AllowedValues("notice", "warning", "critical")]
     [Id(2), JsonRequired, JsonConverter(typeof(EnumText<Severity>))] public Severity Level { get; init; }
 
-    /// <summary>The chain that it is about; null for the whole service.</summary>
+    /// <summary>The affected chain; null for the whole instance.</summary>
     [Id(3)] public ulong? ChainId { get; init; }
 
-    /// <summary>The node that it is about; or null.</summary>
+    /// <summary>The affected node; or null.</summary>
     [Id(4)] public string? Node { get; init; }
 
-    /// <summary>The range that it is about, as the list of ranges names it; or null.</summary>
+    /// <summary>The affected range, by the id used in range lists; or null.</summary>
     [Id(5)] public string? Range { get; init; }
 
-    /// <summary>The peer that it is about, as the list of peers names it; or null.</summary>
+    /// <summary>The affected peer, by the id used in peer lists; or null.</summary>
     [Id(10)] public string? Peer { get; init; }
 
-    /// <summary>Incidents with the same cause have the same one here: that of the first of them. Null if a version told it that
-    /// did not know.</summary>
+    /// <summary>
+    /// Groups incidents with the same cause: the id of the first of them. Null if reported by a version without this field.
+    /// </summary>
     [Id(11)] public long? Cause { get; init; }
 
-    /// <summary>What is wrong, and why, in a sentence or two that name neither chain nor node: those stand beside it.</summary>
+    /// <summary>The problem and its cause, in a sentence or two. Omits the chain and node, which are separate fields.</summary>
     [Id(6)] public required string Text { get; init; }
 
-    /// <summary>What to do; null if the text says it, or if there is nothing to do but to wait.</summary>
+    /// <summary>Suggested action; null if the text includes it or the only option is to wait.</summary>
     [Id(7)] public string? Advice { get; init; }
 
-    /// <summary>Since when.</summary>
+    /// <summary>Start time.</summary>
     [Id(8)] public required DateTimeOffset Began { get; init; }
 
-    /// <summary>When it was over; null while it is not.</summary>
+    /// <summary>When the incident was resolved; null while it is open.</summary>
     [Id(9)] public DateTimeOffset? Ended { get; init; }
 }

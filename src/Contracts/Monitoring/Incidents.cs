@@ -3,27 +3,28 @@ using System.Text.RegularExpressions;
 
 namespace OpSync.Contracts.Monitoring;
 
-/// <summary>One cause is told once, with everybody whom it concerns.</summary>
+/// <summary>Groups incidents so that each cause is reported once, with everything it affects.</summary>
 public static partial class Incidents
 {
-    /// <summary>So many names stand in a sentence. Who else there is, lists tell.</summary>
+    /// <summary>Maximum number of names in a sentence. The rest appear only in lists.</summary>
     private const int NamesMax = 3;
 
-    /// <summary>Names are no longer.</summary>
+    /// <summary>Maximum length of a name.</summary>
     private const int NameMax = 64;
 
-    /// <summary>Incidents by their cause, in the order of the first of each.</summary>
+    /// <summary>Groups incidents by cause, ordered by the first incident of each group.</summary>
     public static IEnumerable<IReadOnlyList<Incident>> GroupByCause(IEnumerable<Incident> incidents) =>
         incidents.GroupBy(static i => i.Cause ?? i.Id).Select(static g => (IReadOnlyList<Incident>)[.. g]);
 
-    /// <summary>Sorts names as people do: <c>node-2</c> stands before <c>node-10</c>.</summary>
+    /// <summary>Returns a natural sort key: <c>node-2</c> sorts before <c>node-10</c>.</summary>
     public static string SortKeyOf(string name) => Digits().Replace(name, static m => m.Value.PadLeft(NameMax, '0'));
 
-    /// <summary>The nodes that incidents are about, as a sentence has them; null if they are about none.</summary>
+    /// <summary>Formats the affected nodes for use in a sentence; null if there are none.</summary>
     public static string? FormatNodes(IEnumerable<Incident> group) => FormatNames(group.Select(static i => i.Node));
 
-    /// <summary>Names as a sentence has them: <c>a, b and c</c>, or <c>a, b, c and 38 others</c>; null if there are
-    /// none.</summary>
+    /// <summary>
+    /// Formats names for use in a sentence: <c>a, b and c</c>, or <c>a, b, c and 38 others</c>; null if there are none.
+    /// </summary>
     public static string? FormatNames(IEnumerable<string?> names)
     {
         string[] all = [.. names.OfType<string>().OrderBy(SortKeyOf, StringComparer.Ordinal)];

@@ -3,50 +3,53 @@ using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Nodes;
 
-/// <summary>What is done with all nodes together: restarts, one node after the other, and a pause of all. There is one, reached
-/// by <see cref="FleetGrainKey"/>.</summary>
+/// <summary>
+/// Fleet-wide operations: rolling restarts and the fleet-wide pause. A singleton, accessed through <see cref="FleetGrainKey"/>.
+/// </summary>
 [Alias("opsync.ITurnGrain"), Version(2)]
 public interface IFleetGrain : IGrainWithIntegerKey
 {
-    /// <summary>Begins to restart nodes in turn, or goes on where that stopped. Persisted before it returns.</summary>
+    /// <summary>Starts a rolling restart, or resumes an interrupted one. Persisted before it returns.</summary>
     [Alias("begin")]
     Task<RollingRestartReport> BeginRollingRestart(RollingRestartPost post);
 
-    /// <summary>The command says how its scripts are, and hears which ones to run. It does so all the time: after a minute of
-    /// silence no node is out.</summary>
+    /// <summary>
+    /// Reports the status of the command's scripts and returns which ones to run. The command calls this continuously; after a
+    /// minute without a call, no node is treated as out of service.
+    /// </summary>
     [Alias("step")]
     Task<RollingRestartReport> StepRollingRestart(RollingRestartStepPost step);
 
-    /// <summary>How far the nodes are.</summary>
+    /// <summary>Returns the progress of the rolling restart.</summary>
     [Alias("get"), AlwaysInterleave]
     Task<RollingRestartReport> GetReport();
 
-    /// <summary>Whether somebody who watches over a client should restart it now.</summary>
+    /// <summary>Returns whether a client's supervisor should restart it now.</summary>
     [Alias("restart")]
     Task<bool> MustRestart(string node);
 
-    /// <summary>The second service of the fleet restarts these nodes. That holds for some seconds.</summary>
+    /// <summary>Records the nodes that the other instance of the HA pair is restarting. Expires after a few seconds.</summary>
     [Alias("elsewhere")]
     Task SetRemoteRestarts(RemoteRestarts restarts);
 
-    /// <summary>Pauses all nodes, or ends that, as the second service was told.</summary>
-    /// <param name="remaining">How long it lasts; null to end it.</param>
-    /// <returns>What holds now.</returns>
+    /// <summary>Applies a fleet-wide pause or resume that was issued on the other instance.</summary>
+    /// <param name="remaining">Remaining duration of the pause; null to end it.</param>
+    /// <returns>The pause now in effect.</returns>
     [Alias("take-pause")]
     Task<FleetPauseReport?> ApplyPairPause(TimeSpan? remaining, string reason);
 
-    /// <summary>Pauses all nodes for a time, and those that come meanwhile.</summary>
+    /// <summary>Pauses all nodes until a deadline, including nodes added during the pause.</summary>
     [Alias("pause")]
     Task PauseAll(DateTimeOffset until, string reason);
 
-    /// <summary>Ends the pause of all. Who was paused by himself stays so.</summary>
+    /// <summary>Ends the fleet-wide pause. Individually paused nodes stay paused.</summary>
     [Alias("resume")]
     Task ResumeAll();
 }
 
-/// <summary>Builds the reference to the grain of all nodes.</summary>
+/// <summary>Builds the reference to the fleet grain.</summary>
 public static class FleetGrainKey
 {
-    /// <summary>The grain.</summary>
+    /// <summary>Returns the singleton grain.</summary>
     public static IFleetGrain GetFleet(this IGrainFactory grains) => grains.GetGrain<IFleetGrain>(0);
 }

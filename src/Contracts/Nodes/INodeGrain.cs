@@ -4,79 +4,81 @@ using Orleans.Concurrency;
 namespace OpSync.Contracts.Nodes;
 
 /// <summary>Keeps one execution client or op-node at the tip of its chain. Keyed by the node's name.</summary>
-/// <remarks>Silos of version 1 cannot read a node that is sealed, those of version 2 end no pause by themselves, and those of
-/// version 3 take a pause of all for one of the node's own. The version has calls lead past them.</remarks>
+/// <remarks>
+/// Version 1 silos cannot read an encrypted node document, version 2 silos do not expire pauses, and version 3 silos treat a
+/// fleet-wide pause as an individual one. The interface version routes calls away from them.
+/// </remarks>
 [Alias("opsync.INodeGrain"), Version(4)]
 public interface INodeGrain : IGrainWithStringKey
 {
-    /// <summary>Sets where the node is and how it is fed, and begins. Persisted before it returns.</summary>
+    /// <summary>Sets the node's address and driver settings, and starts driving it. Persisted before it returns.</summary>
     [Alias("configure")]
     Task<NodeReport> Configure(NodeSetup setup);
 
-    /// <summary>Pauses or resumes it. Resuming also gives a block another chance that the node called invalid.</summary>
+    /// <summary>Pauses or resumes the node. Resuming also retries a block for which the node returned INVALID.</summary>
     /// <returns>Null if there is no such node.</returns>
     [Alias("pause")]
     Task<NodeReport?> Pause(bool on);
 
-    /// <summary>Pauses it for a time. Somebody who has paused it without an end is right.</summary>
-    /// <param name="until">When it goes on by itself.</param>
-    /// <param name="reason">For people; may be empty.</param>
+    /// <summary>Pauses the node until a deadline. An existing indefinite pause takes precedence.</summary>
+    /// <param name="until">When the node resumes automatically.</param>
+    /// <param name="reason">Human-readable reason; may be empty.</param>
     /// <returns>Null if there is no such node.</returns>
     [Alias("pause-until")]
     Task<NodeReport?> PauseUntil(DateTimeOffset until, string reason);
 
-    /// <summary>Pauses it together with all others. That ends without a word to a pause of its own.</summary>
-    /// <param name="until">When it ends by itself.</param>
-    /// <param name="reason">For people; may be empty.</param>
+    /// <summary>Applies the fleet-wide pause, which ends independently of the node's individual pause.</summary>
+    /// <param name="until">When the pause expires.</param>
+    /// <param name="reason">Human-readable reason; may be empty.</param>
     [Alias("pause-with-all")]
     Task PauseWithFleet(DateTimeOffset until, string reason);
 
-    /// <summary>Ends the pause of all, and no pause of its own.</summary>
+    /// <summary>Ends the fleet-wide pause for this node. An individual pause remains.</summary>
     [Alias("resume-with-all")]
     Task ResumeWithFleet();
 
-    /// <summary>What operators have decided of it; null if there is no such node.</summary>
+    /// <summary>Returns the operator decisions for the node; null if there is no such node.</summary>
     [Alias("orders")]
     Task<NodeOverrides?> GetOverrides();
 
-    /// <summary>Pauses or resumes it by itself, as the second service of the fleet was told.</summary>
-    /// <param name="isResumed">True if somebody has resumed it: that also ends the pause of all for it.</param>
-    /// <param name="remaining">How long a pause lasts; null for no end.</param>
-    /// <returns>What holds now; null if there is no such node.</returns>
+    /// <summary>Applies an individual pause or resume that was issued on the other instance of the HA pair.</summary>
+    /// <param name="isResumed">True if an operator resumed the node, which also ends the fleet-wide pause for it.</param>
+    /// <param name="remaining">Remaining duration of the pause; null for indefinite.</param>
+    /// <returns>The decisions now in effect; null if there is no such node.</returns>
     [Alias("take-pause")]
     Task<NodeOverrides?> ApplyPairPause(bool isPaused, bool isResumed, TimeSpan? remaining, string reason);
 
-    /// <summary>Forgets it. The node keeps what it has.</summary>
-    /// <returns>False if there was none.</returns>
+    /// <summary>Removes the node from OpSync. The node's own data is not affected.</summary>
+    /// <returns>False if there was no such node.</returns>
     [Alias("remove")]
     Task<bool> Remove();
 
-    /// <summary>Goes on after a restart.</summary>
+    /// <summary>Resumes driving the node after a restart.</summary>
     [Alias("poke")]
     Task Poke();
 
-    /// <summary>A snapshot; null if there is no such node.</summary>
+    /// <summary>Returns a status snapshot; null if there is no such node.</summary>
     [Alias("get"), AlwaysInterleave]
     Task<NodeReport?> GetReport();
 }
 
-/// <summary>The names of all nodes. There is one, reached by <see cref="NodeGrainKey"/>.</summary>
+/// <summary>Registry of all node names. A singleton, accessed through <see cref="NodeGrainKey"/>.</summary>
 [Alias("opsync.INodeBookGrain"), Version(1)]
 public interface INodeRegistryGrain : IGrainWithIntegerKey
 {
-    /// <summary>Most nodes of a service.</summary>
+    /// <summary>Maximum number of nodes per OpSync instance.</summary>
     const int NodesMax = 1_024;
 
     /// <summary>Adds a name. Persisted before it returns.</summary>
-    /// <returns>False if there are too many already.</returns>
+    /// <returns>False if the registry is full.</returns>
     [Alias("add")]
     Task<bool> Add(string name);
 
-    /// <summary>Takes a name out.</summary>
+    /// <summary>Removes a name.</summary>
     [Alias("remove")]
     Task Remove(string name);
 
-    /// <summary>All names, in order.</summary>
+    /// <summary>Returns all names, sorted.</summary>
     [Alias("list"), AlwaysInterleave]
     Task<string[]> List();
 }
@@ -84,16 +86,16 @@ public interface INodeRegistryGrain : IGrainWithIntegerKey
 /// <summary>Builds references to nodes.</summary>
 public static class NodeGrainKey
 {
-    /// <summary>Longest name.</summary>
+    /// <summary>Maximum length of a node name.</summary>
     public const int NameLengthMax = 64;
 
     /// <summary>The grain of a node.</summary>
     public static INodeGrain GetNode(this IGrainFactory grains, string name) => grains.GetGrain<INodeGrain>(name);
 
-    /// <summary>The grain with the names of all.</summary>
+    /// <summary>Returns the node registry grain.</summary>
     public static INodeRegistryGrain GetNodeRegistry(this IGrainFactory grains) => grains.GetGrain<INodeRegistryGrain>(0);
 
-    /// <summary>True for a name: letters, digits, dots, dashes and underscores, and a letter or digit first.</summary>
+    /// <summary>True for a valid name: letters, digits, dots, dashes and underscores, starting with a letter or digit.</summary>
     public static bool IsValidName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);

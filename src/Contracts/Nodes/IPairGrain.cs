@@ -3,26 +3,28 @@ using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Nodes;
 
-/// <summary>Talks with the second service for the same fleet, if the configuration names one. There is one, reached by
-/// <see cref="PairGrainKey"/>.</summary>
+/// <summary>
+/// Synchronizes with the other instance of the HA pair, if one is configured. A singleton, accessed through
+/// <see cref="PairGrainKey"/>.
+/// </summary>
 [Alias("opsync.IPairGrain"), Version(1)]
 public interface IPairGrain : IGrainWithIntegerKey
 {
-    /// <summary>Takes what the other service says.</summary>
-    /// <returns>What this one says; null if its configuration names no other.</returns>
+    /// <summary>Handles a sync message from the other instance.</summary>
+    /// <returns>This instance's response; null if no pair is configured.</returns>
     [Alias("hear")]
     Task<PairSyncMessage?> Exchange(PairSyncMessage message);
 
-    /// <summary>How the other service stands; null without one.</summary>
-    /// <param name="healthText">How this one stands, in words.</param>
-    /// <param name="alertedKeys">Troubles of the fleet of which this one has told somebody.</param>
+    /// <summary>Records this instance's status and returns the other instance's; null if no pair is configured.</summary>
+    /// <param name="healthText">This instance's human-readable health status.</param>
+    /// <param name="alertedKeys">Keys of the fleet incidents for which this instance has sent alerts.</param>
     [Alias("look"), AlwaysInterleave]
     Task<PairReport?> ExchangeStatus(string healthText, string[] alertedKeys);
 }
 
-/// <summary>Builds the reference to the grain of the other service.</summary>
+/// <summary>Builds the reference to the HA pair grain.</summary>
 public static class PairGrainKey
 {
-    /// <summary>The grain.</summary>
+    /// <summary>Returns the singleton grain.</summary>
     public static IPairGrain GetPair(this IGrainFactory grains) => grains.GetGrain<IPairGrain>(0);
 }

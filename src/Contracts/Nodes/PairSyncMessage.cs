@@ -3,137 +3,141 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Nodes;
 
-/// <summary>What one of two services for a fleet says to the other.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>A sync message between the two instances of an HA pair.</summary>
+/// <remarks>Sent between grains and serialized to JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.pair-news")]
 public sealed record PairSyncMessage
 {
-    /// <summary>Most decisions of one message.</summary>
+    /// <summary>Maximum number of decisions per message.</summary>
     public const int DecisionsMax = 32;
 
-    /// <summary>Another text after each start.</summary>
+    /// <summary>Run id of the sender, which changes on every start.</summary>
     [Id(0), MinLength(1), MaxLength(64)] public required string Run { get; init; }
 
-    /// <summary>What operators have decided, as far as the other one has not taken it yet. Never in an answer: secrets of nodes
-    /// are among it.</summary>
+    /// <summary>
+    /// Operator decisions that the receiver has not acknowledged yet. Never included in a response, because they contain node
+    /// secrets.
+    /// </summary>
     [Id(1), MaxLength(DecisionsMax)] public PairEntry[] Decisions { get; init; } = [];
 
-    /// <summary>Nodes that it restarts in turn now.</summary>
+    /// <summary>Nodes that the sender is currently restarting.</summary>
     [Id(2)] public RemoteRestarts Turn { get; init; } = new();
 
-    /// <summary>Troubles of the fleet of which it has told somebody.</summary>
+    /// <summary>Keys of the fleet incidents for which that instance has sent alerts.</summary>
     [Id(3)] public string[] Told { get; init; } = [];
 
-    /// <summary>How it stands, in words.</summary>
+    /// <summary>The sender's human-readable health status.</summary>
     [Id(4)] public string Verdict { get; init; } = "";
 }
 
-/// <summary>A decision on its way to the other service. Times are seconds from now: clocks may differ.</summary>
+/// <summary>
+/// An operator decision sent to the other instance. Times are relative, in seconds, because the clocks may differ.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("opsync.pair-entry")]
 public sealed record PairEntry
 {
-    /// <summary>What it is about.</summary>
+    /// <summary>Identifies the subject of the decision.</summary>
     [Id(0), MinLength(1), MaxLength(100)] public required string Key { get; init; }
 
-    /// <summary>What was decided; empty for how all begins.</summary>
+    /// <summary>The decided value; empty for the initial state.</summary>
     [Id(1), MaxLength(300)] public required string Value { get; init; }
 
-    /// <summary>How often the sender has changed it.</summary>
+    /// <summary>The sender's change counter in the version vector.</summary>
     [Id(2)] public required long Own { get; init; }
 
-    /// <summary>How often the receiver has changed it, as far as the sender knows.</summary>
+    /// <summary>The receiver's change counter in the version vector, as known to the sender.</summary>
     [Id(3)] public required long Others { get; init; }
 
-    /// <summary>Seconds since then.</summary>
+    /// <summary>Seconds since the last change.</summary>
     [Id(4), Range(0, 1e9)] public double Age { get; init; }
 
-    /// <summary>Seconds until it ends by itself; null for never.</summary>
+    /// <summary>Seconds until the decision expires; null for never.</summary>
     [Id(5), Range(-1e9, 1e9)] public double? Left { get; init; }
 
-    /// <summary>Where a node is that was added; or null.</summary>
+    /// <summary>Setup of an added node; or null.</summary>
     [Id(6)] public NodeSetup? Setup { get; init; }
 }
 
-/// <summary>Nodes that the other service restarts.</summary>
+/// <summary>Nodes that the other instance of the HA pair is restarting.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.turn-elsewhere")]
 public sealed record RemoteRestarts
 {
-    /// <summary>Those that are restarted in turn.</summary>
+    /// <summary>Nodes that are out of service for a rolling restart.</summary>
     [Id(0)] public string[] Out { get; init; } = [];
 
-    /// <summary>Those of them that have no other node beside them: balancers keep them.</summary>
+    /// <summary>The subset that are the only node of their chain, which load balancers keep in rotation.</summary>
     [Id(1)] public string[] Alone { get; init; } = [];
 
-    /// <summary>The client that is restarted since it was stuck; or null.</summary>
+    /// <summary>The client that is being restarted because it was stuck; or null.</summary>
     [Id(2)] public string? Stuck { get; init; }
 
-    /// <summary>True while its turn is not over, also if nobody is away at the moment.</summary>
+    /// <summary>True while the instance's rolling restart is in progress, even if no node is currently down.</summary>
     [Id(3)] public bool IsHeld { get; init; }
 
-    /// <summary>True if it goes first where both have begun a turn together.</summary>
+    /// <summary>True if the instance has priority when both start a rolling restart at the same time.</summary>
     [Id(4)] public bool IsFirst { get; init; }
 
-    /// <summary>True if it restarts nobody, and is not about to.</summary>
+    /// <summary>True if no restart is in progress or pending.</summary>
     public bool IsIdle() => !IsHeld && !HasNodeDown();
 
-    /// <summary>True if a node is away now.</summary>
+    /// <summary>True if a node is currently out of service.</summary>
     public bool HasNodeDown() => Out.Length > 0 || Stuck is not null;
 }
 
-/// <summary>How the second service for the same fleet stands.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>Status of the other instance of the HA pair.</summary>
+/// <remarks>Sent between grains and served as JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.pair-report")]
 public sealed record PairReport
 {
     /// <summary>Scheme, host and port.</summary>
     [Id(0)] public required string Address { get; init; }
 
-    /// <summary>Why this service does not reach it; null if it does.</summary>
+    /// <summary>Reason why the other instance is unreachable; null if it is reachable.</summary>
     [Id(1)] public string? Problem { get; init; }
 
-    /// <summary>What it said last of how it stands; null while nothing is heard of it.</summary>
+    /// <summary>The other instance's last reported health status; null if no recent message was received.</summary>
     [Id(2)] public string? Verdict { get; init; }
 
-    /// <summary>Troubles of the fleet of which it has told somebody.</summary>
+    /// <summary>Keys of the fleet incidents for which that instance has sent alerts.</summary>
     [Id(3), JsonIgnore] public string[] Told { get; init; } = [];
 
-    /// <summary>True if the other one raises the alarm for both, as long as it is heard.</summary>
+    /// <summary>True if the other instance sends alerts for both, as long as its messages keep arriving.</summary>
     [Id(4), JsonIgnore] public bool IsSecond { get; init; }
 }
 
-/// <summary>What operators have decided of a node.</summary>
+/// <summary>Operator decisions for a node.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.node-orders")]
 public sealed record NodeOverrides
 {
-    /// <summary>Where it is, and how it is fed.</summary>
+    /// <summary>The node's address and driver settings.</summary>
     [Id(0)] public required NodeSetup Setup { get; init; }
 
-    /// <summary>True if it is paused by itself, and not only with all others.</summary>
+    /// <summary>True if the node is paused individually, not just by the fleet-wide pause.</summary>
     [Id(1)] public bool IsPaused { get; init; }
 
-    /// <summary>When it was paused or resumed last.</summary>
+    /// <summary>When the node was last paused or resumed.</summary>
     [Id(2)] public DateTimeOffset At { get; init; }
 
-    /// <summary>How long the pause still lasts; null for no end.</summary>
+    /// <summary>Remaining duration of the pause; null for indefinite.</summary>
     [Id(3)] public TimeSpan? Left { get; init; }
 
-    /// <summary>Why it is paused; may be empty.</summary>
+    /// <summary>Reason for the pause; may be empty.</summary>
     [Id(4)] public string Why { get; init; } = "";
 
-    /// <summary>True if it was resumed by itself, and not only when a pause ran out.</summary>
+    /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
     [Id(5)] public bool IsResumed { get; init; }
 }
 
-/// <summary>A pause of all nodes.</summary>
+/// <summary>A fleet-wide pause.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.fleet-pause")]
 public sealed record FleetPauseReport
 {
     /// <summary>When it began.</summary>
     [Id(0)] public DateTimeOffset Begun { get; init; }
 
-    /// <summary>How long it still lasts.</summary>
+    /// <summary>Remaining duration.</summary>
     [Id(1)] public TimeSpan Left { get; init; }
 
-    /// <summary>Why; may be empty.</summary>
+    /// <summary>Reason for the pause; may be empty.</summary>
     [Id(2)] public string Why { get; init; } = "";
 }

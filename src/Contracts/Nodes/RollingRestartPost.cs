@@ -2,50 +2,57 @@ using System.ComponentModel.DataAnnotations;
 
 namespace OpSync.Contracts.Nodes;
 
-/// <summary>Asks to have nodes restarted in turn.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>Request to start a rolling restart.</summary>
+/// <remarks>Sent between grains and serialized to JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.turn-post")]
 public sealed record RollingRestartPost
 {
-    /// <summary>Most seconds that a time here may have: a day.</summary>
+    /// <summary>Maximum value of each duration, in seconds: one day.</summary>
     public const int SecondsMax = 86_400;
 
-    /// <summary>Names the command that runs the scripts: a random text.</summary>
+    /// <summary>Random id of the command that runs the scripts.</summary>
     [Id(0), MinLength(1), MaxLength(64)] public required string Command { get; init; }
 
-    /// <summary>The nodes; null for all that nobody has paused.</summary>
+    /// <summary>Nodes to restart; null for all nodes that are not paused.</summary>
     [Id(1)] public string[]? Nodes { get; init; }
 
-    /// <summary>Nodes that may be away at a time; 1 if left out.</summary>
+    /// <summary>Maximum number of unavailable nodes; default 1.</summary>
     [Id(2), Range(1, INodeRegistryGrain.NodesMax)] public int? AtOnce { get; init; }
 
-    /// <summary>So many other nodes of the chain stay at the tip; if left out, all but those that go and a tenth.</summary>
+    /// <summary>
+    /// Minimum number of other nodes of the chain that must stay at the tip. Default: all nodes minus those being restarted and a
+    /// tenth.
+    /// </summary>
     [Id(3), Range(0, INodeRegistryGrain.NodesMax)] public int? LeastAtTip { get; init; }
 
-    /// <summary>Seconds that a node has to be at the tip before the next one goes; 60 if left out.</summary>
+    /// <summary>
+    /// Minimum ready time: seconds that a node must be at the tip before the next one is restarted; default 60.
+    /// </summary>
     [Id(4), Range(0, SecondsMax)] public double? Settle { get; init; }
 
-    /// <summary>Seconds that balancers have to leave a node before its script begins; 10 if left out.</summary>
+    /// <summary>Seconds for load balancers to drain a node before its script starts; default 10.</summary>
     [Id(5), Range(0, SecondsMax)] public double? Drain { get; init; }
 
-    /// <summary>After so many seconds in which it gets no nearer to the tip, a node stays away; 600 if left out.</summary>
+    /// <summary>
+    /// Progress deadline: a node that gets no closer to the tip for this many seconds is marked absent; default 600.
+    /// </summary>
     [Id(6), Range(0, SecondsMax)] public double? Patience { get; init; }
 
-    /// <summary>True to begin anew, however far an earlier turn came.</summary>
+    /// <summary>True to start over, regardless of the progress of an earlier rolling restart.</summary>
     [Id(7)] public bool Anew { get; init; }
 }
 
-/// <summary>How the scripts of a command are.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>Status of the scripts that a rolling restart command runs.</summary>
+/// <remarks>Sent between grains and serialized to JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.turn-step-post")]
 public sealed record RollingRestartStepPost
 {
-    /// <summary>The command, as it named itself.</summary>
+    /// <summary>The id that the command chose at the start.</summary>
     [Id(0), MinLength(1), MaxLength(64)] public required string Command { get; init; }
 
-    /// <summary>Its scripts by node: what each ended with, or null while it runs.</summary>
+    /// <summary>Exit code of each node's script, or null while it is running.</summary>
     [Id(1)] public Dictionary<string, int?> Scripts { get; init; } = [];
 
-    /// <summary>True if the command ends: no node is out any more.</summary>
+    /// <summary>True if the command is exiting, after which no node is treated as out of service.</summary>
     [Id(2)] public bool Ends { get; init; }
 }

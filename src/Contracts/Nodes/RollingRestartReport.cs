@@ -4,62 +4,65 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Nodes;
 
-/// <summary>How far nodes are that are restarted in turn.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>Progress of a rolling restart.</summary>
+/// <remarks>Sent between grains and served as JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.turn-report")]
 public sealed record RollingRestartReport
 {
-    /// <summary>Why a call was refused; null if it was not.</summary>
+    /// <summary>Reason why the call was rejected; null if it was accepted.</summary>
     [Id(0), JsonIgnore] public string? Refusal { get; init; }
 
     /// <summary>True while a command runs the scripts.</summary>
     [Id(1), JsonRequired, JsonPropertyName("held")] public bool IsHeld { get; init; }
 
-    /// <summary>True if nothing more happens by itself: all are done, or one has failed.</summary>
+    /// <summary>True if the rolling restart has stopped: all nodes are done, or one has failed.</summary>
     [Id(2), JsonRequired, JsonPropertyName("over")] public bool IsOver { get; init; }
 
-    /// <summary>What the next node waits for, or why it stopped and what to do; null if there is nothing to say.</summary>
+    /// <summary>What the next node is waiting for, or why the restart stopped and what to do; or null.</summary>
     [Id(3), JsonRequired] public string? Note { get; init; }
 
-    /// <summary>The nodes in their order; none if nobody has asked yet.</summary>
+    /// <summary>The nodes in restart order; empty if no rolling restart has been requested.</summary>
     [Id(4), JsonRequired] public RollingRestartNodeReport[] Nodes { get; init; } = [];
 
-    /// <summary>What the second service of the fleet restarts now.</summary>
+    /// <summary>Nodes that the other instance of the HA pair is currently restarting.</summary>
     [Id(5), JsonIgnore] public RemoteRestarts Elsewhere { get; init; } = new();
 
-    /// <summary>The client that is restarted since it was stuck; or null.</summary>
+    /// <summary>The client that is being restarted because it was stuck; or null.</summary>
     [Id(6), JsonIgnore] public string? Stuck { get; init; }
 
-    /// <summary>The pause of all nodes, or null.</summary>
+    /// <summary>The fleet-wide pause, or null.</summary>
     [Id(7), JsonIgnore] public FleetPauseReport? Pause { get; init; }
 
-    /// <summary>True while a node is restarted on purpose, here or by the second service.</summary>
+    /// <summary>True while a node is being restarted deliberately, by this instance or the other one.</summary>
     public bool Restarts(string node) =>
         IsHeld && Nodes.Any(n => n.IsOut && n.Name == node) || Elsewhere?.Out.Contains(node) == true;
 
-    /// <summary>True if balancers are to leave a node. Where there is no other, they keep it as long as it is fresh.</summary>
+    /// <summary>
+    /// True if load balancers should drain a node. The only node of a chain stays in rotation as long as it is fresh.
+    /// </summary>
     public bool IsOut(string node) => IsHeld && Nodes.Any(n => n.IsOut && !n.IsAlone && n.Name == node)
         || Elsewhere?.Out.Contains(node) == true && !Elsewhere.Alone.Contains(node);
 }
 
-/// <summary>How far a node is that is restarted in turn.</summary>
-/// <remarks>For grains, and in JSON as it is.</remarks>
+/// <summary>Progress of one node in a rolling restart.</summary>
+/// <remarks>Sent between grains and served as JSON unchanged.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.turn-node-report")]
 public sealed record RollingRestartNodeReport
 {
-    /// <summary>Its name.</summary>
+    /// <summary>Node name.</summary>
     [Id(0)] public required string Name { get; init; }
 
-    /// <summary>How far it is. While it is away, its script is to run.</summary>
+    /// <summary>The node's stage. Its script should run during the stage <c>away</c>.</summary>
     [AllowedValues("waiting", "leaving", "away", "returning", "done", "failed", "absent")]
     [Id(1), JsonRequired, JsonConverter(typeof(EnumText<RollingRestartStage>))] public RollingRestartStage Stage { get; init; }
 
-    /// <summary>Its newest block, as far as known.</summary>
+    /// <summary>The node's last known head.</summary>
     [Id(2), JsonRequired] public BlockId? Head { get; init; }
 
     /// <summary>True if its chain has no other node.</summary>
     [Id(3), JsonIgnore] public bool IsAlone { get; init; }
 
-    /// <summary>True from the word to balancers until it is back.</summary>
-    [JsonIgnore] public bool IsOut => Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
+    /// <summary>True from the start of draining until the node has recovered.</summary>
+    [JsonIgnore] public bool IsOut =>
+        Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
 }

@@ -3,13 +3,13 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Nodes;
 
-/// <summary>The ways to sync by the names that op-node has for them.</summary>
+/// <summary>Converts sync modes to and from the names that op-node uses.</summary>
 public sealed class SyncModeText : JsonConverter<NodeSyncMode>
 {
-    /// <summary>The name of a way.</summary>
+    /// <summary>Returns the name of a sync mode.</summary>
     public static string Format(NodeSyncMode mode) => mode == NodeSyncMode.ExecutionLayer ? "execution-layer" : "consensus-layer";
 
-    /// <summary>The way of a name, or null.</summary>
+    /// <summary>Returns the sync mode with the given name, or null.</summary>
     public static NodeSyncMode? Find(string? name) => name switch
     {
         "consensus-layer" => NodeSyncMode.ConsensusLayer,

@@ -3,23 +3,28 @@ using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Peers;
 
-/// <summary>What all silos share: whom they keep out, and who they are. There is one, reached by <see cref="ClusterGrainKey"/>.</summary>
+/// <summary>
+/// State shared by all silos: the blocklist and the silos' identities. A singleton, accessed through
+/// <see cref="ClusterGrainKey"/>.
+/// </summary>
 [Alias("opsync.IClusterGrain"), Version(1)]
 public interface IClusterGrain : IGrainWithIntegerKey
 {
-    /// <summary>A silo asks for changes, about once a second. This also shows that the silo is there.</summary>
-    /// <param name="knownVersion">Version that it knows; 0 for none.</param>
+    /// <summary>Returns blocklist changes. Each silo polls about once a second, which also serves as its heartbeat.</summary>
+    /// <param name="knownVersion">Blocklist version that the silo has; 0 for none.</param>
     [Alias("read")]
     Task<BlocklistDelta> Read(long knownVersion, SiloPresence self);
 
-    /// <summary>All that is kept out, for people.</summary>
+    /// <summary>Returns the complete blocklist, for display.</summary>
     [Alias("list")]
     Task<BlockedList> List();
 
-    /// <summary>An operator keeps an address or a subnet out. An earlier block of the same network is replaced. Persisted before
-    /// it returns. Silos learn of it with their next <see cref="Read"/>.</summary>
-    /// <param name="network">The address or subnet, as <see cref="NetworkText"/> reads it.</param>
-    /// <param name="until">When the block ends; null for until further notice.</param>
+    /// <summary>
+    /// Blocks an address or subnet on an operator's request, replacing an earlier block of the same network. Persisted before it
+    /// returns. Silos receive the change with their next <see cref="Read"/>.
+    /// </summary>
+    /// <param name="network">The address or subnet, in the format of <see cref="NetworkText"/>.</param>
+    /// <param name="until">When the block expires; null for indefinite.</param>
     [Alias("block-network")]
     Task<BlockVerdict> BlockNetwork(string network, DateTimeOffset? until);
 
@@ -28,31 +33,30 @@ public interface IClusterGrain : IGrainWithIntegerKey
     [Alias("unblock-network")]
     Task<bool> UnblockNetwork(string network);
 
-    /// <summary>A peer is banned or blocked, or no longer is. May be lost, repeated or late.</summary>
+    /// <summary>Reports that a peer's ban or block started or ended. May be lost, duplicated or delayed.</summary>
     [Alias("peer-standing"), OneWay]
     Task ReportPeerBan(PeerBanUpdate update);
 
-    /// <summary>The silos that asked within the last seconds, by name.</summary>
+    /// <summary>Returns the silos that polled within the last few seconds, sorted by name.</summary>
     [Alias("silos")]
     Task<SiloPresenceList> GetSilos();
 }
 
-/// <summary>Reaches the one grain of what all silos share.</summary>
+/// <summary>Builds the reference to the singleton cluster grain.</summary>
 public static class ClusterGrainKey
 {
-    /// <summary>The grain.</summary>
+    /// <summary>Returns the singleton grain.</summary>
     public static IClusterGrain GetCluster(this IGrainFactory grains) => grains.GetGrain<IClusterGrain>(0);
 }
 
-/// <summary>A silo as other peers see it.</summary>
-/// <param name="Name">Its name among the members of the cluster; empty for one that is alone.</param>
+/// <summary>A silo's identity as seen by peers.</summary>
+/// <param name="Name">Its cluster member name; empty for a standalone silo.</param>
 /// <param name="PeerId">Its libp2p identity in base58.</param>
-/// <param name="NodeId">The id of its key in Ethereum's discovery, 64 hex digits; empty if the key is of another kind than
-/// secp256k1.</param>
-/// <param name="Agent">User agent that it tells.</param>
-/// <param name="ProtocolVersion">Protocol version that it tells.</param>
+/// <param name="NodeId">Its Ethereum discovery node id, 64 hex digits; empty if the key is not secp256k1.</param>
+/// <param name="Agent">Advertised user agent.</param>
+/// <param name="ProtocolVersion">Advertised protocol version.</param>
 /// <param name="Addresses">Multiaddrs that it listens on, with its peer id.</param>
-/// <param name="Protocols">Protocols that it serves, of all chains.</param>
+/// <param name="Protocols">Protocols that it serves, across all chains.</param>
 [GenerateSerializer, Immutable, Alias("opsync.silo-presence")]
 public sealed record SiloPresence(
     [property: Id(0)] string Name,
@@ -63,27 +67,28 @@ public sealed record SiloPresence(
     [property: Id(5)] string[] Addresses,
     [property: Id(6)] string[] Protocols);
 
-/// <summary>The silos that are there.</summary>
+/// <summary>The active silos.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.silo-presence-list")]
 public sealed record SiloPresenceList([property: Id(0)] SiloPresence[] Silos);
 
-/// <summary>Changes to the list of peers and networks that the silos keep out.</summary>
-/// <param name="Version">What the reader knows from now on.</param>
-/// <param name="IsFullList">True if the entries are the whole list: nobody else is kept out any more. False if they are only the new
-/// and changed ones: the rest stays as it was.</param>
-/// <param name="Entries">In no order. Entries that have ended by themselves are left out: their end was told with them.</param>
+/// <summary>Changes to the cluster's blocklist of peers and networks.</summary>
+/// <param name="Version">Blocklist version after applying the changes.</param>
+/// <param name="IsFullList">
+/// True if the entries replace the whole list. False if they are only the new and changed entries.
+/// </param>
+/// <param name="Entries">Unordered. Expired entries are omitted, because each entry carries its expiry time.</param>
 [GenerateSerializer, Immutable, Alias("opsync.access-changes")]
 public sealed record BlocklistDelta(
     [property: Id(0)] long Version,
     [property: Id(1)] bool IsFullList,
     [property: Id(2)] BlockedEntry[] Entries);
 
-/// <summary>A peer or a network that all silos keep out.</summary>
-/// <param name="Subject">Base58 peer id, or a network as <see cref="NetworkText"/> writes it.</param>
+/// <summary>A peer or network that is banned or blocked on all silos.</summary>
+/// <param name="Subject">Base58 peer id, or a network in the format of <see cref="NetworkText"/>.</param>
 /// <param name="IsPeer">True for a peer, false for a network.</param>
-/// <param name="Until">When that ends; null for until further notice.</param>
-/// <param name="From">IP addresses that are kept out together with a peer, at most 16; none for a network.</param>
-/// <param name="ByOperator">False for a peer that is banned for what it did.</param>
+/// <param name="Until">Expiry time; null for indefinite.</param>
+/// <param name="From">IP addresses blocked together with a peer, at most 16; empty for a network.</param>
+/// <param name="ByOperator">False for a peer that was banned for misbehavior.</param>
 [GenerateSerializer, Immutable, Alias("opsync.kept-out")]
 public sealed record BlockedEntry(
     [property: Id(0)] string Subject,
@@ -92,31 +97,32 @@ public sealed record BlockedEntry(
     [property: Id(3)] string[] From,
     [property: Id(4)] bool ByOperator);
 
-/// <summary>Whom the silos keep out.</summary>
+/// <summary>The cluster's blocklist.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.kept-out-list")]
 public sealed record BlockedList([property: Id(0)] BlockedEntry[] Entries);
 
-/// <summary>The answer to an operator who blocks a network.</summary>
+/// <summary>Result of an operator's request to block a network.</summary>
 public enum BlockVerdict : byte
 {
-    /// <summary>It is kept out, and that is durable.</summary>
+    /// <summary>The network is blocked and the change is persisted.</summary>
     Done = 0,
 
-    /// <summary>Refused: as many networks are blocked already as the list can hold.</summary>
+    /// <summary>Rejected: the list of blocked networks is full.</summary>
     Full = 1,
 
-    /// <summary>The text is no network.</summary>
+    /// <summary>The string is not a valid address or subnet.</summary>
     Malformed = 2,
 }
 
-/// <summary>Whether a peer is banned or blocked, as its grain has decided.</summary>
+/// <summary>A peer's ban or block status, as decided by its grain.</summary>
 /// <param name="PeerId">Base58 peer id.</param>
-/// <param name="IsBanned">True while it is kept out.</param>
-/// <param name="Until">When that ends; null for until further notice.</param>
-/// <param name="From">IP addresses that are kept out with it.</param>
+/// <param name="IsBanned">True while it is banned or blocked.</param>
+/// <param name="Until">Expiry time; null for indefinite.</param>
+/// <param name="From">IP addresses blocked together with it.</param>
 /// <param name="ByOperator">True if an operator blocked it.</param>
-/// <param name="Sequence">Rises with each notice of a peer. It starts at the time when the peer's grain was activated, in
-/// milliseconds since 1970.</param>
+/// <param name="Sequence">
+/// Increases with each update for a peer. Starts at the activation time of the peer's grain, in Unix milliseconds.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-standing")]
 public sealed record PeerBanUpdate(
     [property: Id(0)] string PeerId,

@@ -3,8 +3,8 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Contracts.Peers;
 
-/// <summary>What is known of a peer.</summary>
-/// <remarks>For grains, and in JSON as <see cref="RangeReport"/> is.</remarks>
+/// <summary>Status and statistics of a peer.</summary>
+/// <remarks>Sent between grains and served as JSON, like <see cref="RangeReport"/>.</remarks>
 [GenerateSerializer, Immutable, Alias("opsync.peer-report")]
 public sealed record PeerReport
 {
@@ -17,7 +17,7 @@ public sealed record PeerReport
     /// <summary>Chains it is used for.</summary>
     [Id(2), JsonRequired] public ulong[] Chains { get; init; } = [];
 
-    /// <summary>Named in the configuration: never forgotten, rested instead of banned.</summary>
+    /// <summary>True for a configured peer, which is never evicted and gets a cooldown instead of a ban.</summary>
     [Id(3), JsonRequired] public bool Configured { get; init; }
 
     /// <summary>Connected to the silo that owns the link.</summary>
@@ -26,17 +26,21 @@ public sealed record PeerReport
     /// <summary>Protected from bans by an operator.</summary>
     [Id(22), JsonRequired] public bool Protected { get; init; }
 
-    /// <summary>Requests per second that it is asked at most, as learned.</summary>
+    /// <summary>Learned rate limit in requests per second.</summary>
     [Id(23), JsonRequired] public double Rate { get; init => field = Math.Round(value, 1); }
 
-    /// <summary>If not connected or not usable: why.</summary>
+    /// <summary>Reason why the peer is disconnected or unusable.</summary>
     [Id(5), JsonIgnore] public string Problem { get; init; } = "";
 
-    /// <summary>Blocked by an operator. <see cref="BannedUntil"/> says until when; <see cref="DateTimeOffset.MaxValue"/> means
-    /// until further notice.</summary>
+    /// <summary>
+    /// True if blocked by an operator. <see cref="BannedUntil"/> is the expiry time; <see cref="DateTimeOffset.MaxValue"/> means
+    /// indefinite.
+    /// </summary>
     [Id(21), JsonIgnore] public bool Blocked { get; init; }
 
-    /// <summary>ok, resting, banned, blocked or the problem in words.</summary>
+    /// <summary>
+    /// One of <c>ok</c>, <c>resting</c> (in cooldown), <c>banned</c> and <c>blocked</c>, or a description of the problem.
+    /// </summary>
     [JsonRequired]
     public string State
     {
@@ -48,37 +52,37 @@ public sealed record PeerReport
     /// <summary>User agent.</summary>
     [Id(6), JsonRequired] public string Agent { get; init; } = "";
 
-    /// <summary>Score now.</summary>
+    /// <summary>Current score.</summary>
     [Id(7), JsonRequired] public double Score { get; init => field = Math.Round(value, 2); }
 
     /// <summary>End of its ban or block, or null.</summary>
     [Id(8), JsonRequired] public DateTimeOffset? BannedUntil { get; init; }
 
-    /// <summary>End of its rest, or null. It gets no new work before.</summary>
+    /// <summary>End of its cooldown, or null. The peer receives no new requests until then.</summary>
     [Id(9), JsonRequired] public DateTimeOffset? RestingUntil { get; init; }
 
-    /// <summary>Requests open now.</summary>
+    /// <summary>Number of in-flight requests.</summary>
     [Id(10), JsonRequired] public int InFlight { get; init; }
 
     /// <summary>Requests since the first activation.</summary>
     [Id(11), JsonRequired] public long Requests { get; init; }
 
-    /// <summary>Good answers.</summary>
+    /// <summary>Number of good responses.</summary>
     [Id(12), JsonRequired] public long Ok { get; init; }
 
-    /// <summary>Answers "not found".</summary>
+    /// <summary>Number of "not found" responses.</summary>
     [Id(13), JsonRequired] public long NotFound { get; init; }
 
-    /// <summary>Requests refused because they were too many.</summary>
+    /// <summary>Number of rate-limited requests.</summary>
     [Id(14), JsonRequired] public long RateLimited { get; init; }
 
-    /// <summary>Requests without an answer in time.</summary>
+    /// <summary>Number of requests that timed out.</summary>
     [Id(15), JsonRequired] public long Timeouts { get; init; }
 
     /// <summary>Errors and resets.</summary>
     [Id(16), JsonRequired] public long Failed { get; init; }
 
-    /// <summary>Malformed answers.</summary>
+    /// <summary>Number of malformed responses.</summary>
     [Id(17), JsonRequired] public long Malformed { get; init; }
 
     /// <summary>Blocks proven wrong.</summary>
@@ -87,13 +91,13 @@ public sealed record PeerReport
     /// <summary>Payload bytes received.</summary>
     [Id(19), JsonRequired] public long Bytes { get; init; }
 
-    /// <summary>Requests that may be open with it now.</summary>
+    /// <summary>Current limit on in-flight requests.</summary>
     [Id(24), JsonIgnore] public int InFlightMax { get; init; }
 
     /// <summary>The ranges of <see cref="RangeIds"/>.</summary>
     [Id(25), JsonIgnore] public PeerWork[] Ranges { get; init; } = [];
 
-    /// <summary>Ids of the ranges that gave it work within the last seconds, at most 16.</summary>
+    /// <summary>Ids of the ranges that sent it requests within the last few seconds, at most 16.</summary>
     [JsonRequired, JsonPropertyName("ranges")]
     public string[] RangeIds
     {
@@ -110,19 +114,19 @@ public sealed record PeerReport
         init => field = [.. value.Select(static e => e with { Amount = Math.Round(e.Amount, 2) })];
     } = [];
 
-    /// <summary>Found by discovery, and named by nobody.</summary>
+    /// <summary>True if the peer is known only through discovery.</summary>
     [Id(26), JsonIgnore] public bool Found { get; init; }
 }
 
-/// <summary>One change of a score.</summary>
-/// <param name="Amount">What it added to the score at that time.</param>
+/// <summary>One score change.</summary>
+/// <param name="Amount">Amount added to the score at that time.</param>
 [GenerateSerializer, Immutable, Alias("opsync.ledger-entry")]
 public sealed record PeerLedgerEntry(
     [property: Id(0)] DateTimeOffset When,
     [property: Id(1)] string Reason,
     [property: Id(2)] double Amount);
 
-/// <summary>A range that a peer works for.</summary>
-/// <param name="RangeId">Range within the chain.</param>
+/// <summary>A range that a peer is serving.</summary>
+/// <param name="RangeId">Range id within the chain.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-work")]
 public readonly record struct PeerWork([property: Id(0)] ulong ChainId, [property: Id(1)] string RangeId);

@@ -4,15 +4,17 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Ranges;
 
-/// <summary>Quarantine of one height: candidate payloads by hash until one is proven. Keyed by <see cref="BlockGrainKey"/>.</summary>
+/// <summary>
+/// Quarantine for one height: holds candidate payloads by hash until one is verified. Keyed by <see cref="BlockGrainKey"/>.
+/// </summary>
 [Alias("opsync.IBlockGrain"), Version(1)]
 public interface IBlockGrain : IGrainWithIntegerCompoundKey
 {
-    /// <summary>Takes a checked payload into quarantine.</summary>
+    /// <summary>Quarantines a validated payload.</summary>
     [Alias("hold")]
     Task<HoldVerdict> Hold(HeldPayload payload);
 
-    /// <summary>Hands a proven payload to the store writer.</summary>
+    /// <summary>Passes a verified payload to the store writer.</summary>
     [Alias("promote")]
     Task<PromoteVerdict> Promote(PromoteRequest request);
 
@@ -20,9 +22,11 @@ public interface IBlockGrain : IGrainWithIntegerCompoundKey
     [Alias("reject")]
     Task Reject(Hash32 hash);
 
-    /// <summary>Takes a block that was handed in from outside and whose hash was checked.</summary>
-    /// <remarks>If somebody vouches for the block, or the stored block above names it as its parent, it is stored. Otherwise it
-    /// goes into quarantine. Post it again to learn how it stands.</remarks>
+    /// <summary>Accepts an externally submitted block whose hash has been verified.</summary>
+    /// <remarks>
+    /// The block is stored if it is trusted or is the parent of the stored block above. Otherwise it is quarantined. Post it
+    /// again to query its status.
+    /// </remarks>
     [Alias("post")]
     Task<BlockPostResult> Post(PostedBlock block);
 }
@@ -42,12 +46,12 @@ public static class BlockGrainKey
     }
 }
 
-/// <summary>A payload whose bytes were checked and whose hash was recomputed.</summary>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
-/// <param name="Wire">The success response of payload_by_number. Exact size, never changed, never pooled.</param>
-/// <param name="Signature">The signer's 65-byte signature, if it came with the block and was checked.</param>
-/// <param name="Header">The block's header in RLP, to be stored beside it; null from silos of older versions.</param>
+/// <summary>A payload whose bytes were validated and whose hash was recomputed.</summary>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
+/// <param name="Wire">The success response of payload_by_number. Exact size, never modified, never pooled.</param>
+/// <param name="Signature">The signer's 65-byte signature, if it was received with the block and verified.</param>
+/// <param name="Header">The RLP-encoded header, stored alongside the block; null from older silos.</param>
 [GenerateSerializer, Immutable, Alias("opsync.held-payload")]
 public sealed record HeldPayload(
     [property: Id(0)] Hash32 Hash,
@@ -57,17 +61,20 @@ public sealed record HeldPayload(
     [property: Id(7)] byte[]? Signature = null,
     [property: Id(8)] byte[]? Header = null)
 {
-    /// <summary>What pays for <see cref="Wire"/> in the byte budget of the silo that sends it. It is not serialized: another silo
-    /// pays by itself.</summary>
+    /// <summary>
+    /// Lease for <see cref="Wire"/> in the sending silo's memory budget. Not serialized: a remote silo takes its own lease.
+    /// </summary>
     [field: NonSerialized]
     public IDisposable? Lease { get; init; }
 }
 
-/// <summary>What the quarantine did with a payload, and who accounts for its bytes from then on.</summary>
+/// <summary>Result of quarantining a payload, including which side accounts for its memory afterward.</summary>
 public enum HoldVerdict : byte
 {
-    /// <summary>Dropped: it came from another silo and this one has no room, or the caller gave up waiting. The caller still
-    /// accounts for the bytes.</summary>
+    /// <summary>
+    /// Dropped: the payload came from another silo and this silo's memory budget is exhausted, or the caller stopped waiting. The
+    /// caller still accounts for the bytes.
+    /// </summary>
     Refused = 0,
 
     /// <summary>Kept on the caller's silo. The quarantine accounts for the bytes now.</summary>
@@ -80,37 +87,37 @@ public enum HoldVerdict : byte
     HeldBefore = 3,
 }
 
-/// <summary>A proof that a candidate is on the chain.</summary>
+/// <summary>Requests promotion of a candidate that has been verified to be on the chain.</summary>
 /// <param name="Rank">Rank of the anchor it links to; see docs/adr/0003.</param>
-/// <param name="Range">Whom to acknowledge once it is durable.</param>
+/// <param name="Range">The range that receives the acknowledgment once the block is durable.</param>
 [GenerateSerializer, Immutable, Alias("opsync.promote-order")]
 public sealed record PromoteRequest(
     [property: Id(0)] Hash32 Hash,
     [property: Id(1)] TrustRank Rank,
     [property: Id(2)] RangeKey Range);
 
-/// <summary>What the quarantine did with a promotion.</summary>
+/// <summary>Result of a promotion.</summary>
 public enum PromoteVerdict : byte
 {
-    /// <summary>Handed to the store writer; an acknowledgement follows.</summary>
+    /// <summary>Passed to the store writer; an acknowledgment follows.</summary>
     Queued = 1,
 
     /// <summary>Not held here.</summary>
     Missing = 2,
 
-    /// <summary>The store writer is full: repeat later.</summary>
+    /// <summary>The store writer's queue is full: retry later.</summary>
     Busy = 3,
 
-    /// <summary>It is durable and canonical already.</summary>
+    /// <summary>The block is already durable and canonical.</summary>
     Stored = 4,
 }
 
-/// <summary>A block handed in from outside, its bytes checked and its hash recomputed.</summary>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
-/// <param name="Wire">The success response of payload_by_number. Exact size, never changed, never pooled.</param>
-/// <param name="Rank">Rank of whoever vouches for it (docs/adr/0003); 0 if nobody does.</param>
-/// <param name="SkipQuarantine">True if it is only of use where somebody vouches for it: no quarantine keeps it.</param>
+/// <summary>An externally submitted block whose bytes were validated and whose hash was recomputed.</summary>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
+/// <param name="Wire">The success response of payload_by_number. Exact size, never modified, never pooled.</param>
+/// <param name="Rank">Trust rank (docs/adr/0003); 0 if untrusted.</param>
+/// <param name="SkipQuarantine">True to drop the block instead of quarantining it if it is untrusted.</param>
 [GenerateSerializer, Immutable, Alias("opsync.posted-block")]
 public sealed record PostedBlock(
     [property: Id(0)] Hash32 Hash,
@@ -120,28 +127,29 @@ public sealed record PostedBlock(
     [property: Id(4)] TrustRank Rank,
     [property: Id(5)] bool SkipQuarantine = false);
 
-/// <summary>The answer to a block that was handed in.</summary>
-/// <param name="Other">If it was contradicted: the block that stands instead, at its own height or at the one below.</param>
+/// <summary>Result of submitting a block.</summary>
+/// <param name="Other">On a conflict: the competing block, at the same height or the one below.</param>
 [GenerateSerializer, Immutable, Alias("opsync.post-answer")]
 public sealed record BlockPostResult([property: Id(0)] BlockPostOutcome Outcome, [property: Id(1)] BlockId? Other);
 
-/// <summary>What was done with a block that was handed in.</summary>
+/// <summary>Outcome of submitting a block.</summary>
 public enum BlockPostOutcome : byte
 {
-    /// <summary>On its way to the store.</summary>
+    /// <summary>Queued for the store.</summary>
     Queued = 1,
 
     /// <summary>Durable, canonical and served.</summary>
     Stored = 2,
 
-    /// <summary>Nobody vouches for it. It waits in quarantine for a few minutes at least, and is neither stored nor
-    /// served.</summary>
+    /// <summary>
+    /// The block is untrusted. It stays in quarantine for at least a few minutes, and is neither stored nor served.
+    /// </summary>
     Quarantined = 3,
 
-    /// <summary>A block of equal or higher rank says otherwise.</summary>
+    /// <summary>The block conflicts with a block of equal or higher rank.</summary>
     Contradicted = 4,
 
-    /// <summary>The quarantine of its height, the memory for payloads or the queue of the store is full.</summary>
+    /// <summary>The quarantine for its height, the payload memory budget or the store's queue is full.</summary>
     NoRoom = 5,
 
     /// <summary>The chain has no store here.</summary>

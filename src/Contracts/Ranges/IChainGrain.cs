@@ -17,18 +17,21 @@ public interface IChainGrain : IGrainWithIntegerKey
     [Alias("post-anchor")]
     Task<AnchorPostResult> PostAnchor(Anchor anchor);
 
-    /// <summary>The trusted source has a new safe or finalized head. It takes the place of the former one among the
-    /// anchors.</summary>
+    /// <summary>
+    /// Reports a new safe or finalized head of the trusted source, which replaces the previous one among the anchors.
+    /// </summary>
     [Alias("move-head")]
     Task<AnchorPostResult> MoveHead(Anchor head);
 
-    /// <summary>Takes rank away from stored blocks, since the trusted source has gone another way. Anchors that were its heads
-    /// there are forgotten.</summary>
-    /// <param name="maxRank">The highest rank that stays; with none the blocks are refused.</param>
+    /// <summary>
+    /// Lowers the rank of stored blocks after the trusted source has switched branches. Removes the anchors that were its heads
+    /// on the old branch.
+    /// </summary>
+    /// <param name="maxRank">Maximum rank that the blocks keep; with no rank, the blocks are rejected.</param>
     [Alias("lower-rank")]
     Task LowerRank(BlockRange range, TrustRank maxRank);
 
-    /// <summary>Pauses or resumes a range. Ranges that wait for blocks of a paused one fetch them themselves.</summary>
+    /// <summary>Pauses or resumes a range. Ranges that were waiting for a paused range's blocks fetch them themselves.</summary>
     [Alias("pause-range")]
     Task<bool> PauseRange(string rangeId, bool on);
 
@@ -36,39 +39,43 @@ public interface IChainGrain : IGrainWithIntegerKey
     [Alias("cancel-range")]
     Task<bool> CancelRange(string rangeId);
 
-    /// <summary>A silo serves this chain from now on.</summary>
-    /// <param name="peerId">Its libp2p identity.</param>
-    /// <returns>Identities of the silos that serve the chain or did, the newest last, at most 256. They are never asked as
-    /// peers.</returns>
+    /// <summary>Registers a silo as serving this chain.</summary>
+    /// <param name="peerId">The silo's libp2p identity.</param>
+    /// <returns>
+    /// Identities of the silos that serve or have served the chain, newest last, at most 256. They are never used as peers.
+    /// </returns>
     [Alias("join-silo")]
     Task<SiloList> JoinSilo(string peerId);
 
-    /// <summary>Makes sure that every unfinished range runs. Called when a silo starts, and whenever one comes or goes.</summary>
+    /// <summary>
+    /// Ensures that every unfinished range is running. Called when a silo starts and on every cluster membership change.
+    /// </summary>
     [Alias("poke")]
     Task Poke();
 
-    /// <summary>A snapshot.</summary>
+    /// <summary>Returns a status snapshot.</summary>
     [Alias("get")]
     Task<ChainReport> GetReport();
 
-    /// <summary>A range ended. May be lost, repeated or late.</summary>
+    /// <summary>Reports that a range ended. May be lost, duplicated or delayed.</summary>
     [Alias("range-moved"), OneWay]
     Task RangeStateChanged(RangeStateChange change);
 
-    /// <summary>A peer became usable or stopped being so. May be lost, repeated or late.</summary>
+    /// <summary>Reports that a peer became usable or unusable. May be lost, duplicated or delayed.</summary>
     [Alias("peer-changed"), OneWay]
     Task PeerChanged(PeerAvailabilityUpdate update);
 
-    /// <summary>Makes a peer known as one that serves this chain, and connects to it. Persisted before it returns.</summary>
+    /// <summary>Adds a peer for this chain and connects to it. Persisted before it returns.</summary>
     /// <param name="peerId">Base58 id.</param>
     /// <param name="addresses">Multiaddrs, at most 8.</param>
-    /// <param name="configured">True for a peer that the operator names. It is never forgotten, and rests where others are
-    /// banned.</param>
+    /// <param name="configured">
+    /// True for a peer specified by the operator, which is never evicted and gets a cooldown instead of a ban.
+    /// </param>
     [Alias("add-peer")]
     Task<PeerReport> AddPeer(string peerId, [Immutable] string[] addresses, bool configured);
 
-    /// <summary>Does not ask this peer any more, and does not list it. It comes back when it is configured again.</summary>
-    /// <returns>False if it was not known.</returns>
+    /// <summary>Stops using and listing a peer until it is configured again.</summary>
+    /// <returns>False if the peer was unknown.</returns>
     [Alias("forget-peer")]
     Task<bool> ForgetPeer(string peerId);
 }
@@ -77,24 +84,30 @@ public interface IChainGrain : IGrainWithIntegerKey
 public static class ChainGrainKey
 {
     /// <summary>The grain of a chain.</summary>
-    public static IChainGrain GetChain(this IGrainFactory grains, ulong chainId) => grains.GetGrain<IChainGrain>(unchecked((long)chainId));
+    public static IChainGrain GetChain(this IGrainFactory grains, ulong chainId) =>
+        grains.GetGrain<IChainGrain>(unchecked((long)chainId));
 
     /// <summary>The chain of a chain grain or of a reader.</summary>
     public static ulong Parse(IAddressable grain) => unchecked((ulong)grain.GetPrimaryKeyLong());
 }
 
-/// <summary>Asks for a range of blocks.</summary>
-/// <param name="Last">Highest height, included; <see cref="ToHead"/> for the newest trusted block.</param>
-/// <param name="Anchor">What the caller trusts; null to use the chain's own anchors.</param>
-/// <param name="AnchorRank">Rank the caller may claim for it: "caller" unless the caller is an administrator.</param>
+/// <summary>Request to sync a range of blocks.</summary>
+/// <param name="Last">Highest height, inclusive; <see cref="ToHead"/> for the latest trusted block.</param>
+/// <param name="Anchor">The block that the caller trusts; null to use the chain's own anchors.</param>
+/// <param name="AnchorRank">
+/// Rank that the caller may claim for the anchor: "caller" unless the caller is an administrator.
+/// </param>
 /// <param name="LowerLink">The block to which the range must attach, or null.</param>
-/// <param name="Priority">Greater is more urgent; 0 is normal.</param>
-/// <param name="PreferredPeer">Base58 id of the peer to ask first for everything, or null. A hint: others are asked where it fails.</param>
-/// <param name="Deadline">When the range ends by itself, done or not; null for never.</param>
-/// <param name="AnyPriority">True if the caller named no priority. If the same range is open already, it then keeps its
-/// own.</param>
-/// <param name="Purpose">Names what the service wants for itself; null for a range that people order. A wish has one range: the
-/// latest post ends the former one.</param>
+/// <param name="Priority">Higher is more urgent; 0 is normal.</param>
+/// <param name="PreferredPeer">
+/// Base58 id of the peer to try first for every request, or null. Other peers are used if it fails.
+/// </param>
+/// <param name="Deadline">When the range ends, complete or not; null for never.</param>
+/// <param name="AnyPriority">True if the caller specified no priority. An identical open range then keeps its own.</param>
+/// <param name="Purpose">
+/// Purpose of an internal range; null for a user-requested range. Each purpose has one range: a new request cancels the previous
+/// one.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.range-post")]
 public sealed record RangePost(
     [property: Id(0)] ulong First,
@@ -108,23 +121,25 @@ public sealed record RangePost(
     [property: Id(8)] bool AnyPriority = false,
     [property: Id(9)] string? Purpose = null)
 {
-    /// <summary>As <see cref="Last"/>: the newest block that the chain vouches for, or the anchor if one is given.</summary>
+    /// <summary>
+    /// Value of <see cref="Last"/> that selects the chain's latest trusted block, or the anchor if one is given.
+    /// </summary>
     public const ulong ToHead = ulong.MaxValue;
 }
 
-/// <summary>The answer to a <see cref="RangePost"/>.</summary>
-/// <param name="RangeId">The range, or null if it was refused.</param>
-/// <param name="Existing">True if the same range was open already.</param>
-/// <param name="Refusal">Why it was refused, for a person; null if it was not.</param>
+/// <summary>Result of a <see cref="RangePost"/>.</summary>
+/// <param name="RangeId">The range, or null if the request was rejected.</param>
+/// <param name="Existing">True if the same range was already open.</param>
+/// <param name="Refusal">Human-readable reason for the rejection; null if accepted.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-posted")]
 public sealed record RangePostResult(
     [property: Id(0)] string? RangeId,
     [property: Id(1)] bool Existing,
     [property: Id(2)] string? Refusal);
 
-/// <summary>The answer to an anchor.</summary>
-/// <param name="Accepted">True if it is an anchor of the chain now.</param>
-/// <param name="Conflict">If another anchor of equal or higher rank stands at its height: that hash.</param>
+/// <summary>Result of posting an anchor.</summary>
+/// <param name="Accepted">True if the block is an anchor of the chain.</param>
+/// <param name="Conflict">Hash of a different anchor of equal or higher rank at the same height, if any.</param>
 [GenerateSerializer, Immutable, Alias("opsync.anchor-posted")]
 public sealed record AnchorPostResult([property: Id(0)] bool Accepted, [property: Id(1)] Hash32? Conflict);
 
@@ -134,18 +149,22 @@ public sealed record AnchorPostResult([property: Id(0)] bool Accepted, [property
 public sealed record SiloList([property: Id(0)] string[] PeerIds);
 
 /// <summary>A snapshot of a chain.</summary>
-/// <param name="RangeIds">Ranges that people ordered and that have not ended.</param>
+/// <param name="RangeIds">Open user-requested ranges.</param>
 /// <param name="PeerIds">Every peer known for the chain.</param>
-/// <param name="UsablePeerIds">Peers that can be asked now.</param>
-/// <param name="BannedPeerIds">Peers that are banned or blocked, as far as heard.</param>
-/// <param name="EndedRangeIds">Ranges that people ordered and that ended lately, oldest first, at most 256.</param>
-/// <param name="SiloPeerIds">Identities of the silos that serve the chain or did. They are never asked, even if somebody names
-/// them as peers.</param>
-/// <param name="AvailablePeers">The peers that may be asked, with what is known of each; null from a silo that does not tell.</param>
-/// <param name="PeerProblems">Peers that cannot be asked, and why, as far as heard: those of the operator first, at most 8;
-/// null from a silo that does not tell.</param>
-/// <param name="InternalRangeIds">Open ranges that the service ordered for itself; null from a silo that has them among the
-/// others.</param>
+/// <param name="UsablePeerIds">Peers that can currently take requests.</param>
+/// <param name="BannedPeerIds">Peers last reported as banned or blocked.</param>
+/// <param name="EndedRangeIds">Recently ended user-requested ranges, oldest first, at most 256.</param>
+/// <param name="SiloPeerIds">
+/// Identities of the silos that serve or have served the chain. They never receive requests, even if they are added as peers.
+/// </param>
+/// <param name="AvailablePeers">The available peers and their properties; null from a silo that does not report them.</param>
+/// <param name="PeerProblems">
+/// Unusable peers with the last reported reason, the operator's peers first, at most 8; null from a silo that does not report
+/// them.
+/// </param>
+/// <param name="InternalRangeIds">
+/// Open internal ranges; null from a silo that lists them together with the user-requested ones.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.chain-report")]
 public sealed record ChainReport(
     [property: Id(0)] ulong ChainId,
@@ -164,15 +183,15 @@ public sealed record ChainReport(
     public IEnumerable<string> OpenRangeIds => RangeIds.Concat(InternalRangeIds ?? []);
 }
 
-/// <summary>Why a peer cannot be asked.</summary>
-/// <param name="Problem">In words that continue a sentence about it.</param>
-/// <param name="IsOperators">True if the operator named or protects it.</param>
+/// <summary>Reason why a peer is unusable.</summary>
+/// <param name="Problem">A phrase that completes a sentence whose subject is the peer.</param>
+/// <param name="IsOperators">True if the operator configured or protects the peer.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-trouble")]
 public readonly record struct PeerProblem(
     [property: Id(0)] string PeerId, [property: Id(1)] string Problem, [property: Id(2)] bool IsOperators);
 
-/// <summary>A range reached another state.</summary>
-/// <param name="Sequence">Raised with each message of a generation.</param>
+/// <summary>A state change of a range.</summary>
+/// <param name="Sequence">Increases with each message of a generation.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-move")]
 public sealed record RangeStateChange(
     [property: Id(0)] string RangeId,
@@ -180,18 +199,20 @@ public sealed record RangeStateChange(
     [property: Id(2)] long Sequence,
     [property: Id(3)] RangeState State);
 
-/// <summary>Whether a peer can be asked for blocks of the chain.</summary>
-/// <param name="Usable">False while it is banned, resting, unreachable or does not speak the protocol.</param>
-/// <param name="InFlightMax">Requests it may have open for one range.</param>
+/// <summary>Reports whether a peer can serve blocks of the chain.</summary>
+/// <param name="Usable">False while it is banned, in cooldown, unreachable or does not support the protocol.</param>
+/// <param name="InFlightMax">Maximum number of in-flight requests per range.</param>
 /// <param name="BannedUntil">End of its ban or block; null if it has none.</param>
-/// <param name="Headers">True if it gives headers of the chain.</param>
-/// <param name="Problem">Why it is not usable and what comes next, in words for a person; empty if it is.</param>
-/// <param name="Sequence">Rises with each notice of a peer. It starts at the time when the peer's grain was activated, in
-/// milliseconds since 1970. 0 if the sender gives none.</param>
-/// <param name="Site">The subnet it is connected from, as text; null if unknown.</param>
-/// <param name="IsOperators">True if the operator named or protects it.</param>
-/// <param name="Pardons">How often its lies were forgiven.</param>
-/// <param name="Order">When it is asked, compared with the others.</param>
+/// <param name="Headers">True if it serves headers of the chain.</param>
+/// <param name="Problem">Human-readable reason why it is unusable and what happens next; empty if it is usable.</param>
+/// <param name="Sequence">
+/// Increases with each update for a peer. Starts at the activation time of the peer's grain, in Unix milliseconds. 0 if the
+/// sender provides none.
+/// </param>
+/// <param name="Site">The subnet it is connected from, as a string; null if unknown.</param>
+/// <param name="IsOperators">True if the operator configured or protects it.</param>
+/// <param name="Pardons">Number of times its penalties were cleared.</param>
+/// <param name="Order">Its preference relative to other peers.</param>
 [GenerateSerializer, Immutable, Alias("opsync.peer-notice")]
 public sealed record PeerAvailabilityUpdate(
     [property: Id(0)] string PeerId,

@@ -4,20 +4,22 @@ using Orleans.Concurrency;
 
 namespace OpSync.Contracts.Ranges;
 
-/// <summary>Makes one chain complete up to blocks that somebody vouches for. Keyed by chain id.</summary>
+/// <summary>Syncs one chain up to trusted target blocks. Keyed by chain id.</summary>
 [Alias("opsync.ISyncManagerGrain"), Version(1)]
 public interface ISyncManagerGrain : IGrainWithIntegerKey
 {
-    /// <summary>Writes a target down and begins. The same block posted again is the same target, and begins anew if it had
-    /// failed.</summary>
+    /// <summary>
+    /// Persists a target and starts syncing to it. Posting the same block again refers to the same target, and restarts it if it
+    /// had failed.
+    /// </summary>
     [Alias("post")]
     Task<TargetPostResult> Post(TargetPost post);
 
-    /// <summary>Goes on with what a crash or a stop interrupted.</summary>
+    /// <summary>Resumes work that was interrupted by a crash or shutdown.</summary>
     [Alias("poke")]
     Task Poke();
 
-    /// <summary>The targets, newest first: the open ones and those that ended lately.</summary>
+    /// <summary>Lists open and recently ended targets, newest first.</summary>
     [Alias("list"), AlwaysInterleave]
     Task<TargetReport[]> List();
 }
@@ -31,10 +33,10 @@ public static class SyncManagerGrainKey
 }
 
 /// <summary>A block to sync to.</summary>
-/// <param name="Number">Its height; null if not known.</param>
-/// <param name="Rank">Who vouches for it.</param>
-/// <param name="First">Lowest block that must be there; null for all down to a stored one.</param>
-/// <param name="Source">Peer or endpoint that named it, and is asked first; or null.</param>
+/// <param name="Number">Block height; null if unknown.</param>
+/// <param name="Rank">Trust rank of the block.</param>
+/// <param name="First">Lowest required block; null to sync down to a stored block.</param>
+/// <param name="Source">Peer or RPC endpoint that reported the block and is tried first; or null.</param>
 /// <param name="Deadline">When to give up; null for never.</param>
 [GenerateSerializer, Immutable, Alias("opsync.target-post")]
 public sealed record TargetPost(
@@ -45,13 +47,13 @@ public sealed record TargetPost(
     [property: Id(4)] string? Source = null,
     [property: Id(5)] DateTimeOffset? Deadline = null);
 
-/// <summary>What became of a <see cref="TargetPost"/>.</summary>
-/// <param name="Report">The target; null if it was refused.</param>
-/// <param name="Refusal">Why, in words for a person.</param>
+/// <summary>Result of a <see cref="TargetPost"/>.</summary>
+/// <param name="Report">The target; null if it was rejected.</param>
+/// <param name="Refusal">Human-readable reason for the rejection.</param>
 [GenerateSerializer, Immutable, Alias("opsync.target-posted")]
 public sealed record TargetPostResult([property: Id(0)] TargetReport? Report, [property: Id(1)] string? Refusal = null);
 
-/// <summary>How a target stands, for people and for the API.</summary>
+/// <summary>Status of a sync target, for display and for the API.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.target-report")]
 public sealed record TargetReport
 {
@@ -61,13 +63,13 @@ public sealed record TargetReport
     /// <summary>Its height, once that is known.</summary>
     [Id(1)] public ulong? Number { get; init; }
 
-    /// <summary>Where it stands.</summary>
+    /// <summary>Current status.</summary>
     [Id(2)] public required TargetState State { get; init; }
 
-    /// <summary>Peers and endpoints that were asked for it, in this order.</summary>
+    /// <summary>Peers and RPC endpoints that were tried, in order.</summary>
     [Id(3)] public string[] Asked { get; init; } = [];
 
-    /// <summary>The range that fetches its ancestors, if they are many; or null.</summary>
+    /// <summary>The range that backfills its ancestors if there are many; or null.</summary>
     [Id(4)] public string? RangeId { get; init; }
 
     /// <summary>When it was posted.</summary>
@@ -76,9 +78,9 @@ public sealed record TargetReport
     /// <summary>When it ended, or null.</summary>
     [Id(6)] public DateTimeOffset? Ended { get; init; }
 
-    /// <summary>When it is given up; null for never.</summary>
+    /// <summary>When the target is abandoned; null for never.</summary>
     [Id(7)] public DateTimeOffset? Deadline { get; init; }
 
-    /// <summary>Why it ended so, for a person, if the state does not say it; or null.</summary>
+    /// <summary>Human-readable reason for the outcome, if the state alone does not explain it; or null.</summary>
     [Id(8)] public string? Text { get; init; }
 }

@@ -4,16 +4,20 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Ranges;
 
-/// <summary>Fills one range: feeds events to the range core and carries out its commands. Keyed by <see cref="RangeGrainKey"/>.</summary>
+/// <summary>
+/// Syncs one range: passes events to the range core and executes its commands. Keyed by <see cref="RangeGrainKey"/>.
+/// </summary>
 [Alias("opsync.ISyncRangeGrain"), Version(1)]
 public interface ISyncRangeGrain : IGrainWithStringKey
 {
-    /// <summary>Persists the target, then starts. Idempotent for the same target. With another anchor, the range goes on under
-    /// that one.</summary>
+    /// <summary>
+    /// Persists the target, then starts. Idempotent for the same target. If the anchor differs, the range continues with the new
+    /// anchor.
+    /// </summary>
     [Alias("start")]
     Task<RangeReport> Start(StartRangeRequest request);
 
-    /// <summary>Makes sure that an unfinished range runs: after a restart, a crash, or a lost message.</summary>
+    /// <summary>Ensures that an unfinished range is running after a restart, a crash or a lost message.</summary>
     [Alias("poke")]
     Task<RangeReport> Poke(RangeContext context);
 
@@ -29,14 +33,15 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     [Alias("ack")]
     Task Acknowledge(AckBatch batch);
 
-    /// <summary>The store stopped taking blocks, or takes them again.</summary>
-    /// <param name="problem">Why it stopped, in words; null if it takes blocks again.</param>
+    /// <summary>Reports that the store stopped or resumed accepting blocks.</summary>
+    /// <param name="problem">Reason why it stopped; null if it accepts blocks again.</param>
     [Alias("store")]
     Task StoreChanged(string? problem);
 
-    /// <summary>Another range may have stored blocks that this one waits for. This one looks for them in the store.</summary>
-    /// <param name="ended">True if the other range has ended. Then this one looks for all its blocks, not only for those it can
-    /// use at once.</param>
+    /// <summary>Checks the store for awaited blocks that another range may have stored.</summary>
+    /// <param name="ended">
+    /// True if the other range has ended. This range then checks for all of its blocks, not only those it can use immediately.
+    /// </param>
     [Alias("others-stored")]
     Task OthersStored(bool ended);
 
@@ -44,11 +49,11 @@ public interface ISyncRangeGrain : IGrainWithStringKey
     [Alias("pause")]
     Task Pause(bool on);
 
-    /// <summary>Ends the range, and fails if that cannot be written down. What is durable stays.</summary>
+    /// <summary>Cancels the range, and fails if the cancellation cannot be persisted. Stored blocks remain.</summary>
     [Alias("cancel")]
     Task Cancel();
 
-    /// <summary>A snapshot.</summary>
+    /// <summary>Returns a status snapshot.</summary>
     [Alias("get")]
     Task<RangeReport> GetReport();
 }
@@ -60,7 +65,7 @@ public static class RangeGrainKey
     public static ISyncRangeGrain GetRange(this IGrainFactory grains, ulong chainId, string rangeId) =>
         grains.GetGrain<ISyncRangeGrain>(string.Create(CultureInfo.InvariantCulture, $"{chainId}/{rangeId}"));
 
-    /// <summary>The grain a tag names.</summary>
+    /// <summary>Returns the grain of the range that a key identifies.</summary>
     public static ISyncRangeGrain GetRange(this IGrainFactory grains, RangeKey tag) => grains.GetRange(tag.ChainId, tag.RangeId);
 
     /// <summary>Chain and range id of a range grain.</summary>
@@ -72,16 +77,17 @@ public static class RangeGrainKey
     }
 }
 
-/// <summary>What a range must fill, what it trusts, and the context it starts in.</summary>
+/// <summary>Request to start a range: its heights, its anchor and its initial context.</summary>
 /// <param name="Anchor">The trusted block, at <paramref name="Last"/> or up to 8,192 above it.</param>
-/// <param name="AnchorRank">Who vouches for it; see docs/adr/0003.</param>
+/// <param name="AnchorRank">Trust rank of the anchor; see docs/adr/0003.</param>
 /// <param name="LowerLink">The block to which the range must attach below, or null.</param>
 /// <param name="Context">Peers and withheld heights.</param>
-/// <param name="PreferredPeer">Base58 id of the peer to ask first for everything, or null.</param>
-/// <param name="Deadline">When the range ends by itself, done or not; null for never.</param>
-/// <param name="IsInternal">True if the service ordered it for itself: nobody asks for it once it has ended.</param>
-/// <param name="AnchorReorgReason">Why the anchor is of no use any more, in words for a person: the range ends with that. Null if it
-/// is.</param>
+/// <param name="PreferredPeer">Base58 id of the peer to try first for every request, or null.</param>
+/// <param name="Deadline">When the range ends, complete or not; null for never.</param>
+/// <param name="IsInternal">True for an internal range, whose status is not needed after it has ended.</param>
+/// <param name="AnchorReorgReason">
+/// Human-readable reason why the anchor is no longer usable, which ends the range. Null if it is usable.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.range-order")]
 public sealed record StartRangeRequest(
     [property: Id(0)] ulong First,
@@ -95,14 +101,14 @@ public sealed record StartRangeRequest(
     [property: Id(8)] bool IsInternal = false,
     [property: Id(9)] string? AnchorReorgReason = null);
 
-/// <summary>What a range must know of the peers and of other ranges. Each field replaces its former value.</summary>
-/// <param name="Sequence">Raised by the sender with each context; an older one is ignored.</param>
-/// <param name="Peers">Peers that may be asked.</param>
-/// <param name="Withheld">Heights that other ranges fetch: this one does not ask for them.</param>
-/// <param name="Priority">Its own priority, or that of the most urgent range that waits for it; greater is more urgent.</param>
-/// <param name="PeerProblems">Peers that may not be asked and why, in words for a person; empty if there are none.</param>
-/// <param name="Awaited">Peers of the chain that cannot be asked now and may be later: resting, or being dialled.</param>
-/// <param name="PreferredPeer">Base58 id of the peer to ask first for everything; null if that does not change.</param>
+/// <summary>A range's view of the peers and other ranges. Each field replaces its previous value.</summary>
+/// <param name="Sequence">Incremented by the sender for each context; an older context is ignored.</param>
+/// <param name="Peers">Available peers.</param>
+/// <param name="Withheld">Heights that other ranges fetch, which this range does not request.</param>
+/// <param name="Priority">Its own priority, or that of the most urgent range that waits for it; higher is more urgent.</param>
+/// <param name="PeerProblems">Human-readable list of unusable peers and the reasons; empty if there are none.</param>
+/// <param name="Awaited">Peers of the chain that are temporarily unavailable: in cooldown, or being dialed.</param>
+/// <param name="PreferredPeer">Base58 id of the peer to try first for every request; null if unchanged.</param>
 [GenerateSerializer, Immutable, Alias("opsync.range-context")]
 public sealed record RangeContext(
     [property: Id(0)] long Sequence,
@@ -118,7 +124,10 @@ public sealed record RangeContext(
 [GenerateSerializer, Immutable, Alias("opsync.replies")]
 public sealed record ReplyBatch([property: Id(0)] long Generation, [property: Id(1)] FetchReply[] Items);
 
-/// <summary>The store's acknowledgements for one range. They hold for every generation: durable is durable.</summary>
+/// <summary>
+/// The store's acknowledgments for one range. They apply to every generation, because the blocks are durable regardless of which
+/// one wrote them.
+/// </summary>
 /// <param name="Items">At most 256.</param>
 [GenerateSerializer, Immutable, Alias("opsync.acks")]
 public sealed record AckBatch([property: Id(0)] StoreAck[] Items);

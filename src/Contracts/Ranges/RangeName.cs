@@ -14,11 +14,13 @@ public static class RangeName
     public static string Format(ulong chainId, string rangeId) =>
         string.Create(CultureInfo.InvariantCulture, $"{chainId}-{rangeId}");
 
-    /// <summary>True for an id within a chain followed by the chain id: by that, ranges of all chains sort by time.</summary>
+    /// <summary>
+    /// True for a sort key: the id within a chain followed by the chain id. It orders the ranges of all chains by time.
+    /// </summary>
     public static bool IsSortKey(string text) =>
         text.Length > IdLength && TryParse($"{text[IdLength..]}-{text[..IdLength]}", out _, out _);
 
-    /// <summary>Takes such an id apart.</summary>
+    /// <summary>Parses a public range id.</summary>
     public static bool TryParse(string text, out ulong chainId, [NotNullWhen(true)] out string? rangeId)
     {
         chainId = 0;

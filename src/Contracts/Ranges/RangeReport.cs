@@ -4,10 +4,12 @@ using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Ranges;
 
-/// <summary>Where a range stands.</summary>
-/// <remarks>Grains send its numbered members. Its JSON is what the REST interface answers and the command line reads. Where a
-/// member is shown in another form than it is kept, the shown one stands behind the kept one: reading JSON sets them in this
-/// order.</remarks>
+/// <summary>Status of a range.</summary>
+/// <remarks>
+/// Grains exchange the members that have an Orleans id. The JSON form is returned by the REST API and read by the CLI. If a
+/// member is displayed in a different format than it is held, the display member must be declared after the underlying one,
+/// because deserialization sets them in this order.
+/// </remarks>
 [GenerateSerializer, Immutable, Alias("opsync.range-report")]
 public sealed record RangeReport
 {
@@ -22,7 +24,7 @@ public sealed record RangeReport
         init => RangeId = value[(value.IndexOf('-', StringComparison.Ordinal) + 1)..];
     }
 
-    /// <summary>Chain.</summary>
+    /// <summary>Chain id.</summary>
     [Id(0)] public required ulong ChainId { get; init; }
 
     /// <summary>Lowest height.</summary>
@@ -31,29 +33,31 @@ public sealed record RangeReport
     /// <summary>Highest height.</summary>
     [Id(3)] public required ulong Last { get; init; }
 
-    /// <summary>Where it stands; unknown in a list where the range cannot be asked.</summary>
+    /// <summary>Current status; unknown in a list if the range's grain did not respond.</summary>
     [AllowedValues("unknown", "running", "paused", "complete", "anchorMismatch", "doesNotAttach", "deadlinePassed", "cancelled")]
     [Id(4), JsonConverter(typeof(EnumText<RangeState>))] public required RangeState State { get; init; }
 
-    /// <summary>Heights of the range that are durable.</summary>
+    /// <summary>Number of heights that are durable.</summary>
     [Id(5), JsonRequired] public ulong Stored { get; init; }
 
-    /// <summary>Heights of the range.</summary>
+    /// <summary>Number of heights in the range.</summary>
     [JsonRequired] public ulong Total { get => Last - First + 1; init { } }
 
-    /// <summary>Payload bytes received since the range was last woken. After its end: those of its last activation.</summary>
+    /// <summary>Payload bytes received by the current activation, or by the last one if the range has ended.</summary>
     [Id(6), JsonRequired] public long Bytes { get; init; }
 
     /// <summary>Highest height not yet linked to the anchor, or null.</summary>
     [Id(7), JsonRequired] public ulong? Cursor { get; init; }
 
-    /// <summary>Requests open.</summary>
+    /// <summary>Number of in-flight requests.</summary>
     [Id(8), JsonRequired] public int InFlight { get; init; }
 
     /// <summary>Blocks fetched and not yet durable.</summary>
     [Id(9), JsonRequired] public int Quarantined { get; init; }
 
-    /// <summary>Why it does not move. <see cref="StallReason.None"/> if it moves, or if the reason is not known here.</summary>
+    /// <summary>
+    /// Reason for a stall. <see cref="StallReason.None"/> if the range is progressing or this version does not know the reason.
+    /// </summary>
     [JsonIgnore]
     public StallReason Stall
     {
@@ -61,14 +65,16 @@ public sealed record RangeReport
         init => StallCode = value.ToString();
     }
 
-    /// <summary>The name of <see cref="Stall"/>. It is sent as text, since a later version may name a reason that is not known
-    /// here.</summary>
+    /// <summary>
+    /// The name of <see cref="Stall"/>. Sent as a string, because a newer version may report a reason that this one does not
+    /// know.
+    /// </summary>
     [Id(10), JsonIgnore] public string StallCode { get; init; } = nameof(StallReason.None);
 
-    /// <summary>The same in words.</summary>
+    /// <summary>The same as human-readable text.</summary>
     [Id(11), JsonIgnore] public string StallText { get; init; } = "";
 
-    /// <summary>Why it does not move, or null if it moves.</summary>
+    /// <summary>Reason for a stall, or null if the range is progressing.</summary>
     [JsonRequired, JsonPropertyName("stall")]
     public StallReport? Obstacle
     {
@@ -84,16 +90,16 @@ public sealed record RangeReport
     [Id(15), JsonRequired]
     public double BytesPerSecond { get => State >= RangeState.Complete ? 0 : field; init => field = Math.Round(value); }
 
-    /// <summary>Shortest likely time until it is done, by the recent rate; null if nothing can be said.</summary>
+    /// <summary>Lower estimate of the remaining time at the recent rate; null if unknown.</summary>
     [Id(16), JsonIgnore] public TimeSpan? TimeLeftLow { get; init; }
 
-    /// <summary>Longest likely time until it is done; null if nothing can be said.</summary>
+    /// <summary>Upper estimate of the remaining time; null if unknown.</summary>
     [Id(17), JsonIgnore] public TimeSpan? TimeLeftHigh { get; init; }
 
-    /// <summary>Why nothing can be said about the time left; empty if something can.</summary>
+    /// <summary>Reason why the remaining time cannot be estimated; empty if it can.</summary>
     [Id(18), JsonIgnore] public string TimeLeftUnknown { get; init; } = "";
 
-    /// <summary>Time left, as a range; or why nothing can be said.</summary>
+    /// <summary>Estimated range of the remaining time, or the reason why there is no estimate.</summary>
     [JsonRequired]
     public TimeLeftReport TimeLeft
     {
@@ -101,68 +107,70 @@ public sealed record RangeReport
         init => (TimeLeftLow, TimeLeftHigh, TimeLeftUnknown) = value.ToSpans();
     }
 
-    /// <summary>Who gave what since the range was last woken: at most 16 peers, the most bytes first.</summary>
+    /// <summary>Contribution of each peer during the current activation: at most 16 peers, most bytes first.</summary>
     [Id(19), JsonRequired] public PeerContribution[] Shares { get; init; } = [];
 
-    /// <summary>When it began; null for one of a version that did not note it.</summary>
+    /// <summary>Start time; null if the range was started by a version that did not record it.</summary>
     [Id(24)] public DateTimeOffset? Began { get; init; }
 
-    /// <summary>When it ended; null while it is open, and for one of a version that did not note it.</summary>
+    /// <summary>End time; null while the range is open, or if it ended under a version that did not record it.</summary>
     [Id(25)] public DateTimeOffset? Ended { get; init; }
 
-    /// <summary>When it ends by itself, done or not; or null.</summary>
+    /// <summary>When the range ends, complete or not; or null.</summary>
     [Id(22), JsonRequired] public DateTimeOffset? Deadline { get; init; }
 
     /// <summary>Its own priority, or that of the most urgent range that waits for it.</summary>
     [Id(23), JsonRequired] public int Priority { get; init; }
 
-    /// <summary>Heights that hold it up, at most 16.</summary>
+    /// <summary>Missing heights that block progress, at most 16.</summary>
     [Id(12), JsonRequired] public ulong[] Missing { get; init; } = [];
 
-    /// <summary>Evidence of disagreement, newest last, at most 16.</summary>
+    /// <summary>Hash conflicts, newest last, at most 16.</summary>
     [Id(13), JsonRequired] public HashConflict[] Contradictions { get; init; } = [];
 
-    /// <summary>Requests this activation made, second copies included.</summary>
+    /// <summary>Requests made by this activation, including hedged requests.</summary>
     [Id(20), JsonIgnore] public long Requests { get; init; }
 
-    /// <summary>How many of <see cref="Requests"/> were second copies of slow ones.</summary>
+    /// <summary>How many of <see cref="Requests"/> were hedged requests.</summary>
     [Id(21), JsonIgnore] public long Copies { get; init; }
 
-    /// <summary>Headers that this activation linked to the anchor before their blocks came.</summary>
+    /// <summary>Headers that this activation linked to the anchor before their blocks arrived.</summary>
     [Id(30), JsonIgnore] public long HeadersLinked { get; init; }
 
-    /// <summary>True if it should move and does not.</summary>
+    /// <summary>True if the range is running but not progressing.</summary>
     [JsonIgnore] public bool IsStalled => State == RangeState.Running && StallText.Length > 0;
 
     /// <summary>True if every height is stored as the canonical block that links to the range's own anchor.</summary>
     [JsonIgnore] public bool IsProven => State == RangeState.Complete && StallText.Length == 0;
 
-    /// <summary>Where it stands in one word, as every surface shows it to people.</summary>
+    /// <summary>One-word status label, used by every user interface.</summary>
     [JsonIgnore] public string StatusLabel => IsStalled ? "stalled" : EnumText<RangeState>.Of(State);
 
-    /// <summary>What ended has no stall any more: its code is how it ended, or that a complete range met
-    /// contradictions.</summary>
+    /// <summary>
+    /// An ended range has no stall reason, so its code is its final state, or "contradicted" for a complete range with hash
+    /// conflicts.
+    /// </summary>
     private string ObstacleCode => JsonNamingPolicy.CamelCase.ConvertName(
         StallCode != nameof(StallReason.None) ? StallCode : State == RangeState.Complete ? "Contradicted" : State.ToString());
 }
 
-/// <summary>Why something does not move.</summary>
+/// <summary>Reason for a stall.</summary>
 public sealed record StallReport
 {
-    /// <summary>Stable name of the reason, for programs.</summary>
+    /// <summary>Stable, machine-readable code of the reason.</summary>
     public required string Code { get; init; }
 
-    /// <summary>The reason in words.</summary>
+    /// <summary>Human-readable reason.</summary>
     public required string Text { get; init; }
 }
 
-/// <summary>Where a range stands. Codes are part of the public interface.</summary>
+/// <summary>Status of a range. The numeric codes are part of the public interface.</summary>
 public enum RangeState : byte
 {
     /// <summary>Not started, or unknown here.</summary>
     Unknown = 0,
 
-    /// <summary>Runs.</summary>
+    /// <summary>The sync is running.</summary>
     Running = 1,
 
     /// <summary>Paused by its owner.</summary>

@@ -2,19 +2,19 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Receipts;
 
-/// <summary>Has the receipts of a chain's new blocks fetched as soon as somebody has executed them. Keyed by chain id.</summary>
+/// <summary>Prefetches the receipts of a chain's new blocks as soon as a client has executed them. Keyed by chain id.</summary>
 [Alias("opsync.IReceiptKeeperGrain"), Version(1)]
 public interface IReceiptPrefetchGrain : IGrainWithIntegerKey
 {
-    /// <summary>Wakes it. Each silo does so every minute.</summary>
+    /// <summary>Activates the grain. Each silo calls this every minute.</summary>
     [Alias("poke")]
     Task Poke();
 }
 
-/// <summary>Builds references to keepers: the key is the chain id.</summary>
+/// <summary>Builds grain references: the key is the chain id.</summary>
 public static class ReceiptPrefetchGrainKey
 {
-    /// <summary>The keeper of a chain's receipts.</summary>
+    /// <summary>Returns the receipt prefetch grain of a chain.</summary>
     public static IReceiptPrefetchGrain GetReceiptPrefetch(this IGrainFactory grains, ulong chainId) =>
         grains.GetGrain<IReceiptPrefetchGrain>(unchecked((long)chainId));
 }

@@ -4,32 +4,42 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Receipts;
 
-/// <summary>Receipts of one chain's stored blocks. They are stored beside these; for those that are not, execution clients and
-/// RPC endpoints are asked, and the headers prove them. Stateless; keyed by chain id.</summary>
+/// <summary>
+/// Reads the receipts of one chain's stored blocks. Receipts are stored alongside the blocks; missing ones are requested from
+/// execution clients and RPC endpoints and verified against the headers. Stateless; keyed by chain id.
+/// </summary>
 [Alias("opsync.IReceiptReaderGrain"), Version(2)]
 public interface IReceiptReaderGrain : IGrainWithIntegerKey
 {
-    /// <summary>The receipts of some blocks, whatever their size. Gateways of the last release ask so.</summary>
+    /// <summary>
+    /// Returns the receipts of the given blocks without a size limit. Used by gateways of the previous release.
+    /// </summary>
     /// <param name="blocks">At most <see cref="GetReceiptsRequest.BlocksMax"/>.</param>
     [Alias("read"), ResponseTimeout("00:00:30")]
     Task<ReceiptsPage> Read([Immutable] ReceiptsBlockRef[] blocks);
 
-    /// <summary>The receipts of some blocks, as many as one answer has room for: the first of them at least. The rest comes with
-    /// the next call.</summary>
+    /// <summary>
+    /// Returns the receipts of as many of the given blocks as fit in one response, and at least those of the first. Call again
+    /// for the rest.
+    /// </summary>
     /// <param name="blocks">At most <see cref="GetReceiptsRequest.BlocksMax"/>.</param>
     [Alias("read-part"), ResponseTimeout("00:00:30")]
     Task<ReceiptsPage> ReadPart([Immutable] ReceiptsBlockRef[] blocks);
 
-    /// <summary>Looks through the headers of stored blocks for those that may have certain logs.</summary>
+    /// <summary>Scans the bloom filters of stored headers for blocks that may contain matching logs.</summary>
     [Alias("find"), ResponseTimeout("00:00:30")]
     Task<LogCandidateBlocks> Find(LogQuery query);
 
-    /// <summary>The hash of the block that has a transaction, as some client says; null if none knows it.</summary>
+    /// <summary>
+    /// Returns the hash of the block that contains a transaction, as reported by a client; null if no client knows it.
+    /// </summary>
     [Alias("locate"), ResponseTimeout("00:00:30")]
     Task<Hash32?> Locate(Hash32 transaction);
 
-    /// <summary>The hash of the canonical block that has a transaction, among the blocks whose receipts are stored; null if none
-    /// has it. Rarely, it has another one whose hash begins alike.</summary>
+    /// <summary>
+    /// Returns the hash of the canonical block that contains a transaction, among blocks with stored receipts; null if there is
+    /// none. In rare cases the block contains a different transaction with the same hash prefix.
+    /// </summary>
     [Alias("locate-stored")]
     Task<Hash32?> LocateStored(Hash32 transaction);
 }
@@ -43,23 +53,27 @@ public static class ReceiptReaderKey
 }
 
 /// <summary>Receipts of blocks.</summary>
-/// <param name="Lists">Those of each block, as <see cref="OpSync.Codec.Receipts.ReceiptList"/> reads them; null where nobody gave
-/// them, or where one answer had no room for them.</param>
-/// <param name="Problem">Why some are missing, in words for a person; empty if they come with the next call.</param>
+/// <param name="Lists">
+/// One list per block, in the format of <see cref="OpSync.Codec.Receipts.ReceiptList"/>; null if no client served it or it did
+/// not fit in the response.
+/// </param>
+/// <param name="Problem">Human-readable reason why lists are missing; empty if the next call will return them.</param>
 [GenerateSerializer, Immutable, Alias("opsync.receipts-page")]
 public sealed record ReceiptsPage([property: Id(0)] byte[]?[] Lists, [property: Id(1)] string Problem = "");
 
-/// <summary>Which blocks may have certain logs.</summary>
+/// <summary>Query for blocks that may contain matching logs.</summary>
 /// <param name="First">Lowest height.</param>
 /// <param name="Last">Highest height.</param>
-/// <param name="Wanted">Alternatives of which a log has one each, as <see cref="OpSync.Codec.Receipts.LogsBloom.BitsOf"/> gives
-/// them.</param>
+/// <param name="Wanted">
+/// Groups of alternatives, as computed by <see cref="OpSync.Codec.Receipts.LogsBloom.BitsOf"/>. A log must match one entry of
+/// each group.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.log-query")]
 public sealed record LogQuery([property: Id(0)] ulong First, [property: Id(1)] ulong Last, [property: Id(2)] ulong[][] Wanted);
 
-/// <summary>Blocks that may have the logs.</summary>
+/// <summary>Blocks that may contain matching logs.</summary>
 /// <param name="Blocks">In ascending order.</param>
-/// <param name="Next">The height to go on from: above the last one, if all were looked through.</param>
+/// <param name="Next">Height at which to continue; above the last height if the scan is complete.</param>
 /// <param name="IsMissing">True if the block at <paramref name="Next"/> is not stored.</param>
 [GenerateSerializer, Immutable, Alias("opsync.log-places")]
 public sealed record LogCandidateBlocks(

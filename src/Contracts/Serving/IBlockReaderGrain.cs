@@ -16,15 +16,15 @@ public interface IBlockReaderGrain : IGrainWithIntegerKey
     [Alias("by-hash")]
     Task<StoredPayload?> GetByHash(Hash32 hash);
 
-    /// <summary>Durable runs of canonical blocks that touch the span.</summary>
+    /// <summary>Returns the contiguous runs of durable canonical blocks that overlap the span.</summary>
     [Alias("islands")]
     Task<BlockRunList> GetRuns(BlockRange span);
 
-    /// <summary>The highest canonical block, or null where there is none. Below it may be gaps.</summary>
+    /// <summary>Returns the highest canonical block, or null if there is none. There may be gaps below it.</summary>
     [Alias("head")]
     Task<BlockId?> GetHead();
 
-    /// <summary>Does nothing. An answer shows that the nearest silo carries out calls.</summary>
+    /// <summary>Does nothing. A response shows that the nearest silo is processing calls.</summary>
     [Alias("ping")]
     Task Ping();
 
@@ -40,18 +40,20 @@ public static class ReaderGrainKey
     public static IBlockReaderGrain GetReader(this IGrainFactory grains, ulong chainId) =>
         grains.GetGrain<IBlockReaderGrain>(unchecked((long)chainId));
 
-    /// <summary>A reader of no chain that was never called before: whether it answers a ping shows that grains can be
-    /// activated.</summary>
+    /// <summary>
+    /// Returns a reader with a fresh key that belongs to no chain. A successful ping shows that grains can be activated.
+    /// </summary>
     public static IBlockReaderGrain GetNewReader(this IGrainFactory grains, TimeProvider time) =>
         grains.GetGrain<IBlockReaderGrain>(-time.GetTimestamp());
 }
 
-/// <summary>Which blocks to read.</summary>
-/// <param name="CountMax">Most blocks, 1 to 1,024.</param>
-/// <param name="BytesMax">Most wire bytes, up to 4 MiB; at least one block is given.</param>
-/// <param name="Wait">How long to wait for a first block, up to 20 s.</param>
-/// <param name="IncludeCallers">True to include blocks that only some caller's anchor vouches for. For readers who know that the
-/// anchor is theirs.</param>
+/// <summary>Selects the blocks to read.</summary>
+/// <param name="CountMax">Maximum number of blocks, 1 to 1,024.</param>
+/// <param name="BytesMax">Maximum wire bytes, up to 4 MiB; at least one block is returned.</param>
+/// <param name="Wait">How long to wait for the first block, up to 20 s.</param>
+/// <param name="IncludeCallers">
+/// True to include blocks backed only by a caller's anchor. For readers that supplied that anchor themselves.
+/// </param>
 [GenerateSerializer, Immutable, Alias("opsync.page-query")]
 public sealed record BlockPageQuery(
     [property: Id(0)] ulong First,
@@ -78,6 +80,6 @@ public sealed record StoredPayload(
     [property: Id(3)] byte[] Wire,
     [property: Id(4)] byte[]? Signature);
 
-/// <summary>Durable runs of blocks.</summary>
+/// <summary>Contiguous runs of durable blocks.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.islands")]
 public sealed record BlockRunList([property: Id(0)] BlockRun[] Runs);

@@ -2,13 +2,17 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.Serving;
 
-/// <summary>Limits what a peer may ask of all silos together: each peer has one token bucket, whichever silos it is connected to.
-/// Keyed by <see cref="ServeRateLimitGrainKey"/>.</summary>
-/// <remarks>A fixed number of these grains share all peers, so that strangers cannot make the cluster create more.</remarks>
+/// <summary>
+/// Cluster-wide rate limit for inbound requests: each peer has one token bucket, whichever silos it is connected to. Keyed by
+/// <see cref="ServeRateLimitGrainKey"/>.
+/// </summary>
+/// <remarks>
+/// Peers are sharded over a fixed number of grains, so that untrusted peers cannot make the cluster create more.
+/// </remarks>
 [Alias("opsync.IServeShareGrain"), Version(1)]
 public interface IServeRateLimitGrain : IGrainWithIntegerKey
 {
-    /// <summary>A silo takes tokens from a peer's bucket, to use them within a second. Unused ones are not given back.</summary>
+    /// <summary>Leases tokens from a peer's bucket to a silo, for use within a second. Unused tokens are not returned.</summary>
     [Alias("lease")]
     Task<ServeLease> Lease(ServeLeaseRequest request);
 }
@@ -16,7 +20,7 @@ public interface IServeRateLimitGrain : IGrainWithIntegerKey
 /// <summary>Builds keys of the grains that hold the buckets of peers.</summary>
 public static class ServeRateLimitGrainKey
 {
-    /// <summary>Number of grains that share all peers.</summary>
+    /// <summary>Number of grains over which peers are sharded.</summary>
     public const int ShardCount = 16;
 
     /// <summary>The grain that holds a peer's bucket: the same in every process.</summary>
@@ -30,13 +34,14 @@ public static class ServeRateLimitGrainKey
     }
 }
 
-/// <summary>Asks for tokens of a peer that the silo serves.</summary>
-/// <param name="PeerId">Base58 peer id, as proven by its connection.</param>
-/// <param name="Wanted">Tokens wanted, 1 or more; no more than the peer is granted in a second.</param>
-/// <param name="WaitMax">If the bucket is empty, one token may be taken ahead of time, provided it is due within this
-/// time.</param>
-/// <param name="Rate">Tokens per second that the silo's settings grant a peer.</param>
-/// <param name="Burst">Most tokens that the peer may save up.</param>
+/// <summary>Requests tokens for a peer that the silo serves.</summary>
+/// <param name="PeerId">Base58 peer id, as authenticated by its connection.</param>
+/// <param name="Wanted">Tokens requested: at least 1, and at most the peer's allowance for one second.</param>
+/// <param name="WaitMax">
+/// If the bucket is empty, one token may be reserved in advance if it becomes available within this time.
+/// </param>
+/// <param name="Rate">Tokens per second per peer, from the silo's settings.</param>
+/// <param name="Burst">Bucket capacity.</param>
 [GenerateSerializer, Immutable, Alias("opsync.serve-lease-order")]
 public sealed record ServeLeaseRequest(
     [property: Id(0)] string PeerId,
@@ -45,8 +50,8 @@ public sealed record ServeLeaseRequest(
     [property: Id(3)] double Rate,
     [property: Id(4)] int Burst);
 
-/// <summary>The answer to a <see cref="ServeLeaseRequest"/>.</summary>
-/// <param name="Granted">Tokens taken; 0 if there is none in time.</param>
-/// <param name="Wait">How long to wait before the token is used. If none was granted: when to ask again.</param>
+/// <summary>Result of a <see cref="ServeLeaseRequest"/>.</summary>
+/// <param name="Granted">Tokens granted; 0 if none is available within the maximum wait.</param>
+/// <param name="Wait">Delay before using the token, or before retrying if none was granted.</param>
 [GenerateSerializer, Immutable, Alias("opsync.serve-lease")]
 public sealed record ServeLease([property: Id(0)] int Granted, [property: Id(1)] TimeSpan Wait);

@@ -3,35 +3,42 @@ using Orleans.CodeGeneration;
 
 namespace OpSync.Contracts.StateSync;
 
-/// <summary>Fetches and keeps the states of one chain. Keyed by chain id: the states of a chain share one store, where one is
-/// fetched at a time, and fetching and pruning take turns.</summary>
+/// <summary>
+/// Fetches and stores the world states of one chain. Keyed by chain id, because a chain's states share one store: only one state
+/// is fetched at a time, and fetching and pruning never overlap.
+/// </summary>
 [Alias("opsync.IStateSyncGrain"), Version(1)]
 public interface IStateSyncGrain : IGrainWithIntegerKey
 {
-    /// <summary>Fetches the state after a block. If an older one is being fetched, this one takes its place, and all that was
-    /// stored counts. Persisted before it returns.</summary>
-    /// <param name="block">The block, which must be stored; null for the newest safe one.</param>
+    /// <summary>
+    /// Fetches the state after a block. Supersedes a running fetch of an older state and reuses everything it stored. Persisted
+    /// before it returns.
+    /// </summary>
+    /// <param name="block">A stored block; null for the latest safe block.</param>
     [Alias("post")]
     Task<StateSyncPostResult> Post(BlockId? block);
 
-    /// <summary>The states that are kept, being fetched, or were given up, the newest first.</summary>
+    /// <summary>Lists stored, running and abandoned states, newest first.</summary>
     [Alias("list")]
     Task<StateReport[]> List();
 
-    /// <summary>Gives up a fetch. What it stored is deleted, as far as no other state needs it.</summary>
+    /// <summary>Cancels a fetch and deletes the data it stored, unless another state needs that data.</summary>
     /// <returns>False if no such state is being fetched.</returns>
     [Alias("cancel")]
     Task<bool> Cancel(Hash32 root);
 
-    /// <summary>Forgets states that are kept, and deletes what no other needs. Deleting waits until no state is being
-    /// fetched.</summary>
-    /// <param name="roots">State roots, at most 128; none to delete what given-up fetches left behind.</param>
-    /// <returns>False if one of them is being fetched: then nothing is forgotten.</returns>
+    /// <summary>
+    /// Removes stored states and deletes the data that no other state needs. Deletion waits until no fetch is running.
+    /// </summary>
+    /// <param name="roots">State roots, at most 128; empty to delete only the leftovers of abandoned fetches.</param>
+    /// <returns>False if one of the states is being fetched, in which case nothing is removed.</returns>
     [Alias("prune")]
     Task<bool> Prune([Immutable] Hash32[] roots);
 
-    /// <summary>Makes sure that an unfinished fetch runs, and that the newest states are fetched if they are followed. Called
-    /// when a silo starts, and whenever one comes or goes.</summary>
+    /// <summary>
+    /// Resumes an unfinished fetch, and fetches the latest states if state following is enabled. Called when a silo starts and on
+    /// every cluster membership change.
+    /// </summary>
     [Alias("poke")]
     Task Poke();
 }
@@ -39,13 +46,13 @@ public interface IStateSyncGrain : IGrainWithIntegerKey
 /// <summary>Builds references: the key is the chain id.</summary>
 public static class StateSyncGrainKey
 {
-    /// <summary>The grain of a chain's states.</summary>
+    /// <summary>Returns the state sync grain of a chain.</summary>
     public static IStateSyncGrain GetStateSync(this IGrainFactory grains, ulong chainId) =>
         grains.GetGrain<IStateSyncGrain>(unchecked((long)chainId));
 }
 
-/// <summary>What became of an order for a state.</summary>
-/// <param name="Report">The state; null if it was refused.</param>
-/// <param name="Refusal">Why, in words for a person.</param>
+/// <summary>Result of a state sync request.</summary>
+/// <param name="Report">The state's status; null if the request was rejected.</param>
+/// <param name="Refusal">Human-readable reason for the rejection.</param>
 [GenerateSerializer, Immutable, Alias("opsync.state-posted")]
 public sealed record StateSyncPostResult([property: Id(0)] StateReport? Report, [property: Id(1)] string? Refusal = null);

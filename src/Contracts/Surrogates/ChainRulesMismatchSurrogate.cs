@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Contracts.Surrogates;
 
-/// <summary>A block that the rules of its chain do not admit.</summary>
+/// <summary>A block that violates the configured chain rules.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.rules-gap")]
 public struct ChainRulesMismatchSurrogate
 {
@@ -13,19 +13,19 @@ public struct ChainRulesMismatchSurrogate
     /// <summary>Height.</summary>
     [Id(1)] public ulong Number;
 
-    /// <summary>Hash of the block as its own layout gives it, or zero.</summary>
+    /// <summary>Block hash computed from the block's own layout, or zero.</summary>
     [Id(2)] public Hash32 Hash;
 
-    /// <summary>The fork on which block and rules disagree: a value of <c>Fork</c>.</summary>
+    /// <summary>The hardfork on which the block and the rules disagree: a value of <c>Fork</c>.</summary>
     [Id(3)] public byte Fork;
 
-    /// <summary>Whether the rules have a time for that fork.</summary>
+    /// <summary>Whether the rules define an activation time for that hardfork.</summary>
     [Id(4)] public bool IsForkSet;
 
     /// <summary>Timestamp of the block.</summary>
     [Id(5)] public ulong Time;
 
-    /// <summary>Timestamp that the rules ask for.</summary>
+    /// <summary>Timestamp that the rules require.</summary>
     [Id(6)] public ulong TimeExpected;
 
     /// <summary>Block time in milliseconds that would explain the timestamp, or 0.</summary>
@@ -38,7 +38,8 @@ public sealed class ChainRulesMismatchConverter : IConverter<ChainRulesMismatch,
 {
     /// <inheritdoc/>
     public ChainRulesMismatch ConvertFromSurrogate(in ChainRulesMismatchSurrogate surrogate) => new(
-        (ChainRulesMismatchKind)surrogate.Kind, surrogate.Number, surrogate.Hash, (Fork)surrogate.Fork, surrogate.IsForkSet, surrogate.Time, surrogate.TimeExpected, surrogate.BlockTime);
+        (ChainRulesMismatchKind)surrogate.Kind, surrogate.Number, surrogate.Hash, (Fork)surrogate.Fork,
+        surrogate.IsForkSet, surrogate.Time, surrogate.TimeExpected, surrogate.BlockTime);
 
     /// <inheritdoc/>
     public ChainRulesMismatchSurrogate ConvertToSurrogate(in ChainRulesMismatch value) => new()

@@ -2,9 +2,9 @@ using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Codec.StateTrie;
 
-// Codec defines the shared values of a chain, but does not know Orleans. These surrogates carry them between grains. Silos of
-// other versions read the same bytes, so never change the number or type of a member. Each surrogate must also stay a record:
-// Orleans writes records differently.
+// Codec defines the shared value types of a chain but does not reference Orleans. These surrogates carry them between grains.
+// Silos of other versions read the same bytes, so never change the number or type of a member. Each surrogate must also stay a
+// record, because Orleans serializes records differently.
 namespace OpSync.Contracts.Surrogates;
 
 [GenerateSerializer, Immutable, Alias("opsync.anchor")]
@@ -31,7 +31,8 @@ internal sealed class BlockRangeConverter : IConverter<BlockRange, BlockRangeSur
 
 [GenerateSerializer, Immutable, Alias("opsync.island")]
 internal readonly record struct BlockRunSurrogate(
-    [property: Id(0)] ulong First, [property: Id(1)] ulong Last, [property: Id(2)] Hash32 LastHash, [property: Id(3)] Hash32 FirstParentHash);
+    [property: Id(0)] ulong First, [property: Id(1)] ulong Last,
+    [property: Id(2)] Hash32 LastHash, [property: Id(3)] Hash32 FirstParentHash);
 
 [RegisterConverter]
 internal sealed class BlockRunConverter : IConverter<BlockRun, BlockRunSurrogate>
@@ -45,7 +46,8 @@ internal sealed class BlockRunConverter : IConverter<BlockRun, BlockRunSurrogate
 
 [GenerateSerializer, Immutable, Alias("opsync.contradiction")]
 internal readonly record struct HashConflictSurrogate(
-    [property: Id(0)] ulong Number, [property: Id(1)] Hash32 Expected, [property: Id(2)] Hash32 Found, [property: Id(3)] string Source);
+    [property: Id(0)] ulong Number, [property: Id(1)] Hash32 Expected,
+    [property: Id(2)] Hash32 Found, [property: Id(3)] string Source);
 
 [RegisterConverter]
 internal sealed class HashConflictConverter : IConverter<HashConflict, HashConflictSurrogate>
@@ -53,7 +55,8 @@ internal sealed class HashConflictConverter : IConverter<HashConflict, HashConfl
     public HashConflict ConvertFromSurrogate(in HashConflictSurrogate surrogate) =>
         new(surrogate.Number, surrogate.Expected, surrogate.Found, surrogate.Source);
 
-    public HashConflictSurrogate ConvertToSurrogate(in HashConflict value) => new(value.Number, value.Expected, value.Found, value.Source);
+    public HashConflictSurrogate ConvertToSurrogate(in HashConflict value) =>
+        new(value.Number, value.Expected, value.Found, value.Source);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.ack")]
@@ -74,7 +77,8 @@ internal readonly record struct RangeKeySurrogate(
 [RegisterConverter]
 internal sealed class RangeKeyConverter : IConverter<RangeKey, RangeKeySurrogate>
 {
-    public RangeKey ConvertFromSurrogate(in RangeKeySurrogate surrogate) => new(surrogate.ChainId, surrogate.RangeId, surrogate.Generation);
+    public RangeKey ConvertFromSurrogate(in RangeKeySurrogate surrogate) =>
+        new(surrogate.ChainId, surrogate.RangeId, surrogate.Generation);
 
     public RangeKeySurrogate ConvertToSurrogate(in RangeKey value) => new(value.ChainId, value.RangeId, value.Generation);
 }
@@ -86,9 +90,11 @@ internal readonly record struct PeerContributionSurrogate(
 [RegisterConverter]
 internal sealed class PeerContributionConverter : IConverter<PeerContribution, PeerContributionSurrogate>
 {
-    public PeerContribution ConvertFromSurrogate(in PeerContributionSurrogate surrogate) => new(new PeerKey(surrogate.PeerId), surrogate.Blocks, surrogate.Bytes);
+    public PeerContribution ConvertFromSurrogate(in PeerContributionSurrogate surrogate) =>
+        new(new PeerKey(surrogate.PeerId), surrogate.Blocks, surrogate.Bytes);
 
-    public PeerContributionSurrogate ConvertToSurrogate(in PeerContribution value) => new(value.Peer.Value, value.Blocks, value.Bytes);
+    public PeerContributionSurrogate ConvertToSurrogate(in PeerContribution value) =>
+        new(value.Peer.Value, value.Blocks, value.Bytes);
 }
 
 [GenerateSerializer, Immutable, Alias("opsync.peer-offer")]
@@ -99,7 +105,7 @@ internal readonly record struct AvailablePeerSurrogate(
     [property: Id(3)] string? Site,
     [property: Id(4)] bool IsOperators,
     [property: Id(5)] long Pardons,
-    [property: Id(6)] ulong Unused,   // former versions expect it, and always sent 0
+    [property: Id(6)] ulong Unused,   // older versions expect this field and always sent 0
     [property: Id(7)] PeerPreference Order = PeerPreference.Usual);
 
 [RegisterConverter]
@@ -120,10 +126,11 @@ internal sealed class AvailablePeerConverter : IConverter<AvailablePeer, Availab
 
 [GenerateSerializer, Immutable, Alias("opsync.fetch-item")]
 internal readonly record struct BlockRequestSurrogate(
-    [property: Id(0)] ulong RequestId, [property: Id(1)] ulong Number, [property: Id(2)] bool Urgent, [property: Id(3)] int SizeExpected,
+    [property: Id(0)] ulong RequestId, [property: Id(1)] ulong Number,
+    [property: Id(2)] bool Urgent, [property: Id(3)] int SizeExpected,
     [property: Id(4)] Hash32 Trusted);
 
-/// <summary>Leaves out priority and rank: the order around the items has them.</summary>
+/// <summary>Omits priority and rank, which the enclosing batch carries.</summary>
 [RegisterConverter]
 internal sealed class BlockRequestConverter : IConverter<BlockRequest, BlockRequestSurrogate>
 {
@@ -134,7 +141,7 @@ internal sealed class BlockRequestConverter : IConverter<BlockRequest, BlockRequ
         new(value.RequestId, value.Number, value.Urgent, value.SizeExpected, value.Trusted);
 }
 
-/// <summary>If there is no block, its members are empty.</summary>
+/// <summary>If the reply has no block, the block's members have default values.</summary>
 [GenerateSerializer, Immutable, Alias("opsync.reply")]
 internal readonly record struct FetchReplySurrogate(
     [property: Id(0)] ulong RequestId,
@@ -166,7 +173,8 @@ internal sealed class FetchReplyConverter : IConverter<FetchReply, FetchReplySur
     {
         BlockRecord block = value.Block.GetValueOrDefault();
         return new(
-            value.RequestId, value.Peer.Value, value.Number, value.Outcome, block.Hash, block.ParentHash, block.Timestamp, block.Size, value.RulesMismatch, value.IsQueued);
+            value.RequestId, value.Peer.Value, value.Number, value.Outcome, block.Hash,
+            block.ParentHash, block.Timestamp, block.Size, value.RulesMismatch, value.IsQueued);
     }
 }
 

@@ -20,7 +20,7 @@ public struct Hash32Surrogate
     [Id(3)] public ulong D;
 }
 
-/// <summary>Carries <see cref="Hash32"/>, whose assembly does not know Orleans, across a grain boundary.</summary>
+/// <summary>Carries <see cref="Hash32"/>, whose assembly does not reference Orleans, across a grain boundary.</summary>
 [RegisterConverter]
 public sealed class Hash32Converter : IConverter<Hash32, Hash32Surrogate>
 {

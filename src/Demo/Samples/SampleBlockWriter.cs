@@ -3,7 +3,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Demo.Samples;
 
-/// <summary>Makes the blocks of a sample chain one after the other, from block 0 on. Not safe for two threads.</summary>
+/// <summary>Generates the blocks of a sample chain in order, starting at block 0. Not thread-safe.</summary>
 internal sealed class SampleBlockWriter
 {
     private const ulong BlocksPerOrigin = 6;
@@ -35,7 +35,8 @@ internal sealed class SampleBlockWriter
             SampleProfile.Large => (60_000, 120),
             _ => throw new ArgumentOutOfRangeException(nameof(options), options.Profile, "No profile."),
         };
-        _bytes = new byte[SampleTransactions.DepositSizeMax + _sszTarget + _transactionCount * SampleTransactions.TransferOverheadMax];
+        _bytes = new byte[SampleTransactions.DepositSizeMax + _sszTarget
+            + _transactionCount * SampleTransactions.TransferOverheadMax];
         _shares = new int[_transactionCount];
         _payload.ExtraData = options.Fork switch
         {

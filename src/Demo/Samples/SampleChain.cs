@@ -3,16 +3,16 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Demo.Samples;
 
-/// <summary>Generates a valid chain from a seed, for demonstrations, tests and benchmarks: linked by hash, with correct roots
-/// and a correct L1 attributes deposit at the start of every block. Nothing in it can be executed.</summary>
-/// <remarks>Blocks are made when they are asked for, at several hundred megabytes a second. Safe for any number of threads;
-/// each enumeration generates for itself.</remarks>
+/// <summary>
+/// Generates a valid chain from a seed, for demos, tests and benchmarks. Blocks are linked by hash, have correct roots, and start
+/// with a correct L1 attributes deposit. They cannot be executed.
+/// </summary>
+/// <remarks>Blocks are generated on demand, at several hundred MB/s. Thread-safe: each enumeration is independent.</remarks>
 public sealed class SampleChain
 {
     public const ulong BlockSeconds = 2;
 
-    /// <summary>Timestamp of block 0 unless another is chosen, seconds since 1970: 2023-11-14, so that no sample lies in the
-    /// future.</summary>
+    /// <summary>Default timestamp of block 0 in Unix seconds: 2023-11-14, so that no sample block is in the future.</summary>
     public const ulong GenesisTime = 1_700_000_000;
 
     /// <summary>Number of the L1 block that block 0 builds on.</summary>
@@ -38,7 +38,7 @@ public sealed class SampleChain
     /// <summary>Block 0, which has no transactions.</summary>
     public SampleBlock Genesis { get; }
 
-    /// <summary>What readers of the chain need to know. <see cref="RollupConfig.Write"/> makes a file of it.</summary>
+    /// <summary>The chain specification. <see cref="RollupConfig.Write"/> serializes it.</summary>
     public ChainSpec Spec { get; }
 
     public IEnumerable<SampleBlock> Blocks(ulong last)

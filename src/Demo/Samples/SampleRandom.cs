@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 
 namespace OpSync.Demo.Samples;
 
-/// <summary>xoshiro256** (Blackman and Vigna): fast, the same on every machine, and not for secrets.</summary>
+/// <summary>xoshiro256** (Blackman and Vigna): fast, deterministic across machines, and not cryptographically secure.</summary>
 internal struct SampleRandom
 {
     private ulong _a, _b, _c, _d;
 
-    /// <summary>A generator for one block, or whatever the pair stands for.</summary>
+    /// <summary>Creates a generator for one block, or any other item identified by the seed and number.</summary>
     public SampleRandom(ulong seed, ulong number)
     {
         // SplitMix64 spreads the seed over the state, as the authors advise.
@@ -32,7 +32,7 @@ internal struct SampleRandom
         return result;
     }
 
-    /// <summary>A number below a bound; the bias is of no matter here.</summary>
+    /// <summary>Returns a number below the bound. The modulo bias does not matter here.</summary>
     public int Next(int bound) => (int)(Next() % (uint)bound);
 
     public void Fill(Span<byte> target)

@@ -6,13 +6,13 @@ using OpSync.Codec.Snappy;
 
 namespace OpSync.Demo.Samples;
 
-/// <summary>Signs the blocks of a sample chain and packs them as a sequencer gossips them. Not safe for two threads.</summary>
+/// <summary>Signs the blocks of a sample chain and encodes them as sequencer gossip messages. Not thread-safe.</summary>
 public sealed class SampleSequencer : IDisposable
 {
     private readonly ulong _chainId;
     private readonly NodeKey _key;
 
-    /// <param name="seed">Decides its key. A key that anybody can compute protects nothing.</param>
+    /// <param name="seed">Determines the key. The key is therefore predictable and offers no security.</param>
     public SampleSequencer(ulong chainId, ulong seed = 1)
     {
         _chainId = chainId;
@@ -22,7 +22,7 @@ public sealed class SampleSequencer : IDisposable
         Address = Secp256k1Ecdsa.AddressOf(key.PublicKey.Uncompressed);
     }
 
-    /// <summary>The address that its signatures show.</summary>
+    /// <summary>The address that its signatures recover to.</summary>
     public Address Address { get; }
 
     /// <summary>Signs a payload, with its envelope from version 3 on.</summary>

@@ -5,14 +5,16 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Demo.Samples;
 
-/// <summary>Generates a state of the shape that Ethereum's has: three slots for each account, one contract in five accounts, a
-/// few of them with most of the storage, and code that many share. Equal sizes give equal states.</summary>
-/// <remarks>Nodes are made when they are asked for. Only the keys of the accounts are held, and the storage of one.</remarks>
+/// <summary>
+/// Generates a state shaped like Ethereum's: 3 slots per account, 1 contract per 5 accounts, most storage in a few contracts, and
+/// widely shared code. Equal sizes generate equal states.
+/// </summary>
+/// <remarks>Nodes are generated on demand. Only the account keys and one account's storage are held in memory.</remarks>
 public sealed class SampleState
 {
     private const int LeavesPerAccount = 4, AccountsPerContract = 5, ContractsPerCode = 64, CodeSizeMax = 24_576;
 
-    /// <summary>The first account owns so much, the second twice that, and so on, in wei.</summary>
+    /// <summary>Balance of the first account in wei. The n-th account has n times as much.</summary>
     private const ulong Unit = 1_000_000_000_000;
 
     private readonly (Hash32 Key, int Number)[] _accounts;
@@ -46,7 +48,7 @@ public sealed class SampleState
         return new Address(bytes);
     }
 
-    /// <summary>All nodes and code, each after everything below it. The last is the root.</summary>
+    /// <summary>Enumerates all nodes and code, children before parents. The last item is the root.</summary>
     public IEnumerable<(StateItemKey Key, byte[] Bytes)> Items()
     {
         Queue<(StateItemKey, byte[])> built = new();
@@ -85,7 +87,7 @@ public sealed class SampleState
             built.Enqueue((new StateItemKey(hash, IsCode: false), node.ToArray()));
     }
 
-    /// <summary>Storage is laid out as compilers do it: numbers from 0 on, hashed.</summary>
+    /// <summary>Lays out storage as compilers do: hashed slot numbers starting at 0.</summary>
     private static IEnumerable<Hash32> SlotKeys(int count)
     {
         Hash32[] keys = new Hash32[count];

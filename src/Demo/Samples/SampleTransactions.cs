@@ -7,13 +7,13 @@ namespace OpSync.Demo.Samples;
 
 internal static class SampleTransactions
 {
-    /// <summary>Bytes that a deposit takes at most.</summary>
+    /// <summary>Maximum size of a deposit in bytes.</summary>
     public const int DepositSizeMax = 400;
 
-    /// <summary>Bytes of a transaction besides its data, at most.</summary>
+    /// <summary>Maximum size of a transaction in bytes, excluding its data.</summary>
     public const int TransferOverheadMax = 160;
 
-    /// <summary>No base fee of a sample block is higher.</summary>
+    /// <summary>Maximum base fee of a sample block.</summary>
     public const ulong BaseFeeMax = (1 << 24) - 1;
 
     private const byte DynamicFeeType = 0x02;
@@ -32,14 +32,15 @@ internal static class SampleTransactions
         0x02, 0x9b, 0xfc, 0xdb, 0x2d, 0xce, 0x28, 0xd9, 0x59, 0xf2, 0x81, 0x5b, 0x16, 0xf8, 0x17, 0x98,
     ];
 
-    /// <summary>Writes the L1 attributes deposit, with the call that the fork makes.</summary>
+    /// <summary>Writes the L1 attributes deposit, with the calldata format of the hardfork.</summary>
     /// <returns>Bytes written.</returns>
     public static int WriteDeposit(Fork fork, L1Attributes attributes, ulong l1Time, Hash32 sourceHash, Span<byte> target)
     {
         Span<byte> buffer = stackalloc byte[260];
         ReadOnlySpan<byte> data = WriteCall(fork, attributes, l1Time, buffer);
 
-        int size = RlpWriter.StringSize(sourceHash.Bytes) + RlpWriter.StringSize(Depositor) + RlpWriter.StringSize(L1BlockContract)
+        int size = RlpWriter.StringSize(sourceHash.Bytes)
+            + RlpWriter.StringSize(Depositor) + RlpWriter.StringSize(L1BlockContract)
             + 3 + RlpWriter.UInt64Size(DepositGas) + RlpWriter.StringSize(data);
         target[0] = L1Attributes.DepositType;
         RlpWriter writer = new(target[1..]);
@@ -55,24 +56,26 @@ internal static class SampleTransactions
         return 1 + writer.Written;
     }
 
-    /// <summary>Writes a dynamic fee transaction (EIP-1559) with random data and a valid signature. Its sender is whoever the signature
-    /// fits: nobody has that key, and none has to be multiplied here.</summary>
-    /// <param name="size">Size to aim at in bytes; missed by a few, or where it leaves no room for data.</param>
-    /// <param name="target">Room for <paramref name="size"/> and <see cref="TransferOverheadMax"/> bytes.</param>
+    /// <summary>
+    /// Writes a dynamic fee transaction (EIP-1559) with random data and a valid signature. The sender is whichever address the
+    /// signature recovers to, so no private key or curve multiplication is needed.
+    /// </summary>
+    /// <param name="size">Target size in bytes. The result may differ by a few bytes, or more if no data fits.</param>
+    /// <param name="target">Buffer of at least <paramref name="size"/> plus <see cref="TransferOverheadMax"/> bytes.</param>
     /// <returns>Bytes written.</returns>
     public static int WriteTransfer(ref SampleRandom random, ulong chainId, int size, Span<byte> target)
     {
         ulong nonce = random.Next() >> 46, tip = random.Next() >> 40, gas = random.Next() >> 44;
 
-        // Clients refuse a transaction that pays less in all than it gives as a tip; this one pays the base fee too.
+        // Clients reject a transaction whose max fee is below its priority fee. This one also covers the base fee.
         ulong fee = tip + BaseFeeMax + (random.Next() >> 32);
         ulong value = random.Next();
         Span<byte> blob = stackalloc byte[Address.Size + 2 * Hash32.Size];
         random.Fill(blob);
         Span<byte> to = blob[..Address.Size], r = blob.Slice(Address.Size, Hash32.Size), s = blob[^Hash32.Size..];
 
-        // The x of any point of the curve is an r of valid signatures. Ethereum takes the lower half of s (EIP-2),
-        // and RLP no zeros in front.
+        // The x coordinate of any curve point is a valid r. Ethereum requires s in the lower half (EIP-2), and RLP forbids
+        // leading zeros.
         GeneratorX.CopyTo(r);
         s[0] = (byte)(0x20 | (s[0] & 0x1f));
 
@@ -82,7 +85,7 @@ internal static class SampleTransactions
             + 2 + RlpWriter.StringSize(r) + RlpWriter.StringSize(s);
         int dataSize = Math.Max(0, size - 1 - RlpWriter.HeaderSize(size) - fixedSize);
         dataSize = Math.Max(0, dataSize - RlpWriter.HeaderSize(dataSize));
-        if (dataSize == 1) dataSize = 0;   // whether a single byte has a header depends on it
+        if (dataSize == 1) dataSize = 0;   // whether a single byte has a header depends on its value
 
         target[0] = DynamicFeeType;
         RlpWriter writer = new(target[1..]);

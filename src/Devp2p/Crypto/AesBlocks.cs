@@ -8,21 +8,23 @@ using Instructions = System.Runtime.Intrinsics.X86.Aes;
 
 namespace OpSync.Devp2p.Crypto;
 
-/// <summary>AES over counters that follow each other (FIPS 197), mixed into data. Not thread-safe.</summary>
-/// <remarks>Uses the processor's instructions where it has them, else the platform's cipher. That one uses them too, but wants
-/// the counters in memory, and leaves its result there: twice the time.</remarks>
+/// <summary>XORs data with the AES encryption of consecutive counters (FIPS 197). Not thread-safe.</summary>
+/// <remarks>
+/// Uses AES-NI where available, otherwise the platform cipher. The platform cipher also uses AES-NI, but passes counters and
+/// results through memory, which takes twice as long.
+/// </remarks>
 internal sealed class AesBlocks : IDisposable
 {
     public const int Size = 16;
 
-    /// <summary>Bytes that the platform's cipher gets at a time at most, so that a long message costs few calls.</summary>
+    /// <summary>Maximum bytes per call to the platform cipher; large enough that a long message needs few calls.</summary>
     private const int ChunkSize = 4_096;
 
     private readonly uint[] _keys = [];   // four words a round
     private readonly ICryptoTransform? _cipher;
     private byte[] _chunk = [];   // as long as the longest piece so far, up to a chunk
 
-    /// <param name="disableIntrinsics">Whether to do without the processor's instructions.</param>
+    /// <param name="disableIntrinsics">True to disable the AES intrinsics.</param>
     public AesBlocks(ReadOnlySpan<byte> key, bool disableIntrinsics = false)
     {
         if (key.Length is not (16 or 24 or 32)) throw new ArgumentException("A key has 16, 24 or 32 bytes.", nameof(key));
@@ -39,8 +41,8 @@ internal sealed class AesBlocks : IDisposable
         _cipher = aes.CreateEncryptor();
     }
 
-    /// <summary>Changes each block by an encrypted counter (exclusive or).</summary>
-    /// <param name="counter">The counter of the first one; it rises by one a block.</param>
+    /// <summary>XORs each block with an encrypted counter.</summary>
+    /// <param name="counter">Counter of the first block; incremented per block.</param>
     public void Apply(Span<byte> data, UInt128 counter)
     {
         if (_cipher is null) ApplyInstructions(MemoryMarshal.Cast<byte, Block>(data), counter);

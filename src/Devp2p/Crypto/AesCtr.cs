@@ -10,11 +10,11 @@ internal sealed class AesCtr : IDisposable
     public const int BlockSize = AesBlocks.Size;
 
     private readonly AesBlocks _blocks;
-    private readonly byte[] _rest = new byte[BlockSize];   // the key stream of the last block, if that was not whole
-    private int _used = BlockSize;                         // bytes of it that are gone
+    private readonly byte[] _rest = new byte[BlockSize];   // key stream of the last partial block
+    private int _used = BlockSize;                         // bytes of it already used
     private UInt128 _counter;
 
-    /// <param name="counter">The first counter block, often called IV; none stands for zeros.</param>
+    /// <param name="counter">The initial counter block (IV); empty means zeros.</param>
     public AesCtr(ReadOnlySpan<byte> key, ReadOnlySpan<byte> counter = default, bool disableIntrinsics = false)
     {
         _blocks = new AesBlocks(key, disableIntrinsics);

@@ -5,7 +5,7 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>A node to begin with. Its record is fetched from it, so an enode URL will do.</summary>
+/// <summary>A bootstrap node. Its ENR is requested from it, so an enode URL is sufficient.</summary>
 public sealed record Bootnode(NodePublicKey PublicKey, string Host, int UdpPort)
 {
     /// <summary>Reads an enode URL, or a record in its text form that has an address.</summary>

@@ -6,13 +6,13 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>Finds the addresses of bootnodes, and looks names up again as long as the service lives.</summary>
+/// <summary>Resolves bootnode addresses, and periodically re-resolves host names while the service runs.</summary>
 internal sealed class BootnodeResolver(DiscoveryOptions options, TimeProvider time, ILogger logger)
 {
-    /// <summary>How often names are looked up, and how soon again after a failure.</summary>
+    /// <summary>Interval between DNS lookups, and retry delay after a failure.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(30), Retry = TimeSpan.FromMinutes(1);
 
-    /// <summary>Gives each bootnode with an address, and again when the address has changed.</summary>
+    /// <summary>Reports each resolved bootnode, and reports it again if its address changes.</summary>
     public async Task RunAsync(Action<NodeContact> add, CancellationToken cancellationToken)
     {
         List<Bootnode> named = [];
@@ -47,7 +47,7 @@ internal sealed class BootnodeResolver(DiscoveryOptions options, TimeProvider ti
 
         void Add(Bootnode node, IPAddress[] addresses)
         {
-            // A socket of IPv4 reaches no other addresses.
+            // An IPv4 socket cannot reach IPv6 addresses.
             bool isIp4 = options.Listen.AddressFamily == AddressFamily.InterNetwork;
             IPAddress? usable = Array.Find(addresses, a => !isIp4 || a.AddressFamily == AddressFamily.InterNetwork);
             if (usable is not null) add(new NodeContact(node.PublicKey, UdpAddress.From(new IPEndPoint(usable, node.UdpPort))));

@@ -3,15 +3,15 @@ using OpSync.Devp2p.Discovery.Sessions;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>When each bootnode is asked for its record: at once, then after growing pauses. Not thread-safe.</summary>
-/// <remarks>They are asked for ever: a node whose network was away finds back by them.</remarks>
+/// <summary>Schedules ENR requests to bootnodes: immediately, then with exponential backoff. Not thread-safe.</summary>
+/// <remarks>Requests never stop, so that the node can rejoin after a network outage.</remarks>
 internal sealed class Bootstrap
 {
     private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1), BackoffMax = TimeSpan.FromMinutes(5);
 
     private readonly List<Entry> _nodes = [];
 
-    /// <summary>Bootnodes that have answered.</summary>
+    /// <summary>Bootnodes that have responded.</summary>
     public IEnumerable<NodeContact> Live => _nodes.Where(static n => n.IsLive).Select(static n => n.Node);
 
     /// <summary>Adds a bootnode, or its new address.</summary>
@@ -33,7 +33,7 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>A node has answered: if it is a bootnode, it need not be asked again soon.</summary>
+    /// <summary>Records a response. If the node is a bootnode, postpones its next request.</summary>
     public void OnResponse(Hash32 node, TimeSpan now)
     {
         if (_nodes.Find(n => n.Node.Key.Id == node) is not { } entry) return;

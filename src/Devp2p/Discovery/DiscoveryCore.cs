@@ -11,15 +11,16 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>All decisions of a discv5 node: datagrams and the time go in, datagrams and records come out. Not
-/// thread-safe.</summary>
-/// <remarks>After each step the owner sends what is in <see cref="Outbox"/>, clears it, and takes what was found.</remarks>
+/// <summary>
+/// The discv5 state machine, without I/O: takes datagrams and the time, and produces datagrams and records. Not thread-safe.
+/// </summary>
+/// <remarks>After each step the owner sends and clears <see cref="Outbox"/>, and collects the discovered records.</remarks>
 internal sealed class DiscoveryCore : IDisposable
 {
-    /// <summary>Share by which the pause between two lookups grows each time.</summary>
+    /// <summary>Fraction by which the interval between lookups grows after each lookup.</summary>
     private const double LookupIntervalGrowth = 0.1;
 
-    /// <summary>Ports up to here belong to services that somebody might want us to disturb.</summary>
+    /// <summary>Ports up to this one belong to system services, which an attacker could make this node flood.</summary>
     private const int SystemPortMax = 1024;
 
     private readonly DiscoveryOptions _options;
@@ -34,7 +35,7 @@ internal sealed class DiscoveryCore : IDisposable
     private Lookup? _lookup;
     private TimeSpan _lookupAt, _lookupInterval, _checkAt;
 
-    /// <param name="key">Its key; stays the caller's.</param>
+    /// <param name="key">The node key. The caller retains ownership.</param>
     public DiscoveryCore(NodeKey key, LocalRecord local, DiscoveryOptions options, RandomNumberGenerator random)
     {
         (Local, _options, _random, _lookupInterval) = (local, options, random, options.SearchPauseMin);
@@ -49,7 +50,7 @@ internal sealed class DiscoveryCore : IDisposable
 
     public DiscoveryStatus Status => new(_table.Count, _table.Verified.Count(), _sessions.Count);
 
-    /// <summary>Takes the records that came since the last time, all with a good signature.</summary>
+    /// <summary>Returns the records discovered since the previous call. All have a valid signature.</summary>
     public IReadOnlyList<NodeRecord> TakeFound()
     {
         if (_found.Count == 0) return [];
@@ -58,13 +59,13 @@ internal sealed class DiscoveryCore : IDisposable
         return found;
     }
 
-    /// <summary>Adds a bootnode, or its new address. It is asked at the next tick.</summary>
+    /// <summary>Adds a bootnode or updates its address. It is queried at the next tick.</summary>
     public void AddBootnode(NodeContact node)
     {
         if (node.Key.Id != Local.Record.Id) _bootstrap.Add(node);
     }
 
-    /// <summary>Takes a datagram, whose bytes change.</summary>
+    /// <summary>Processes a datagram, modifying it in place.</summary>
     public void Receive(Span<byte> datagram, UdpAddress from, TimeSpan now)
     {
         if (!_rateLimiter.TryTake(from, now))
@@ -78,11 +79,12 @@ internal sealed class DiscoveryCore : IDisposable
         if (received.Record is { } record) AddRecord(record, from, now);
     }
 
-    /// <summary>Does what is due. To be called a few times a second.</summary>
+    /// <summary>Handles timeouts and scheduled requests. Call several times per second.</summary>
     public void Tick(TimeSpan now)
     {
         while (_sessions.Calls.FindExpired(now) is { } expired) End(expired, expired.Packets > 0, now);
-        foreach (NodeContact node in _bootstrap.TakeDue(_sessions.Calls.CanRequest, now)) SendRequest(node, CallPurpose.Record, [0], now);
+        foreach (NodeContact node in _bootstrap.TakeDue(_sessions.Calls.CanRequest, now))
+            SendRequest(node, CallPurpose.Record, [0], now);
         if (_checkAt <= now && _table.FindDue(now) is { } due && _sessions.Calls.CanRequest(due.Record.Id))
         {
             _checkAt = now + _options.CheckPause;
@@ -139,7 +141,7 @@ internal sealed class DiscoveryCore : IDisposable
         Search(now);
     }
 
-    /// <summary>A node says where it sees us. If most agree, our record says so too.</summary>
+    /// <summary>Counts a node's report of our external address. Updates the local record if a majority agrees.</summary>
     private void CountVote(UdpAddress voter, UdpAddress seen, TimeSpan now)
     {
         if (_options.Advertise is not null) return;
@@ -159,7 +161,7 @@ internal sealed class DiscoveryCore : IDisposable
         _sessions.Send(new Call(node, purpose, id, message, distances), now);
     }
 
-    /// <summary>A request has its answer, or will have none.</summary>
+    /// <summary>Completes a request after a response or a timeout.</summary>
     private void End(Call call, bool hasResponse, TimeSpan now)
     {
         NodeContact node = call.Node;
@@ -179,15 +181,15 @@ internal sealed class DiscoveryCore : IDisposable
         if (call.Purpose == CallPurpose.Lookup) _lookup?.End(node.Key.Id, hasResponse);
     }
 
-    /// <summary>Somebody has shown a record: the node itself, or one that knows it.</summary>
-    /// <returns>The node, if we can write to it.</returns>
+    /// <summary>Adds a record received from the node itself or from another node.</summary>
+    /// <returns>The node's contact, or null if it has no usable address.</returns>
     private NodeContact? AddRecord(NodeRecord record, UdpAddress source, TimeSpan now)
     {
         IPEndPoint? endpoint = record.GetUdp();
         if (_options.Listen.AddressFamily != AddressFamily.InterNetwork) endpoint ??= record.GetUdp(AddressFamily.InterNetworkV6);
         if (record.Id == Local.Record.Id || endpoint is null || endpoint.Port <= SystemPortMax) return null;
 
-        // Who is on the internet has no business with addresses of our own network.
+        // Ignore private addresses advertised by a public node.
         UdpAddress address = UdpAddress.From(endpoint);
         if (address.Reach == AddressReach.None || address.Reach < source.Reach) return null;
         _table.Add(record, address, now);
@@ -195,7 +197,7 @@ internal sealed class DiscoveryCore : IDisposable
         return new NodeContact(record.PublicKey, address);
     }
 
-    /// <summary>Walks to random ids, one after the other: whoever is near the way gets known.</summary>
+    /// <summary>Runs lookups for random IDs, one at a time, to discover the nodes along each path.</summary>
     private void Search(TimeSpan now)
     {
         if (_lookup is null)
@@ -205,7 +207,7 @@ internal sealed class DiscoveryCore : IDisposable
             _random.GetBytes(random);
             Hash32 target = new(random);
 
-            // A bootnode whose record has no address is not in the table, and may still know the way.
+            // A bootnode whose record has no address is not in the table, but can still return nodes.
             IEnumerable<NodeContact> start = _table.Closest(target, Lookup.Width).Select(static n => n.Contact);
             _lookup = new Lookup(target, start.Concat(_bootstrap.Live));
         }
@@ -215,6 +217,7 @@ internal sealed class DiscoveryCore : IDisposable
         if (!_lookup.IsDone) return;
         _lookup = null;
         _lookupAt = now + _lookupInterval;
-        _lookupInterval = TimeSpan.FromTicks(Math.Min((long)(_lookupInterval.Ticks * (1 + LookupIntervalGrowth)), _options.SearchPauseMax.Ticks));
+        _lookupInterval = TimeSpan.FromTicks(
+            Math.Min((long)(_lookupInterval.Ticks * (1 + LookupIntervalGrowth)), _options.SearchPauseMax.Ticks));
     }
 }

@@ -10,27 +10,26 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>A node of the discovery network (discv5 v5.1): it looks for others as long as it lives, and lets itself be
-/// found.</summary>
+/// <summary>A discv5 v5.1 node: continuously discovers other nodes and responds to their queries.</summary>
 /// <remarks>
 /// <code>
-///            datagrams                       messages of proven nodes
-/// UDP socket ────────► PacketRates ─► SessionLayer ─► DiscoveryCore ─► RecordFeed ─► Found
+///            datagrams                        authenticated messages
+/// UDP socket ────────► rate limit ──► SessionLayer ─► DiscoveryCore ─► RecordFeed ─► Found
 ///      ▲                               handshakes,      │   │   │        filter,
-///      └────────── Outbox ◄─────────── keys, calls ◄────┘   │   │        no repeats
-///                                                           │   ├─ NodeTable     who is there
-///                     timer, 10 times a second ─────────────┘   ├─ Lookup        walks to random ids
-///                                                               ├─ Bootstrap     whom to begin with
-///                                                               └─ EndpointVote  where others see us
+///      └────────── Outbox ◄─────────── keys, calls ◄────┘   │   │        deduplicate
+///                                                           │   ├─ NodeTable     routing table
+///                     timer, 10 times a second ─────────────┘   ├─ Lookup        lookups for random IDs
+///                                                               ├─ Bootstrap     bootnode requests
+///                                                               └─ EndpointVote  external address
 /// </code>
-/// Only this class has a socket and a clock. Everything behind the socket runs under one lock: a step takes microseconds, and a
-/// handshake less than a millisecond. Safe for any thread.
+/// Only this class uses a socket and a clock. All processing runs under one lock: a step takes microseconds, and a handshake less
+/// than a millisecond. Thread-safe.
 /// </remarks>
 public sealed class DiscoveryService : IAsyncDisposable
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100), ErrorBackoff = TimeSpan.FromSeconds(1);
 
-    /// <summary>Time without an answer after which the operator hears of it.</summary>
+    /// <summary>Time without any responsive node after which a warning is logged.</summary>
     private static readonly TimeSpan IsolationWarningDelay = TimeSpan.FromSeconds(30);
 
     private readonly DiscoveryOptions _options;
@@ -45,7 +44,7 @@ public sealed class DiscoveryService : IAsyncDisposable
     private readonly DiscoveryCore _core;
     private readonly ITimer _timer;
     private readonly Task _work;
-    private NodeRecord _loggedRecord;   // these three belong to the timer
+    private NodeRecord _loggedRecord;   // these three are accessed only by the timer
     private TimeSpan? _isolatedSince = TimeSpan.Zero;
     private bool _isIsolationLogged;
     private bool _isDisposed;
@@ -63,12 +62,13 @@ public sealed class DiscoveryService : IAsyncDisposable
         _timer = time.CreateTimer(static self => ((DiscoveryService)self!).OnTick(), this, TimeSpan.Zero, TickInterval);
     }
 
-    /// <summary>Records that were found, for one reader. All have a good signature and passed the filter. Whether a node listens
-    /// at its TCP port is not known. It comes again with a newer record, or after
-    /// <see cref="DiscoveryOptions.RepeatTime"/>.</summary>
+    /// <summary>
+    /// Discovered records, for a single reader. All have a valid signature and passed the filter; their TCP ports are not probed.
+    /// A node is reported again when it has a newer record, or after <see cref="DiscoveryOptions.RepeatTime"/>.
+    /// </summary>
     public ChannelReader<NodeRecord> Found => _feed.Reader;
 
-    /// <summary>The own record as it is now. Its text form is what others need to begin with us.</summary>
+    /// <summary>The current local ENR. Other nodes can use its text form as a bootnode.</summary>
     public NodeRecord Record => _core.Local.Record;
 
     public IPEndPoint LocalEndPoint => _socket.Local;
@@ -81,14 +81,15 @@ public sealed class DiscoveryService : IAsyncDisposable
         }
     }
 
-    /// <summary>Binds the port and begins.</summary>
-    /// <param name="key">The node's key: also that of RLPx and libp2p, if they share the record. Stays the caller's, who disposes
-    /// it after the service.</param>
-    /// <param name="entries">What the own record says besides keys and addresses, such as the chain.</param>
-    /// <param name="filter">Which records are wanted. It is called often and must not wait.</param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <summary>Binds the port and starts the service.</summary>
+    /// <param name="key">
+    /// The node key, shared with RLPx and libp2p if they share the record. The caller disposes it after the service.
+    /// </param>
+    /// <param name="entries">Entries of the local record other than keys and addresses, such as the chain.</param>
+    /// <param name="filter">Selects the records to report. Called often; must not block.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     /// <exception cref="InvalidOperationException">The record would be too large.</exception>
-    /// <exception cref="SocketException">The port cannot be had.</exception>
+    /// <exception cref="SocketException">The port cannot be bound.</exception>
     public static DiscoveryService Start(
         NodeKey key, NodeRecordBuilder entries, DiscoveryOptions options, Func<NodeRecord, bool> filter, TimeProvider time,
         ILogger logger)
@@ -111,12 +112,13 @@ public sealed class DiscoveryService : IAsyncDisposable
         }
     }
 
-    /// <summary>Changes entries of the own record, such as the fork id when a fork begins. Others see it in some
-    /// minutes.</summary>
-    /// <exception cref="InvalidOperationException">The record would be too large; it stays as it was.</exception>
+    /// <summary>
+    /// Updates entries of the local record, such as the fork ID at a hardfork. The change propagates within minutes.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The record would be too large; it is left unchanged.</exception>
     public void ChangeRecord(Action<NodeRecordBuilder> change) => Step((core, _) => core.Local.Change(change));
 
-    /// <summary>Ends the service and frees the port. Once is enough: whoever started it and the host may both do it.</summary>
+    /// <summary>Stops the service and releases the port. Idempotent, because both the creator and the host may call it.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposed, true)) return;
@@ -138,7 +140,7 @@ public sealed class DiscoveryService : IAsyncDisposable
 
     private async Task ReceiveAsync()
     {
-        byte[] buffer = new byte[Packet.SizeMax + 1];   // one more shows what is too large
+        byte[] buffer = new byte[Packet.SizeMax + 1];   // the extra byte detects oversized datagrams
         while (!_stop.IsCancellationRequested)
         {
             try
@@ -157,7 +159,7 @@ public sealed class DiscoveryService : IAsyncDisposable
             }
             catch (Exception e)
             {
-                // A datagram that meets a bug must not end the service.
+                // A datagram that triggers a bug must not stop the service.
                 Log.StepFailed(_logger, e);
             }
         }
@@ -175,12 +177,12 @@ public sealed class DiscoveryService : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // It would end the process. The next beat tries again.
+            // An exception in a timer callback would terminate the process. The next tick retries.
             Log.StepFailed(_logger, e);
         }
     }
 
-    /// <summary>Tells the operator what has changed.</summary>
+    /// <summary>Logs changes of the local record and of connectivity.</summary>
     private void ReportChanges(DiscoveryCore core, TimeSpan now)
     {
         if (core.Local.Record != _loggedRecord)
@@ -203,7 +205,7 @@ public sealed class DiscoveryService : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives the core an event, and carries out what it decides.</summary>
+    /// <summary>Passes an event to the core, then sends its packets and publishes its records.</summary>
     private void Step(Action<DiscoveryCore, TimeSpan> step)
     {
         TimeSpan now = _time.GetElapsedTime(_startedAt);

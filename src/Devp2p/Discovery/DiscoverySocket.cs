@@ -44,12 +44,12 @@ internal sealed class DiscoverySocket : IDisposable
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.ConnectionReset or SocketError.MessageSize)
             {
-                // So Windows says that nobody heard a datagram of ours, or that one for us was too large.
+                // Windows reports an unreachable destination or an oversized inbound datagram this way.
             }
         }
     }
 
-    /// <summary>Sends all of an outbox, and clears it. What cannot be sent counts as lost on its way.</summary>
+    /// <summary>Sends and clears an outbox. A send failure is treated as packet loss.</summary>
     public void Send(List<(UdpAddress To, byte[] Packet)> outbox)
     {
         foreach ((UdpAddress to, byte[] packet) in outbox)

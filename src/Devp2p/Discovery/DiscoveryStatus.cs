@@ -1,4 +1,4 @@
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>How many nodes discovery knows, how many of them have answered, and how many share keys with us.</summary>
+/// <summary>Number of known nodes, of nodes that have responded, and of established sessions.</summary>
 public readonly record struct DiscoveryStatus(int Known, int Proven, int Sessions);

@@ -2,8 +2,8 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>Where others see us: the address that most of those say whom we asked. Not thread-safe.</summary>
-/// <remarks>Each site has one voice, so that a liar needs many.</remarks>
+/// <summary>Determines our external address by majority vote of the nodes that we pinged. Not thread-safe.</summary>
+/// <remarks>Each subnet has one vote, so an attacker needs many subnets.</remarks>
 internal sealed class EndpointVote
 {
     private const int VotesMax = 32;
@@ -17,7 +17,7 @@ internal sealed class EndpointVote
     {
         if (seen.Port == 0 || seen.Reach == AddressReach.None || seen.Reach < voter.Reach) return null;
 
-        // On a private network, or on one machine, there are no sites.
+        // On a private network or loopback, each endpoint votes separately.
         var key = voter.Reach == AddressReach.Public ? (voter.Subnet, (ushort)0) : (voter.Ip, voter.Port);
         _votes.Set(key, (seen, now + lifetime));
         int all = 0, agreed = 0;

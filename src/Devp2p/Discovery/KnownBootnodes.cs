@@ -1,9 +1,9 @@
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>Nodes to begin with on public networks. Only what is asked for is read.</summary>
+/// <summary>Bootnodes of public networks, loaded on demand.</summary>
 public static class KnownBootnodes
 {
-    /// <summary>Those that op-reth and op-node have built in: records of all chains but Base's travel in one network.</summary>
+    /// <summary>The bootnodes built into op-reth and op-node. All chains except Base share one discovery network.</summary>
     public static IReadOnlyList<Bootnode> All => [.. Read("Bootnodes.txt")];
 
     /// <summary>Those of Base's execution clients, which have a network of their own.</summary>

@@ -3,8 +3,8 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>The node's own record, signed anew with each change. Not thread-safe, but for reading <see cref="Record"/>.</summary>
-/// <param name="seq">Higher than that of each version before: the time in milliseconds is, also after a restart.</param>
+/// <summary>The local ENR, re-signed on each change. Not thread-safe, except for reading <see cref="Record"/>.</summary>
+/// <param name="seq">Must exceed every previous sequence number. The time in milliseconds does, even across restarts.</param>
 internal sealed class LocalRecord(NodeKey key, NodeRecordBuilder content, ulong seq)
 {
     public NodeRecord Record { get; private set; } = content.Sign(key, seq);

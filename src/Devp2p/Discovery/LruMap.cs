@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>A dictionary of limited size: when it is full, the entry used longest ago gives way. Not thread-safe.</summary>
+/// <summary>Bounded dictionary that evicts the least recently used entry. Not thread-safe.</summary>
 internal sealed class LruMap<TKey, TValue>(int capacity)
     where TKey : notnull
 {
@@ -29,8 +29,7 @@ internal sealed class LruMap<TKey, TValue>(int capacity)
     }
 
     /// <summary>Sets a value.</summary>
-    /// <returns>The value that gave way: the former one of this key, or the oldest of all; default where there was
-    /// room.</returns>
+    /// <returns>The replaced value of this key or the evicted value; default if there was neither.</returns>
     public TValue? Set(TKey key, TValue value)
     {
         TValue? evicted = Remove(key);

@@ -7,10 +7,10 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>Answers to FINDNODE: ours, cut into packets, and those of others, checked.</summary>
+/// <summary>Splits outgoing FINDNODE responses into packets, and validates incoming ones.</summary>
 internal static class NodesResponse
 {
-    /// <summary>Packets of one answer at most. geth reads no more.</summary>
+    /// <summary>Maximum number of packets per response. geth reads no more.</summary>
     public const int PacketsMax = 5;
 
     public const int RecordsMax = NodeTable.BucketSize;
@@ -18,7 +18,7 @@ internal static class NodesResponse
     /// <summary>Bytes of records in one packet. geth has the same.</summary>
     private const int RecordBytesMax = 1000;
 
-    /// <summary>Sends records as one answer. No records are one empty packet.</summary>
+    /// <summary>Sends records as one response. Sends one empty packet if there are none.</summary>
     public static void Send(SessionLayer sessions, Session session, RequestId id, IEnumerable<NodeRecord> records)
     {
         List<List<byte>> packets = [[]];
@@ -37,15 +37,15 @@ internal static class NodesResponse
             sessions.SendResponse(session, MessageWriter.Nodes(id, packets.Count, CollectionsMarshal.AsSpan(packet)));
     }
 
-    /// <summary>Takes in one packet of NODES.</summary>
-    /// <returns>Whether the answer is complete.</returns>
+    /// <summary>Processes one NODES packet.</summary>
+    /// <returns>Whether the response is complete.</returns>
     public static bool Receive(Call call, ref MessageReader message, RecordCache cache)
     {
         if (!message.TryReadNodes(out ulong total, out RlpReader records)) return false;
         call.Packets++;
         while (call.Records.Count < RecordsMax && RlpItem.TryRead(ref records, out ReadOnlySpan<byte> item))
         {
-            if (!cache.TryRead(item, out NodeRecord? record)) break;   // an honest node sends none: spare the rest
+            if (!cache.TryRead(item, out NodeRecord? record)) break;   // honest nodes send no invalid records: skip the rest
             int distance = NodeDistance.Between(record.Id, call.Node.Key.Id).Bits;
             if (call.Distances.Contains(distance)) call.Records.Add(record);
         }

@@ -2,10 +2,10 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>A rate with a burst, in one number. Not thread-safe.</summary>
+/// <summary>Rate limiter with burst that stores a single timestamp (generic cell rate algorithm). Not thread-safe.</summary>
 internal struct GcraLimiter
 {
-    private long _theoreticalArrival;   // when all that was taken would be paid off at the steady rate
+    private long _theoreticalArrival;   // when the bucket would be full again at the sustained rate
 
     public bool TryTake(TimeSpan now, int perSecond, int burst)
     {
@@ -16,9 +16,11 @@ internal struct GcraLimiter
     }
 }
 
-/// <summary>How many packets each host may send. Not thread-safe.</summary>
-/// <remarks>A fixed number of slots, chosen by a hash that differs in each process. Hosts that share a slot share its rate, and
-/// nobody can make us remember more.</remarks>
+/// <summary>Per-host packet rate limiter. Not thread-safe.</summary>
+/// <remarks>
+/// Uses a fixed number of slots, selected by a per-process randomized hash. Hosts in the same slot share its rate, and memory use
+/// is constant.
+/// </remarks>
 internal sealed class PacketRateLimiter(int perSecond, int burst)
 {
     private const int SlotCount = 1 << 14;

@@ -4,15 +4,15 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>Reads records that others send, and remembers the good ones: the same come again and again, and to check a signature
-/// takes 0.1 ms. Not thread-safe.</summary>
+/// <summary>
+/// Parses received ENRs and caches valid ones, because records repeat often and a signature check takes 0.1 ms. Not thread-safe.
+/// </summary>
 internal sealed class RecordCache
 {
-    /// <summary>Records remembered, each of about half a kilobyte.</summary>
+    /// <summary>Maximum number of cached records, about 0.5 kB each.</summary>
     private const int CountMax = 4_096;
 
-    /// <summary>Behind the headers of the list and of the signature, which have 4 or 5 bytes. What follows differs in all
-    /// records. </summary>
+    /// <summary>Skips the list and signature headers (4 or 5 bytes). The following bytes are unique per record.</summary>
     private const int KeyOffset = 4;
 
     private readonly LruMap<Hash32, NodeRecord> _byStart = new(CountMax);

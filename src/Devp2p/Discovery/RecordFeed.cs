@@ -4,10 +4,12 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery;
 
-/// <summary>Hands found records to one reader: those that pass its filter, each once in a while. Safe for any thread.</summary>
+/// <summary>
+/// Delivers discovered records that pass the filter to a single reader, suppressing repeats for a while. Thread-safe.
+/// </summary>
 internal sealed class RecordFeed(DiscoveryOptions options, Func<NodeRecord, bool> filter)
 {
-    /// <summary>Nodes remembered: more than one finds in a while.</summary>
+    /// <summary>Maximum number of nodes tracked: more than are discovered in one repeat interval.</summary>
     private const int SeenMax = 8_192;
 
     private readonly Lock _gate = new();
@@ -20,7 +22,7 @@ internal sealed class RecordFeed(DiscoveryOptions options, Func<NodeRecord, bool
     {
         foreach (NodeRecord record in records)
         {
-            if (IsSeen(record, now) || !filter(record)) continue;   // the filter is foreign code, so outside of the lock
+            if (IsSeen(record, now) || !filter(record)) continue;   // the filter is caller code, so run it outside the lock
             if (!_channel.Writer.TryWrite(record))
             {
                 Metrics.Refused(nameof(options.FoundMax));

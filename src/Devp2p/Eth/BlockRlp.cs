@@ -3,8 +3,9 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>A whole block as execution clients write it to files: <c>[header, transactions, ommers, withdrawals]</c>, one behind
-/// the other.</summary>
+/// <summary>
+/// A block in the export format of execution clients: <c>[header, transactions, ommers, withdrawals]</c>, concatenated.
+/// </summary>
 public static class BlockRlp
 {
     public static byte[] Write(ReadOnlySpan<byte> header, ExecutionPayloadView payload)
@@ -15,6 +16,6 @@ public static class BlockRlp
         return RlpItem.ListOf(header, items.Rest);
     }
 
-    /// <summary>The body of a block as it travels, from what stands behind the header.</summary>
+    /// <summary>Builds the wire encoding of a block body from the items that follow the header.</summary>
     public static byte[] BodyOf(ReadOnlySpan<byte> items) => RlpItem.ListOf(items);
 }

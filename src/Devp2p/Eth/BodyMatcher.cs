@@ -5,27 +5,31 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Puts headers and the bodies of an answer together to payloads. One thread at a time.</summary>
-/// <remarks>Bodies come in the order in which they were asked for, but some clients leave out those that they lack. So the
-/// transactions tell which header a body belongs to, not its place.</remarks>
-/// <param name="headers">Headers as RLP, in the order in which the bodies were asked for. Their hashes are the caller's to
-/// trust.</param>
+/// <summary>Joins headers with the bodies of a response to form payloads. Not thread-safe.</summary>
+/// <remarks>
+/// Bodies arrive in request order, but some clients omit those they do not have. A body is therefore matched to its header by
+/// transactions root, not by position.
+/// </remarks>
+/// <param name="headers">
+/// RLP headers, in the order in which the bodies were requested. The caller is responsible for verifying their hashes.
+/// </param>
 public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
 {
     private readonly List<Range> _transactions = [];
     private int _next;
 
-    /// <summary>Tells whether an answer has left nothing out, from its last body: as the order is kept, each of the others then
-    /// stands at its place. Roots of all of them would cost as much as checking the blocks.</summary>
+    /// <summary>
+    /// Checks that a response omits no body by matching only the last one: since order is preserved, all others are then at their
+    /// own index. Computing every root would cost as much as verifying the blocks.
+    /// </summary>
     public bool IsWithoutGap(ReadOnlySpan<byte> last, int count) =>
         count <= headers.Count && BodyRlp.TryRead(last, _transactions)
             && HeaderRlp.TryRead(headers[count - 1].Span, out BlockHeaderView header)
             && header.TransactionsRoot == BodyRlp.ComputeRoot(last, _transactions);
 
-    /// <summary>Joins a header with the body at its place. Whether they belong together shows in the hash of the
-    /// payload.</summary>
-    /// <param name="block">A view of header and body, until the next call.</param>
-    /// <returns>False for a body that no OP Stack block has.</returns>
+    /// <summary>Joins a header with the body at the same index. A mismatch shows up when the payload hash is verified.</summary>
+    /// <param name="block">A view of header and body, valid until the next call.</param>
+    /// <returns>False if the body is not valid for an OP Stack block.</returns>
     public bool TryJoin(int index, ReadOnlySpan<byte> body, out JoinedBlock block)
     {
         block = default;
@@ -35,7 +39,9 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
         return true;
     }
 
-    /// <summary>False for a body that belongs to none of the headers left, or to one that no OP Stack block has.</summary>
+    /// <summary>
+    /// Matches a body to one of the remaining headers. Returns false if none matches or the block is not a valid OP Stack block.
+    /// </summary>
     public bool TryTake(ReadOnlySpan<byte> body, out int index, out JoinedBlock block)
     {
         block = default;
@@ -54,15 +60,18 @@ public sealed class BodyMatcher(IReadOnlyList<ReadOnlyMemory<byte>> headers)
         return false;
     }
 
-    /// <summary>True for a body whose transactions are those of none of the headers: nobody asked for it. No fork that is unknown
-    /// here can be the reason, since the root covers the transactions as they are written.</summary>
+    /// <summary>
+    /// Returns true if the body's transactions match none of the headers, so it was not requested. An unknown hardfork cannot
+    /// cause this, because the root covers the raw transaction bytes.
+    /// </summary>
     public bool IsUnrequested(ReadOnlySpan<byte> body)
     {
         if (!BodyRlp.TryRead(body, _transactions)) return false;
         Hash32 root = BodyRlp.ComputeRoot(body, _transactions);
         foreach (ReadOnlyMemory<byte> header in headers)
         {
-            if (!HeaderRlp.TryRead(header.Span, out BlockHeaderView requested) || requested.TransactionsRoot == root) return false;
+            if (!HeaderRlp.TryRead(header.Span, out BlockHeaderView requested) || requested.TransactionsRoot == root)
+                return false;
         }
 
         return true;

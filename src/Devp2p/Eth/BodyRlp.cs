@@ -6,17 +6,21 @@ using OpSync.Codec.Trie;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>A block's body as it travels: <c>[transactions, ommers, withdrawals]</c>, the last only from Canyon on.</summary>
-/// <remarks>A legacy transaction is a list among the transactions, any other a string of its type byte and content. Taken out
-/// of the string, both are the bytes that a payload has.</remarks>
+/// <summary>
+/// Wire encoding of a block body: <c>[transactions, ommers, withdrawals]</c>, with withdrawals only from Canyon on.
+/// </summary>
+/// <remarks>
+/// A legacy transaction is encoded as a list, and any other as a string of its type byte and content. Without the string header,
+/// both equal the bytes in a payload.
+/// </remarks>
 public static class BodyRlp
 {
     private const byte ListBase = 0xc0;
     private const byte EmptyList = 0xc0;
 
     /// <summary>Reads the transactions of a body.</summary>
-    /// <param name="transactions">Gets the place of each one, instead of what was in it.</param>
-    /// <returns>False for what is no body, or has ommers or withdrawals: no OP Stack block does.</returns>
+    /// <param name="transactions">Cleared, then receives the byte range of each transaction.</param>
+    /// <returns>False if the body is malformed or has ommers or withdrawals, which no OP Stack block has.</returns>
     public static bool TryRead(ReadOnlySpan<byte> body, List<Range> transactions)
     {
         transactions.Clear();

@@ -4,9 +4,11 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Serves the blocks of a file as execution clients export them: <c>[header, transactions, ommers, withdrawals]</c>,
-/// one behind the other, from the first block after genesis on. Safe for any thread.</summary>
-/// <remarks>The whole file is held in memory; it is meant for test chains.</remarks>
+/// <summary>
+/// Serves blocks from an execution client export file: concatenated <c>[header, transactions, ommers, withdrawals]</c> lists,
+/// starting with the block after genesis. Thread-safe.
+/// </summary>
+/// <remarks>Loads the whole file into memory; intended for test chains.</remarks>
 public sealed class ChainFile : IEthBlocks
 {
     // A body without a transaction, as genesis has it.
@@ -32,10 +34,14 @@ public sealed class ChainFile : IEthBlocks
 
     public ServedBlockRange Served { get; private set; }
 
-    /// <exception cref="InvalidDataException">The file is no chain from there. The message says where it breaks off.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The file is not a chain from this genesis. The message names the first invalid block.
+    /// </exception>
     public static ChainFile Read(string path, GenesisFile genesis) => Read(File.ReadAllBytes(path), genesis);
 
-    /// <exception cref="InvalidDataException">It is no chain from genesis on. The message says where it breaks off.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The content is not a chain from this genesis. The message names the first invalid block.
+    /// </exception>
     public static ChainFile Read(ReadOnlyMemory<byte> content, GenesisFile genesis)
     {
         ChainFile file = new(genesis);
@@ -72,7 +78,8 @@ public sealed class ChainFile : IEthBlocks
         return default;
     }
 
-    public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder response, CancellationToken cancellationToken)
+    public ValueTask ReadBodiesAsync(
+        ReadOnlyMemory<Hash32> hashes, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         foreach (Hash32 hash in hashes.Span)
         {

@@ -3,17 +3,19 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>What is remembered of a node that was dialled.</summary>
-/// <param name="LastEnd">How the last connection ended, or why none came about.</param>
-/// <param name="Failures">Tries in a row that led to no peer.</param>
+/// <summary>Dial history of a node.</summary>
+/// <param name="LastEnd">How the last connection ended, or why the last dial failed.</param>
+/// <param name="Failures">Number of consecutive failed dials.</param>
 public sealed record DialRecord(Hash32 Node, ConnectionEnd LastEnd, int Failures, DateTimeOffset DialAfter);
 
-/// <summary>Remembers why nodes refused us, and says when to dial them again. Pure; not thread-safe.</summary>
-/// <remarks>Peers of one chain are few, and most of them are full for most of the time. So a full one is dialled again soon,
-/// and then at growing distances. geth and reth take no second connection from an address within half a minute.</remarks>
+/// <summary>Records why nodes rejected us and computes when to redial. No I/O; not thread-safe.</summary>
+/// <remarks>
+/// A chain has few peers, and most are usually full, so a full peer is retried soon and then with exponential backoff. geth and
+/// reth reject a second connection from an address within 30 seconds.
+/// </remarks>
 public sealed class DialBackoff
 {
-    /// <summary>Nodes remembered. Above it the one that may be dialled soonest is forgotten.</summary>
+    /// <summary>Maximum number of records. The one with the earliest redial time is evicted.</summary>
     public const int CountMax = 4_096;
 
     private static readonly TimeSpan s_soon = TimeSpan.FromSeconds(35);
@@ -27,13 +29,13 @@ public sealed class DialBackoff
 
     public DialRecord? Find(Hash32 node) => _records.GetValueOrDefault(node);
 
-    /// <summary>A connection has ended, or did not come about.</summary>
+    /// <summary>Records an ended connection or a failed dial.</summary>
     public void Add(Hash32 node, ConnectionEnd end, bool wasPeer, DateTimeOffset now)
     {
         int failures = wasPeer ? 0 : 1 + (Find(node)?.Failures ?? 0);
         (TimeSpan first, TimeSpan max) = BackoffRangeOf(end);
 
-        // Doubles with each failure after the first. Beyond 20 doublings every pause has reached its limit.
+        // Doubles with each failure after the first. Every backoff reaches its cap within 20 doublings.
         TimeSpan backoff = first * (1 << Math.Clamp(failures - 1, 0, 20));
         if (backoff > max) backoff = max;
         if (!_records.ContainsKey(node) && _records.Count >= CountMax)
@@ -41,7 +43,7 @@ public sealed class DialBackoff
         _records[node] = new DialRecord(node, end, failures, now + backoff);
     }
 
-    /// <summary>The pause after a first failure, and the longest one.</summary>
+    /// <summary>Returns the initial and maximum backoff.</summary>
     private static (TimeSpan First, TimeSpan Max) BackoffRangeOf(ConnectionEnd end) => end.Cause switch
     {
         EndCause.Disconnected => end.Reason switch
@@ -50,7 +52,7 @@ public sealed class DialBackoff
             DisconnectReason.Requested or DisconnectReason.ClientQuitting => (s_soon, s_hour),
             DisconnectReason.UnexpectedIdentity or DisconnectReason.SelfConnection => (s_hours, s_day),
 
-            // geth and reth also call useless whom they only make room for, so that is no reason to stay away.
+            // geth and reth also send UselessPeer when they merely free a slot, so it does not warrant a long backoff.
             _ => (3 * s_minutes, 2 * s_hours),
         },
 

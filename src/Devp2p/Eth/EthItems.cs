@@ -3,8 +3,7 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>The headers, bodies or receipts that a peer answered, each as the bytes it came in. Owns the memory of the
-/// message.</summary>
+/// <summary>The raw headers, bodies or receipts of a peer's response. Owns the message buffer.</summary>
 public sealed class EthItems : IDisposable
 {
     private readonly int[] _starts;   // with one entry more, for the end of the last item
@@ -27,15 +26,15 @@ public sealed class EthItems : IDisposable
         _message = default;
     }
 
-    /// <summary>Null if the message is no such answer.</summary>
-    /// <param name="message">Its owner is the result, if there is one, else still the caller.</param>
-    /// <param name="countMax">Items that were asked for: more are a fault.</param>
+    /// <summary>Parses a response. Returns null if it is malformed.</summary>
+    /// <param name="message">On success, ownership passes to the result.</param>
+    /// <param name="countMax">Number of items requested; more make the response invalid.</param>
     internal static EthItems? Read(RlpxMessage message, int countMax)
     {
         ReadOnlySpan<byte> bytes = message.Payload.Span;
         if (!NumberedList.TryRead(bytes, out _, out RlpReader list)) return null;
 
-        // The list is the end of the message, so what is left of it tells where an item starts.
+        // The list ends the message, so its remaining length gives each item's offset.
         int count = 0;
         for (RlpReader items = list; !items.IsEnd; count++)
         {

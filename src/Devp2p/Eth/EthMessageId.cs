@@ -1,12 +1,14 @@
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Messages of eth/69, numbered from where the protocol begins on a connection (devp2p caps/eth.md). The answer to a
-/// request has the next number.</summary>
+/// <summary>
+/// eth/69 message IDs, relative to the protocol's offset on a connection (devp2p caps/eth.md). A response has the ID of its
+/// request plus 1.
+/// </summary>
 internal enum EthMessageId : byte
 {
     Status = 0x00,
 
-    /// <summary>From 69 on whoever sends it is thrown out, as with <see cref="NewBlock"/>.</summary>
+    /// <summary>From eth/69 on, clients disconnect a peer that sends this or <see cref="NewBlock"/>.</summary>
     NewBlockHashes = 0x01,
     Transactions = 0x02,
     GetBlockHeaders = 0x03,

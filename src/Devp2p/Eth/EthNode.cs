@@ -8,22 +8,21 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>What came of a connection.</summary>
-/// <param name="Peer">The peer, if it is one of our chain and got a place.</param>
-/// <param name="End">Why there is none.</param>
+/// <summary>Result of a connection attempt.</summary>
+/// <param name="Peer">The peer, if it is on our chain and was given a slot.</param>
+/// <param name="End">The reason for a failure.</param>
 public sealed record ConnectResult(EthPeer? Peer, ConnectionEnd? End = null);
 
-/// <summary>A node of the execution clients' network: takes connections, dials, and serves whoever follows our chain. Safe for
-/// any thread.</summary>
+/// <summary>A devp2p eth node: accepts and dials connections, and serves peers on our chain. Thread-safe.</summary>
 /// <remarks>
 /// <code>
-/// stream ── handshake ── place? ── Hello ── Status ── place kept? ── peer
+/// stream ── handshake ── slot? ─── Hello ── Status ── slot kept? ─── peer
 ///              key         │no       │        │           │no
 ///                          └─ 04 ────┴ reason ┴─────────── 04
 /// </code>
-/// Whom to dial and when is decided elsewhere; <see cref="FindDialRecord"/> says what to know for it.
+/// The caller decides which nodes to dial and when, using <see cref="FindDialRecord"/>.
 /// </remarks>
-/// <param name="key">Its key, which the caller keeps and disposes of later.</param>
+/// <param name="key">The node key. The caller retains ownership.</param>
 public sealed class EthNode(
     EthNodeOptions options, NodeKey key, EthChain chain, IEthBlocks blocks, IEthObserver? observer, ILogger logger,
     TimeProvider time) : IAsyncDisposable
@@ -35,19 +34,21 @@ public sealed class EthNode(
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingInboundLimiter _pendingInbound = new(options.HandshakesMax);
     private readonly PeerSlotTable _slots = new(options, key.PublicKey.Id, blocks);
-    private readonly DialBackoff _dialBackoff = new();   // under its own lock
+    private readonly DialBackoff _dialBackoff = new();   // locked on itself
     private readonly ResponseMemoryBudget _responseBudget = new();
 
-    // Reading Held makes the store look for new blocks. Without peers nobody else reads it, and the next one is told of it at
-    // once.
+    // Reading the served range makes the store check for new blocks. Without peers nothing else reads it, and the next peer is
+    // sent the range as soon as it connects.
     private readonly ITimer _pollTimer =
         time.CreateTimer(static blocks => _ = ((IEthBlocks)blocks!).Served, blocks, s_pollInterval, s_pollInterval);
 
-    /// <summary>Nodes of further chains that have the same key. Clients of these chains become their peers, whoever dialled. Set
-    /// before there are connections.</summary>
+    /// <summary>
+    /// Nodes of other chains that share this key. Clients of those chains are handed to them, in either direction. Set before the
+    /// first connection.
+    /// </summary>
     public IReadOnlyList<EthNode> Others { get; set; } = [];
 
-    /// <summary>TCP port at which others reach the node, for the lists of its peers; 0 for none.</summary>
+    /// <summary>TCP port advertised to peers; 0 for none.</summary>
     public int Port { get; set; }
 
     public IReadOnlyList<EthPeer> Peers => _slots.Peers;
@@ -56,19 +57,21 @@ public sealed class EthNode(
 
     private ServedBlockRange Served => blocks.Served;
 
-    /// <summary>What is remembered of a node that was dialled, such as when to dial it again; null for nothing.</summary>
+    /// <summary>Returns a node's dial history, including its next dial time, or null.</summary>
     public DialRecord? FindDialRecord(Hash32 node)
     {
         lock (_dialBackoff) return _dialBackoff.Find(node);
     }
 
-    /// <summary>Whether a connection that begins with this byte speaks RLPx: the size of its first message comes first. libp2p,
-    /// which may share the port, begins with 0x13.</summary>
+    /// <summary>
+    /// Whether a connection that starts with this byte is RLPx, which begins with the size of its first message. libp2p, which
+    /// may share the port, begins with 0x13.
+    /// </summary>
     public static bool IsRlpx(byte first) => first <= HandshakeMessage.BodySizeMax >> 8;
 
-    /// <param name="transport">The stream, from its first byte on. The node owns it.</param>
-    /// <param name="from">Where it comes from. All for which that is not known count as one host.</param>
-    /// <returns>When it is known whether there is a new peer.</returns>
+    /// <param name="transport">The unread stream. The node takes ownership.</param>
+    /// <param name="from">The remote address. All connections without one are treated as a single host.</param>
+    /// <returns>The result, once the peer is admitted or rejected.</returns>
     public async ValueTask<ConnectResult> AcceptAsync(Stream transport, IPAddress? from = null)
     {
         PendingInbound pending = new(transport, UdpAddress.From(new IPEndPoint(from ?? IPAddress.None, 0)));
@@ -96,7 +99,7 @@ public sealed class EthNode(
     public ValueTask<ConnectResult> DialAsync(NodePublicKey node, IPEndPoint address, CancellationToken cancellationToken) =>
         DialAsync(node, token => OpenAsync(address, token), cancellationToken);
 
-    /// <summary>Says goodbye to all peers.</summary>
+    /// <summary>Disconnects all peers gracefully.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
@@ -119,7 +122,7 @@ public sealed class EthNode(
         }
         catch (OperationCanceledException)
         {
-            // Nobody answered in time, or the caller gave up.
+            // The dial timed out or was canceled.
         }
 
         (RlpxConnection? connection, EndCause fault) =
@@ -147,8 +150,8 @@ public sealed class EthNode(
         }
     }
 
-    /// <summary>What it means that the time for a step is over.</summary>
-    /// <param name="outer">Cancelled if it was not for the other side.</param>
+    /// <summary>Maps the cancellation of a step to an end cause.</summary>
+    /// <param name="outer">Canceled if the cause is local rather than a timeout.</param>
     private static EndCause CauseOfCancel(CancellationToken outer) =>
         outer.IsCancellationRequested ? EndCause.Closed : EndCause.TooSlow;
 
@@ -169,8 +172,11 @@ public sealed class EthNode(
         }
     }
 
-    /// <summary>Makes a peer out of a connection. If it has none coming, the other side is left the time to read why.</summary>
-    private async ValueTask<ConnectResult> JoinAsync(RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
+    /// <summary>
+    /// Turns a connection into a peer. If it is rejected, the remote is given time to read the disconnect reason.
+    /// </summary>
+    private async ValueTask<ConnectResult> JoinAsync(
+        RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
     {
         try
         {
@@ -200,9 +206,10 @@ public sealed class EthNode(
         refusal != EndCause.Duplicate ? DisconnectReason.TooManyPeers
         : connection.Remote.Id == key.PublicKey.Id ? DisconnectReason.SelfConnection : DisconnectReason.AlreadyConnected);
 
-    /// <summary>Finds out whether the other side is of our chain, or of that of another node.</summary>
-    /// <returns>The new peer; null if the connection has ended.</returns>
-    private async ValueTask<EthPeer?> NegotiateAsync(RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
+    /// <summary>Exchanges Hello and Status, and hands the connection to the node for the remote's chain.</summary>
+    /// <returns>The new peer, or null if the connection has ended.</returns>
+    private async ValueTask<EthPeer?> NegotiateAsync(
+        RlpxConnection connection, PeerSlot slot, CancellationToken cancellationToken)
     {
         connection.ReceivedSizeMax = EthProtocol.UnsolicitedSizeMax;
         HelloMessage ours = new(options.ClientName, [s_eth], (ulong)Port, key.PublicKey.Point.ToArray());
@@ -231,15 +238,16 @@ public sealed class EthNode(
 
         (EthChain, ServedBlockRange) Choose(EthStatus? theirs)
         {
-            if (theirs is { } named && !chain.IsSameChain(named)) node = Others.FirstOrDefault(other => other.Chain.IsSameChain(named)) ?? this;
+            if (theirs is { } named && !chain.IsSameChain(named))
+                node = Others.FirstOrDefault(other => other.Chain.IsSameChain(named)) ?? this;
             served = node.Served;
             return (node.Chain, served);
         }
     }
 
-    /// <summary>Gives a client of our chain its place, and starts to serve it.</summary>
-    /// <param name="announced">What it was told that we hold.</param>
-    /// <returns>Null if it got no place.</returns>
+    /// <summary>Confirms the slot of a client on our chain and starts serving it.</summary>
+    /// <param name="announced">The block range that was announced to it.</param>
+    /// <returns>Null if no slot is available.</returns>
     private EthPeer? Admit(
         RlpxConnection connection, int firstId, HelloMessage hello, EthStatus status, ServedBlockRange announced, PeerSlot slot)
     {

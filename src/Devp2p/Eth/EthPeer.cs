@@ -6,13 +6,12 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>An execution client that follows our chain: it can be asked for blocks, and asks for them itself. Safe for any
-/// thread.</summary>
+/// <summary>A connected execution client on our chain. Requests flow in both directions. Thread-safe.</summary>
 /// <remarks>
 /// <code>
-///                 ┌── answers ────► open requests ──► whoever asked
-/// connection ─────┼── requests ───► answer queue ───► connection
-///                 └── the rest, such as transactions, is dropped
+///                 ┌── responses ──► open requests ───► requester
+/// connection ─────┼── requests ───► response queue ──► connection
+///                 └── other messages, such as transactions, are dropped
 /// </code>
 /// </remarks>
 public sealed class EthPeer
@@ -45,16 +44,18 @@ public sealed class EthPeer
 
     public NodePublicKey Key => _connection.Remote;
 
-    /// <summary>Name and version of its program, as it says.</summary>
+    /// <summary>The client name and version that the peer reports.</summary>
     public string ClientName { get; }
 
-    /// <summary>The rules that it followed when it connected. A next fork that we do not know is worth a warning.</summary>
+    /// <summary>The peer's fork ID at connection time. An unknown next hardfork warrants a warning.</summary>
     public ForkId ForkId { get; }
 
     public bool IsInbound { get; }
 
-    /// <summary>What it says it holds. It may hold more: op-reth tells of new blocks only every few minutes, and after its
-    /// first sync says nothing but genesis for a while. So ask, and judge by the answer.</summary>
+    /// <summary>
+    /// The block range that the peer announced. It may have more: op-reth announces only every few minutes, and only genesis for
+    /// a while after its first sync. Do not use this to rule out a request.
+    /// </summary>
     public EthRange Range
     {
         get
@@ -66,34 +67,39 @@ public sealed class EthPeer
     /// <summary>How the connection ended; null while it has not.</summary>
     public ConnectionEnd? End => _connection.End;
 
-    /// <summary>Time since blocks were last asked for, by either side.</summary>
+    /// <summary>Time since either side last requested blocks.</summary>
     internal TimeSpan IdleFor => _time.GetElapsedTime(Volatile.Read(ref _usedAt));
 
-    /// <summary>Asks for headers, up to <see cref="EthProtocol.ItemsMax"/>. Whether they are those of the query is for
-    /// <see cref="HeadersQuery.TryMatch"/> to say.</summary>
+    /// <summary>
+    /// Requests up to <see cref="EthProtocol.ItemsMax"/> headers. Validate the response with <see cref="HeadersQuery.TryMatch"/>.
+    /// </summary>
     public ValueTask<EthReply> GetHeadersAsync(HeadersQuery query, TimeSpan timeout, CancellationToken cancellationToken) =>
         RequestAsync(EthMessageId.GetBlockHeaders, query.Count, query.Write, timeout, cancellationToken);
 
-    /// <summary>Asks for bodies, up to <see cref="EthProtocol.ItemsMax"/>. An answer has at most 2 MiB, so it may end early;
-    /// <see cref="BodyMatcher"/> tells whose they are.</summary>
+    /// <summary>
+    /// Requests up to <see cref="EthProtocol.ItemsMax"/> bodies. A response is limited to 2 MiB and may be partial;
+    /// <see cref="BodyMatcher"/> matches the bodies to headers.
+    /// </summary>
     public ValueTask<EthReply> GetBodiesAsync(
         ReadOnlyMemory<Hash32> hashes, TimeSpan timeout, CancellationToken cancellationToken) =>
         RequestAsync(
             EthMessageId.GetBlockBodies, hashes.Length, id => HashesQuery.Write(id, hashes.Span), timeout, cancellationToken);
 
-    /// <summary>Asks for the receipts of blocks, up to <see cref="EthProtocol.ItemsMax"/>. An answer may end early, or leave
-    /// blocks out; <see cref="Codec.Receipts.ReceiptList"/> tells whose they are.</summary>
+    /// <summary>
+    /// Requests the receipts of up to <see cref="EthProtocol.ItemsMax"/> blocks. A response may be partial or skip blocks; use
+    /// <see cref="Codec.Receipts.ReceiptList"/> to match them.
+    /// </summary>
     public ValueTask<EthReply> GetReceiptsAsync(
         ReadOnlyMemory<Hash32> hashes, TimeSpan timeout, CancellationToken cancellationToken) =>
         RequestAsync(
             EthMessageId.GetReceipts, hashes.Length, id => HashesQuery.Write(id, hashes.Span), timeout, cancellationToken);
 
-    /// <summary>Ends the connection. Without effect once it has ended.</summary>
-    /// <param name="cause">What others are told on this side.</param>
-    /// <param name="reason">What the peer is told.</param>
+    /// <summary>Closes the connection. No effect if it has already ended.</summary>
+    /// <param name="cause">The cause reported locally.</param>
+    /// <param name="reason">The reason sent to the peer.</param>
     public void Close(EndCause cause, DisconnectReason reason) => _connection.Close(cause, reason);
 
-    /// <summary>Reads and serves until the connection has ended, and gives it back.</summary>
+    /// <summary>Reads and serves until the connection ends, then disposes it.</summary>
     internal async Task RunAsync()
     {
         Task serving = _responses.RunAsync(_ended.Token), announcing = SendRangeUpdatesAsync();
@@ -119,7 +125,7 @@ public sealed class EthPeer
         if (_requests.Begin(messageId + 1, itemsMax) is not { } request)
             return new EthReply(End is null ? EthOutcome.Busy : EthOutcome.Ended);
         Volatile.Write(ref _usedAt, _time.GetTimestamp());
-        _connection.ReceivedSizeMax = EthProtocol.MessageSizeMax;   // for good: the answer may come too late
+        _connection.ReceivedSizeMax = EthProtocol.MessageSizeMax;   // never lowered again: the response may arrive late
         using Deadline deadline = new(timeout, _time, cancellationToken);
         try
         {
@@ -129,7 +135,7 @@ public sealed class EthPeer
         }
         catch (OperationCanceledException)
         {
-            // The answer may have come in this very moment, and then somebody has to give its memory back.
+            // The response may have just arrived. In that case return it, so that its buffer is released.
             EthReply none = new(cancellationToken.IsCancellationRequested ? EthOutcome.Cancelled : EthOutcome.Timeout);
             return request.TryComplete(none) ? none : await request.Reply;
         }
@@ -139,7 +145,7 @@ public sealed class EthPeer
         }
     }
 
-    /// <summary>Tells the peer what is held, whenever it is time to.</summary>
+    /// <summary>Sends BlockRangeUpdate messages when they are due.</summary>
     private async Task SendRangeUpdatesAsync()
     {
         using PeriodicTimer timer = new(s_rangeCheckInterval, _time);
@@ -162,7 +168,7 @@ public sealed class EthPeer
     private ValueTask<bool> SendAsync(EthMessageId id, ReadOnlyMemory<byte> message, CancellationToken cancellationToken) =>
         _connection.SendAsync(_firstId + (int)id, message, cancellationToken);
 
-    /// <summary>Takes a message and its memory. False for one that ends the connection.</summary>
+    /// <summary>Handles a message and takes ownership of its buffer. Returns false if the connection must be closed.</summary>
     private async ValueTask<bool> TryTakeAsync(RlpxMessage message)
     {
         EthMessageId id = (EthMessageId)(message.Id - _firstId);

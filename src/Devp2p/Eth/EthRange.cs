@@ -3,14 +3,14 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>The blocks that a node says it holds with their bodies: the end of a Status, and all of a BlockRangeUpdate.</summary>
-/// <remarks>Peers hold more than they announce, sometimes much more: op-reth says so only every few minutes.</remarks>
+/// <summary>The range of full blocks that a node announces, in Status and BlockRangeUpdate.</summary>
+/// <remarks>Peers may have many more blocks than they announce: op-reth sends updates only every few minutes.</remarks>
 public readonly record struct EthRange(ulong Earliest, ulong Latest, Hash32 LatestHash)
 {
-    /// <summary>False for what every client answers by hanging up.</summary>
+    /// <summary>False for a range that makes every client disconnect.</summary>
     public bool IsValid => Earliest <= Latest && !LatestHash.IsZero;
 
-    /// <summary>Reads a BlockRangeUpdate. Whether it makes sense is another question: see <see cref="IsValid"/>.</summary>
+    /// <summary>Parses a BlockRangeUpdate without validating it; see <see cref="IsValid"/>.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> message, out EthRange range)
     {
         range = default;

@@ -3,10 +3,10 @@ namespace OpSync.Devp2p.Eth;
 /// <summary>How a request to a peer ended.</summary>
 public enum EthOutcome : byte
 {
-    /// <summary>The peer answered. It may lack what was asked for: then the answer is shorter, or empty.</summary>
+    /// <summary>The peer responded. The response is partial or empty if the peer lacks the data.</summary>
     Ok,
 
-    /// <summary>No answer in time. One that comes later is dropped.</summary>
+    /// <summary>The request timed out. A late response is dropped.</summary>
     Timeout,
 
     /// <summary>The caller gave up.</summary>
@@ -18,13 +18,12 @@ public enum EthOutcome : byte
     /// <summary>The connection ended first.</summary>
     Ended,
 
-    /// <summary>The answer cannot be read, or has more than was asked for. The connection ends for it.</summary>
+    /// <summary>The response is malformed or has more items than requested. The connection is closed.</summary>
     Malformed,
 }
 
-/// <summary>What came of a request.</summary>
-/// <param name="Items">The headers, bodies or receipts, of <see cref="EthOutcome.Ok"/> only. Whoever has the reply disposes of
-/// it.</param>
+/// <summary>Result of a request. The receiver disposes it.</summary>
+/// <param name="Items">The headers, bodies or receipts; set only for <see cref="EthOutcome.Ok"/>.</param>
 public sealed record EthReply(EthOutcome Outcome, EthItems? Items = null) : IDisposable
 {
     public void Dispose() => Items?.Dispose();

@@ -2,12 +2,12 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>A request of a peer that waits for its answer.</summary>
+/// <summary>A pending request from a peer.</summary>
 internal readonly record struct EthRequest(
     EthMessageId ResponseType, ulong Id, long ArrivedAt, HeadersQuery Headers, ReadOnlyMemory<Hash32> Hashes)
 {
-    /// <summary>An empty answer that takes as much as was asked for, and as a message may have.</summary>
-    /// <param name="sizeSoft">The body that passes this size is the last; in bytes. Headers have to be complete.</param>
+    /// <summary>Creates an empty response, limited by the requested count and the message size.</summary>
+    /// <param name="sizeSoft">Soft limit in bytes for bodies. Not applied to headers, which must be complete.</param>
     public EthResponseBuilder BeginResponse(int sizeSoft) => ResponseType == EthMessageId.BlockHeaders
         ? new EthResponseBuilder(Headers.Count) : new EthResponseBuilder(Hashes.Length, sizeSoft);
 

@@ -3,9 +3,9 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Collects the headers or bodies of an answer in the form in which they travel. One thread at a time.</summary>
-/// <remarks>What stands in front of the items depends on their size, so room is left there and filled last.</remarks>
-/// <param name="sizeSoft">Size in bytes; the item that passes it is the last.</param>
+/// <summary>Accumulates the headers or bodies of a response in wire format. Not thread-safe.</summary>
+/// <remarks>The prefix depends on the size of the items, so space is reserved for it and filled last.</remarks>
+/// <param name="sizeSoft">Soft limit in bytes; the item that exceeds it is the last.</param>
 public sealed class EthResponseBuilder(int countMax, int sizeSoft = EthProtocol.MessageSizeMax) : IDisposable
 {
     private const int HeadSize = (2 * RlpWriter.HeaderSizeMax) + 1 + sizeof(ulong);
@@ -22,7 +22,7 @@ public sealed class EthResponseBuilder(int countMax, int sizeSoft = EthProtocol.
 
     internal ReadOnlySpan<byte> First => _buffer.AsSpan(HeadSize, _firstSize);
 
-    /// <summary>False if it was not taken: the answer was full, or there is no room in a message for it.</summary>
+    /// <summary>Adds an item. Returns false if the response is full or the item would exceed the message size limit.</summary>
     public bool TryAdd(ReadOnlySpan<byte> item)
     {
         if (!TryAdd(item.Length, out Span<byte> target)) return false;

@@ -3,31 +3,34 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Answers the requests of one client. The rules are what clients punish: see the remarks.</summary>
+/// <summary>Serves one client's requests in a way that avoids the penalties of geth and reth.</summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item>Fewer headers than asked for end the session with geth, and after four times with reth. So an answer has all of
-/// them.</item>
-/// <item>A block that is not there yet is waited for: reth would ask 18 times a second, and geth hang up.</item>
-/// <item>For blocks that are no longer held there is no good answer. To hang up costs the client half a minute, a bad answer
-/// may cost us the client for half a day.</item>
-/// <item>But who asks for one header by its height only compares: geth does so with <c>--eth.requiredblocks</c>, and takes "none"
-/// for an answer.</item>
+/// <item>A short headers response ends the session with geth, and with reth after 4 occurrences, so responses include all
+/// requested headers.</item>
+/// <item>Requests for a block that has not arrived yet are held: otherwise reth would retry 18 times per second, and geth would
+/// disconnect.</item>
+/// <item>There is no acceptable response for pruned blocks. Disconnecting costs the client 30 seconds, whereas a bad response can
+/// get us banned for 12 hours.</item>
+/// <item>The exception is a request for a single header by number, which is only a comparison: geth sends it for
+/// <c>--eth.requiredblocks</c> and accepts an empty response.</item>
 /// </list>
 /// </remarks>
 internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
 {
-    /// <summary>Time that a client waits at most for a block that is not there yet. reth gives up after 2 s.</summary>
+    /// <summary>Maximum time to hold a request for a block that has not arrived yet. reth times out after 2 s.</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1.5);
 
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Blocks above the newest one that are worth waiting for.</summary>
+    /// <summary>Maximum distance above the latest block for which a request is held.</summary>
     private const ulong AheadMax = 64;
 
-    /// <summary>Fills the answer to a request.</summary>
-    /// <param name="response">Its answer, still empty. Receipts and pooled transactions stay so: none are held.</param>
-    /// <returns>False where only hanging up is left: the client needs blocks that are no longer held.</returns>
+    /// <summary>Fills the response to a request.</summary>
+    /// <param name="response">
+    /// The empty response. It stays empty for receipts and pooled transactions, which are not served.
+    /// </param>
+    /// <returns>False if the client needs pruned blocks and must be disconnected.</returns>
     public ValueTask<bool> TryServeAsync(EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken) =>
         request.ResponseType switch
         {
@@ -36,7 +39,8 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
             _ => new ValueTask<bool>(true),
         };
 
-    private async ValueTask<bool> TryAddHeadersAsync(EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryAddHeadersAsync(
+        EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         HeadersQuery query = request.Headers;
         if (query.Count == 0) return true;
@@ -46,11 +50,12 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
             served = blocks.Served;
             await blocks.ReadHeadersAsync(query, response, cancellationToken);
         }
-        while (response.Count == 0 && MayArriveSoon(query, served) && await WaitForChangeAsync(served, request.ArrivedAt, cancellationToken));
+        while (response.Count == 0 && MayArriveSoon(query, served)
+            && await WaitForChangeAsync(served, request.ArrivedAt, cancellationToken));
         if (response.IsFull || (response.Count > 0 && !query.IsDownwards)) return true;
 
-        // Below genesis and above the newest block there is nothing, and genesis itself every client has. Any other block that
-        // lacks is too old.
+        // No blocks exist below genesis or above the latest block, and every client has genesis. Any other missing block has been
+        // pruned.
         ulong first = query.Start;
         if (query.StartHash is not null)
         {
@@ -66,7 +71,8 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
     private static bool MayArriveSoon(HeadersQuery query, ServedBlockRange served) =>
         query.StartHash is not null || (query.Start > served.Last && query.Start - served.Last <= AheadMax);
 
-    private async ValueTask<bool> TryAddBodiesAsync(EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryAddBodiesAsync(
+        EthRequest request, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         if (request.Hashes.IsEmpty) return true;
         Hash32 first = request.Hashes.Span[0];
@@ -80,7 +86,7 @@ internal sealed class EthServer(IEthBlocks blocks, TimeProvider time)
         }
     }
 
-    /// <summary>Waits until other blocks are held than before; false when the client has waited long enough.</summary>
+    /// <summary>Waits until the served range changes. Returns false on timeout.</summary>
     private async ValueTask<bool> WaitForChangeAsync(ServedBlockRange known, long arrivedAt, CancellationToken cancellationToken)
     {
         while (time.GetElapsedTime(arrivedAt) < WaitMax)

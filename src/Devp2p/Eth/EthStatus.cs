@@ -4,9 +4,9 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>The first message of both sides: which chain a node follows, by which rules, and what it holds of it.</summary>
-/// <param name="NetworkId">The chain id, on OP Stack chains.</param>
-/// <param name="ForkId">The rules at its newest block.</param>
+/// <summary>The eth Status message: a node's chain, fork ID and block range.</summary>
+/// <param name="NetworkId">The chain ID, on OP Stack chains.</param>
+/// <param name="ForkId">The fork ID at its latest block.</param>
 internal readonly record struct EthStatus(ulong Version, ulong NetworkId, Hash32 Genesis, ForkId ForkId, EthRange Range)
 {
     /// <summary>Reads a message of version 69; an older one has other fields.</summary>

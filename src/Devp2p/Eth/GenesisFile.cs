@@ -18,7 +18,7 @@ public sealed record GenesisFile(EthChain Chain, ReadOnlyMemory<byte> Header, ul
     private const ulong GasLimitDefault = 4_712_388;
     private const ulong BaseFeeDefault = 1_000_000_000;
 
-    /// <exception cref="InvalidDataException">The file is no genesis. The message says what is wrong.</exception>
+    /// <exception cref="InvalidDataException">The file is not a valid genesis. The message gives the reason.</exception>
     public static GenesisFile Read(string path)
     {
         try
@@ -33,7 +33,7 @@ public sealed record GenesisFile(EthChain Chain, ReadOnlyMemory<byte> Header, ul
         }
     }
 
-    /// <exception cref="InvalidDataException">It is none. The message says what is wrong.</exception>
+    /// <exception cref="InvalidDataException">The JSON is not a valid genesis. The message gives the reason.</exception>
     public static GenesisFile Read(JsonElement genesis)
     {
         GenesisFields fields = new(genesis);
@@ -45,7 +45,7 @@ public sealed record GenesisFile(EthChain Chain, ReadOnlyMemory<byte> Header, ul
         return new GenesisFile(new EthChain(config.UInt64("chainId"), forks), header, timestamp);
     }
 
-    /// <summary>Every field of the configuration that names a block or a time names a fork.</summary>
+    /// <summary>Treats every config field that ends in Block or Time as a hardfork.</summary>
     private static (List<ulong> Blocks, List<ulong> Times) ForksOf(GenesisFields config)
     {
         List<ulong> blocks = [], times = [];

@@ -9,7 +9,7 @@ internal static class GenesisState
 {
     private const long MemoryMax = 1L << 30;
 
-    /// <summary>Whose storage root the header has from Isthmus on (OP Stack specs, "isthmus").</summary>
+    /// <summary>The contract whose storage root is in the header from Isthmus on (OP Stack specs, "isthmus").</summary>
     private static readonly byte[] s_messagePasser = GenesisFields.Pad("4200000000000000000000000000000000000016", Address.Size)!;
 
     /// <summary>Computes the root of the state, and that of the message passer's storage.</summary>
@@ -17,7 +17,7 @@ internal static class GenesisState
     {
         Hash32 messagePasser = StateAccount.EmptyRoot;
 
-        // Where an older chain was carried over, the state is too large for the file.
+        // For a migrated chain, the state is too large for the file.
         if (genesis.Has("stateHash")) return (new Hash32(genesis.Bytes("stateHash", Hash32.Size)), messagePasser);
 
         TrieEntries accounts = new(MemoryMax);

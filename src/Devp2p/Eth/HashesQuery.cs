@@ -3,10 +3,10 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>A request that names what it wants by hashes: GetBlockBodies, GetReceipts, GetPooledTransactions.</summary>
+/// <summary>A request by hashes: GetBlockBodies, GetReceipts or GetPooledTransactions.</summary>
 internal static class HashesQuery
 {
-    /// <param name="hashes">The first hashes; further ones are beyond what an answer may have.</param>
+    /// <param name="hashes">The hashes, truncated to the maximum number of items per response.</param>
     public static bool TryRead(ReadOnlySpan<byte> message, out ulong requestId, out Hash32[] hashes)
     {
         hashes = [];

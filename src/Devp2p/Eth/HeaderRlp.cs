@@ -4,7 +4,7 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Reads the header of an OP Stack block from the RLP in which it travels.</summary>
+/// <summary>Decodes an OP Stack block header from RLP.</summary>
 public static class HeaderRlp
 {
     private const int LogsBloomSize = 256;
@@ -19,7 +19,7 @@ public static class HeaderRlp
         RlpReader reader = new(rlp);
         if (!reader.TryReadList(out RlpReader fields) || !reader.IsEnd) return false;
 
-        // What is wrong with a field that is a constant, or has a wrong length, shows in the comparison at the end.
+        // A wrong constant or field length is detected by the re-encoding comparison at the end.
         Hash32 parent = Hash(ref fields);
         Hash(ref fields);                    // ommers
         Address feeRecipient = fields.TryReadString(out ReadOnlySpan<byte> address) && address.Length == Address.Size

@@ -12,9 +12,9 @@ namespace OpSync.Devp2p.Eth;
 /// <param name="Skip">Blocks left out between two headers.</param>
 public readonly record struct HeadersQuery(ulong Start, Hash32? StartHash, int Count, ulong Skip = 0, bool IsDownwards = false)
 {
-    /// <summary>Height of the header at a place in the answer.</summary>
-    /// <param name="first">Height of the first one.</param>
-    /// <returns>Null where no such height exists.</returns>
+    /// <summary>Returns the height of the header at an index in the response.</summary>
+    /// <param name="first">Height of the first header.</param>
+    /// <returns>Null if the height is out of range.</returns>
     public ulong? HeightAt(ulong first, int index)
     {
         UInt128 distance = (UInt128)(uint)index * ((UInt128)Skip + 1);
@@ -22,9 +22,10 @@ public readonly record struct HeadersQuery(ulong Start, Hash32? StartHash, int C
         return distance <= ulong.MaxValue - first ? first + (ulong)distance : null;
     }
 
-    /// <summary>Reads the headers of an answer, and says whether they can be those of this query: they have its heights, and
-    /// neighbours name each other's hash. Whether they are of the right chain, only a hash that is trusted already can
-    /// tell.</summary>
+    /// <summary>
+    /// Parses the headers of a response and checks that they have the requested heights and are linked by parent hash. Only a
+    /// trusted hash can prove that they are on the right chain.
+    /// </summary>
     public bool TryMatch(EthItems response, [NotNullWhen(true)] out HeaderInfo[]? headers)
     {
         headers = null;
@@ -48,7 +49,7 @@ public readonly record struct HeadersQuery(ulong Start, Hash32? StartHash, int C
         return true;
     }
 
-    /// <summary>Reads a request; a larger count than an answer may have is taken for that.</summary>
+    /// <summary>Parses a request, capping the count at the maximum per response.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> message, out ulong requestId, out HeadersQuery query)
     {
         query = default;

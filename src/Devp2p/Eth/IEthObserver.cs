@@ -2,13 +2,14 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Hears which execution clients come and go. Called in that order for each, on no certain thread; it may not
-/// block.</summary>
+/// <summary>
+/// Notified when execution clients connect and disconnect. Calls are ordered per peer, run on any thread, and must not block.
+/// </summary>
 public interface IEthObserver
 {
-    /// <summary>A client can be asked for blocks.</summary>
+    /// <summary>Called when a client is ready for requests.</summary>
     void Connected(EthPeer peer);
 
-    /// <summary>It cannot any more.</summary>
+    /// <summary>Called when a client has disconnected.</summary>
     void Ended(EthPeer peer, ConnectionEnd end);
 }

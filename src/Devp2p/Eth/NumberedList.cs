@@ -2,7 +2,7 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>The form of all requests and answers: the number of the request, and a list.</summary>
+/// <summary>The envelope of all requests and responses: a request ID and a list.</summary>
 internal static class NumberedList
 {
     public static bool TryRead(ReadOnlySpan<byte> message, out ulong requestId, out RlpReader items)

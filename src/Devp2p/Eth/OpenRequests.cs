@@ -2,10 +2,10 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Our requests to one peer that wait for their answers. Safe for any thread.</summary>
+/// <summary>In-flight requests to one peer. Thread-safe.</summary>
 internal sealed class OpenRequests
 {
-    /// <summary>Requests open at a time at most. geth and reth answer that many in order.</summary>
+    /// <summary>Maximum number of in-flight requests. geth and reth serve that many in order.</summary>
     public const int CountMax = 16;
 
     private readonly Lock _gate = new();
@@ -25,14 +25,14 @@ internal sealed class OpenRequests
         }
     }
 
-    /// <summary>Forgets a request; an answer that still comes is nobody's.</summary>
+    /// <summary>Removes a request. A late response to it is dropped.</summary>
     public void Remove(OpenRequest request)
     {
         lock (_gate) _open.Remove(request.Id);
     }
 
-    /// <summary>Takes an answer, which then belongs to whoever asked, or to nobody.</summary>
-    /// <returns>False for one that cannot be read.</returns>
+    /// <summary>Passes a response to its requester, or drops it if there is none.</summary>
+    /// <returns>False if the response is malformed.</returns>
     public bool TryTake(EthMessageId id, RlpxMessage message)
     {
         OpenRequest? request = null;

@@ -3,26 +3,26 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>A place among the peers of a node.</summary>
+/// <summary>A peer slot.</summary>
 internal sealed class PeerSlot(Hash32 node, bool isInbound, UInt128 host = default)
 {
     public Hash32 Node => node;
 
     public bool IsInbound => isInbound;
 
-    /// <summary>Where it dialled us from.</summary>
+    /// <summary>The remote host of an inbound peer.</summary>
     public UInt128 Host => host;
 
     /// <summary>Null until it is known that the other side is of our chain.</summary>
     public EthPeer? Peer { get; set; }
 
-    /// <summary>Somebody else has the place, and the peer has been told.</summary>
+    /// <summary>True if the peer was evicted and is being disconnected.</summary>
     public bool IsLeaving { get; set; }
 
     public Task Running { get; set; } = Task.CompletedTask;
 }
 
-/// <summary>The places of a node, which <see cref="PeerSlotPolicy"/> gives away. Safe for any thread.</summary>
+/// <summary>A node's peer slots, allocated by <see cref="PeerSlotPolicy"/>. Thread-safe.</summary>
 internal sealed class PeerSlotTable(EthNodeOptions options, Hash32 self, IEthBlocks blocks)
 {
     private readonly Lock _gate = new();
@@ -37,9 +37,11 @@ internal sealed class PeerSlotTable(EthNodeOptions options, Hash32 self, IEthBlo
         }
     }
 
-    /// <summary>Gives a newcomer a place, as soon as its key is known. Nobody loses one before the newcomer has shown that it
-    /// is of our chain.</summary>
-    /// <returns>Why it gets none, or null.</returns>
+    /// <summary>
+    /// Reserves a slot as soon as the candidate's key is known. No peer is evicted until the candidate has shown that it is on
+    /// our chain.
+    /// </summary>
+    /// <returns>The reason for rejection, or null.</returns>
     public EndCause? Reserve(PeerSlot slot)
     {
         lock (_gate)
@@ -50,10 +52,11 @@ internal sealed class PeerSlotTable(EthNodeOptions options, Hash32 self, IEthBlo
         }
     }
 
-    /// <summary>Lets a newcomer keep its place, now that it is known what it has. It may also come from the node of another
-    /// chain.</summary>
-    /// <param name="run">Runs the peer. It has to yield before it does anything.</param>
-    /// <returns>Why it gets no place, or null.</returns>
+    /// <summary>
+    /// Confirms a candidate's slot once its status is known. The candidate may have been handed over by another chain's node.
+    /// </summary>
+    /// <param name="run">Runs the peer. Must yield before doing any work.</param>
+    /// <returns>The reason for rejection, or null.</returns>
     public EndCause? Confirm(PeerSlot slot, EthPeer peer, Func<PeerSlot, EthPeer, Task> run)
     {
         lock (_gate)
@@ -84,7 +87,7 @@ internal sealed class PeerSlotTable(EthNodeOptions options, Hash32 self, IEthBlo
         lock (_gate) _slots.Remove(slot);
     }
 
-    /// <summary>Says goodbye to all peers, and gives no more places.</summary>
+    /// <summary>Disconnects all peers and stops admitting new ones.</summary>
     public async Task CloseAsync()
     {
         Task[] running;

@@ -2,17 +2,16 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Somebody who dialled us and is no peer yet.</summary>
+/// <summary>An inbound connection that has not completed its handshake.</summary>
 internal sealed record PendingInbound(Stream Transport, UdpAddress From);
 
-/// <summary>Decides who may introduce itself: a few hosts that never finish must not keep others out. Safe for any
-/// thread.</summary>
+/// <summary>Limits pending inbound handshakes, so that a few hosts that never finish cannot block others. Thread-safe.</summary>
 internal sealed class PendingInboundLimiter(int countMax)
 {
     private readonly Lock _gate = new();
     private readonly List<PendingInbound> _present = [];   // from the oldest on
 
-    /// <param name="evicted">Who gives way to the newcomer.</param>
+    /// <param name="evicted">The connection evicted for the new one, or null.</param>
     public bool TryAdd(PendingInbound pending, out PendingInbound? evicted)
     {
         evicted = null;

@@ -4,8 +4,9 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Answers the requests of one client, one after the other. While one answer is sent, the blocks of the next are
-/// read.</summary>
+/// <summary>
+/// Serves one client's requests in order. Reads the blocks for the next response while the previous one is being sent.
+/// </summary>
 internal sealed class ResponseQueue(
     RlpxConnection connection, int firstId, EthServer server, ResponseMemoryBudget budget, ILogger logger)
 {
@@ -14,10 +15,10 @@ internal sealed class ResponseQueue(
     private readonly Channel<EthRequest> _requests =
         Channel.CreateBounded<EthRequest>(new BoundedChannelOptions(RequestsMax) { SingleReader = true, SingleWriter = true });
 
-    /// <summary>Adds a request. When the queue is full, this waits until the client has taken some answers.</summary>
+    /// <summary>Enqueues a request. If the queue is full, waits until the client has read some responses.</summary>
     public ValueTask AddAsync(EthRequest request) => _requests.Writer.WriteAsync(request);
 
-    /// <summary>Answers until the connection has ended.</summary>
+    /// <summary>Serves requests until the connection ends.</summary>
     public async Task RunAsync(CancellationToken ended)
     {
         Task sending = Task.CompletedTask;
@@ -30,14 +31,14 @@ internal sealed class ResponseQueue(
         }
         catch (OperationCanceledException)
         {
-            // Nobody waits for the rest.
+            // The connection has ended; drop the remaining requests.
         }
 
         await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Makes an answer, and sends it after the one before.</summary>
-    /// <returns>Completes once it is sent.</returns>
+    /// <summary>Builds a response and sends it after the previous one.</summary>
+    /// <returns>A task that completes when the response is sent.</returns>
     private async Task<Task> RespondAsync(EthRequest request, Task before, CancellationToken ended)
     {
         int share = request.ResponseType == EthMessageId.BlockBodies ? budget.Take() : 0;
@@ -57,7 +58,7 @@ internal sealed class ResponseQueue(
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The blocks cannot be read. To leave the request open would cost more than to hang up.
+            // The blocks cannot be read. Disconnecting costs less than letting the request time out.
             Log.ServingFailed(logger, e);
             connection.Close(EndCause.Closed, DisconnectReason.TooManyPeers);
             return before;

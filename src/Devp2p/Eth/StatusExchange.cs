@@ -2,16 +2,19 @@ using OpSync.Devp2p.Rlpx;
 
 namespace OpSync.Devp2p.Eth;
 
-/// <summary>Both sides say which chain they follow.</summary>
+/// <summary>The eth Status handshake.</summary>
 internal static class StatusExchange
 {
-    /// <summary>Runs the exchange and judges what the peer says. If that has come first and does not fit, the peer gets no
-    /// message: for a wrong one, reth bans our address for 12 hours.</summary>
-    /// <param name="gracePeriod">Time for the peer to speak first.</param>
-    /// <param name="choose">Says as which node to answer, given the peer's message if it has come.</param>
-    /// <returns>The peer's message; null if it does not fit or does not come, and then the connection has ended.</returns>
+    /// <summary>
+    /// Exchanges Status messages and validates the peer's. If the peer's arrives first and is incompatible, ours is not sent,
+    /// because reth bans our address for 12 hours for an incompatible Status.
+    /// </summary>
+    /// <param name="gracePeriod">How long to wait for the peer to send first.</param>
+    /// <param name="choose">Selects the chain to respond as, given the peer's message if it has arrived.</param>
+    /// <returns>The peer's status, or null if it is incompatible or missing, in which case the connection has ended.</returns>
     public static async ValueTask<EthStatus?> RunAsync(
-        RlpxConnection connection, int firstId, TimeSpan gracePeriod, Func<EthStatus?, (EthChain Chain, ServedBlockRange Held)> choose,
+        RlpxConnection connection, int firstId, TimeSpan gracePeriod,
+        Func<EthStatus?, (EthChain Chain, ServedBlockRange Held)> choose,
         TimeProvider time, CancellationToken cancellationToken)
     {
         Task<RlpxMessage> reading = connection.ReadAsync(cancellationToken).AsTask();

@@ -7,11 +7,13 @@ using OpSync.Codec.Secp256k1;
 
 namespace OpSync.Devp2p.Records;
 
-/// <summary>The older way to name a node: <c>enode://KEY@HOST:TCP?discport=UDP</c>, where KEY is x and y in 128 hex digits. It
-/// is not signed, and says nothing of the chain.</summary>
-/// <param name="Host">An address without brackets, or a name.</param>
-/// <param name="TcpPort">Port of devp2p; 0 where the node only answers discovery.</param>
-/// <param name="UdpPort">Port of discovery; the same unless the URL says otherwise, and 0 where there is none.</param>
+/// <summary>
+/// The legacy node address format: <c>enode://KEY@HOST:TCP?discport=UDP</c>, where KEY is x and y in 128 hex digits. It is
+/// unsigned and does not identify the chain.
+/// </summary>
+/// <param name="Host">An IP address without brackets, or a host name.</param>
+/// <param name="TcpPort">The devp2p port; 0 for a discovery-only node.</param>
+/// <param name="UdpPort">The discovery port. Defaults to the TCP port; 0 for none.</param>
 public sealed record EnodeUrl(NodePublicKey PublicKey, string Host, int TcpPort, int UdpPort)
 {
     private const string Scheme = "enode://", PortKey = "?discport=";

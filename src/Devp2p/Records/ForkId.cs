@@ -3,10 +3,11 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Records;
 
-/// <summary>How an execution client names the rules that it follows (EIP-2124, EIP-6122). <see cref="ForkList"/> makes and
-/// judges them.</summary>
-/// <param name="Hash">Checksum of the genesis hash and of all forks that have passed.</param>
-/// <param name="Next">The next fork it knows, as a block number or in seconds since 1970; 0 for none.</param>
+/// <summary>
+/// An execution client's fork identifier (EIP-2124, EIP-6122). <see cref="ForkList"/> computes and validates it.
+/// </summary>
+/// <param name="Hash">Checksum of the genesis hash and all activated hardforks.</param>
+/// <param name="Next">The next known hardfork, as a block number or Unix timestamp; 0 for none.</param>
 public readonly record struct ForkId(uint Hash, ulong Next)
 {
     private const int HashSize = sizeof(uint);

@@ -1,14 +1,14 @@
 namespace OpSync.Devp2p.Records;
 
-/// <summary>Whether a node that announces a <see cref="ForkId"/> can be of our chain. Only the first one fits.</summary>
+/// <summary>Result of validating a remote <see cref="ForkId"/>. Only the first value is compatible.</summary>
 public enum ForkIdVerdict : byte
 {
-    /// <summary>Same rules so far, or one side has yet to reach forks that both know.</summary>
+    /// <summary>The rules match so far, or one side has not yet reached hardforks that both know.</summary>
     Fits = 0,
 
-    /// <summary>It is of our chain, but does not know a fork that has passed.</summary>
+    /// <summary>The remote is on our chain, but is missing an activated hardfork.</summary>
     RemoteOutdated,
 
-    /// <summary>Another chain, or a fork of ours that we do not know.</summary>
+    /// <summary>The remote is on another chain, or has a hardfork that we are missing.</summary>
     Unknown,
 }

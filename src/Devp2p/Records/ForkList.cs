@@ -82,16 +82,16 @@ public sealed class ForkList
         return new ForkId(_sums[passed], passed < _forks.Length ? _forks[passed] : 0);
     }
 
-    /// <summary>Judges what another node announces, as EIP-2124 says. Its head does not matter, only ours.</summary>
+    /// <summary>Validates a remote fork ID according to EIP-2124. Only the local head is considered.</summary>
     public ForkIdVerdict Validate(ForkId remote, ulong number, ulong timestamp)
     {
         int passed = CountPassed(number, timestamp), theirs = Array.IndexOf(_sums, remote.Hash);
         if (theirs < 0) return ForkIdVerdict.Unknown;
-        if (theirs > passed) return ForkIdVerdict.Fits;   // we are behind, and know the way
+        if (theirs > passed) return ForkIdVerdict.Fits;   // we are behind, and know the remote's forks
         if (theirs < passed) return remote.Next == _forks[theirs] ? ForkIdVerdict.Fits : ForkIdVerdict.RemoteOutdated;
 
-        // Same rules so far. If our head has passed their next fork, we lack it. Test chains have forks at early times, so a
-        // small value is a number only where our own forks go by number.
+        // Same rules so far. If our head is past their next fork, we are missing that fork. Test chains have forks at early
+        // times, so a small value is treated as a block number only if our own forks are by number.
         bool isNumber = remote.Next < FirstTime && (passed < _byNumber || (_byNumber > 0 && _byNumber == _forks.Length));
         bool isMissing = remote.Next > 0 && remote.Next <= (isNumber ? number : timestamp);
         return isMissing ? ForkIdVerdict.Unknown : ForkIdVerdict.Fits;

@@ -12,13 +12,13 @@ using OpSync.Codec.Varint;
 
 namespace OpSync.Devp2p.Records;
 
-/// <summary>What a node says of itself: an Ethereum Node Record (EIP-778). Immutable, and its signature is good.</summary>
+/// <summary>An Ethereum Node Record (EIP-778) with a verified signature. Immutable.</summary>
 /// <remarks>
 /// <code>
 /// RLP list: signature (r, s) | seq | key 1 | value 1 | key 2 | value 2 | ...     at most 300 bytes, keys in ascending order
 /// text:     enr: and the list in URL-safe base64 without padding
 /// </code>
-/// <see cref="NodeRecordBuilder"/> makes them.
+/// Created by <see cref="NodeRecordBuilder"/>.
 /// </remarks>
 public sealed class NodeRecord
 {
@@ -45,9 +45,10 @@ public sealed class NodeRecord
 
     public Hash32 Id => PublicKey.Id;
 
-    /// <summary>The chain of its execution client, or null.</summary>
-    /// <remarks>op-reth leaves <c>opel</c> as it was at its start, and adds <c>eth</c> when a fork begins. So <c>eth</c> counts
-    /// where both stand.</remarks>
+    /// <summary>The fork ID of the node's execution client, or null.</summary>
+    /// <remarks>
+    /// op-reth never updates <c>opel</c> after startup and adds <c>eth</c> at a hardfork, so <c>eth</c> takes precedence.
+    /// </remarks>
     public ForkId? ForkId { get; }
 
     /// <summary>The chain id that a consensus client of the OP Stack gives, or null.</summary>

@@ -33,8 +33,8 @@ public sealed class NodeRecordBuilder
         return this;
     }
 
-    /// <summary>Sets the address and both ports of IPv4 or IPv6, as the address says.</summary>
-    /// <param name="tcp">Port of devp2p, of libp2p, or of both; null for none.</param>
+    /// <summary>Sets the address and both ports, using the IPv4 or IPv6 keys according to the address family.</summary>
+    /// <param name="tcp">Port of devp2p, libp2p or both; null for none.</param>
     public NodeRecordBuilder SetEndpoint(IPAddress address, int udp, int? tcp)
     {
         string suffix = address.AddressFamily == AddressFamily.InterNetworkV6 ? "6" : "";
@@ -43,15 +43,14 @@ public sealed class NodeRecordBuilder
         return tcp is { } port ? Set("tcp" + suffix, RlpItem.Of((ulong)port)) : Remove("tcp" + suffix);
     }
 
-    /// <summary>Says which chain the execution side follows, under both keys that clients know: <c>eth</c> and
-    /// <c>opel</c>.</summary>
+    /// <summary>Sets the execution-layer fork ID under both keys that clients use: <c>eth</c> and <c>opel</c>.</summary>
     public NodeRecordBuilder SetForkId(ForkId forkId)
     {
         byte[] list = RlpItem.ListOf(forkId.ToRlp());
         return Set("eth", list).Set("opel", list);
     }
 
-    /// <summary>Says which chain the consensus side follows: <c>opstack</c>, the chain id and version 0.</summary>
+    /// <summary>Sets the consensus-layer <c>opstack</c> entry: the chain ID and version 0.</summary>
     public NodeRecordBuilder SetOpStack(ulong chainId)
     {
         Span<byte> value = stackalloc byte[Uvarint.SizeMax + 1];

@@ -2,8 +2,8 @@ using System.Text;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>A protocol on top of RLPx that a node speaks.</summary>
-/// <param name="Name">Its name: 1 to <see cref="NameSizeMax"/> ASCII characters.</param>
+/// <summary>An RLPx subprotocol that a node supports.</summary>
+/// <param name="Name">1 to <see cref="NameSizeMax"/> ASCII characters.</param>
 public readonly record struct Capability(string Name, uint Version)
 {
     public const int NameSizeMax = 8;
@@ -13,17 +13,16 @@ public readonly record struct Capability(string Name, uint Version)
     public override string ToString() => $"{Name}/{Version}";
 }
 
-/// <summary>Says which message ids the protocols of a connection have.</summary>
+/// <summary>Assigns message ID ranges to the subprotocols of a connection.</summary>
 internal static class Capabilities
 {
     /// <summary>Ids below belong to the base protocol.</summary>
     public const int FirstId = 0x10;
 
-    /// <summary>Finds where a protocol begins.</summary>
-    /// <param name="ours">What we speak, and how many ids each takes up.</param>
-    /// <returns>Its first id, or null if it is not the highest version of its name that both speak.</returns>
-    /// <remarks>All protocols that both sides have get their ids in the order of their names; of one name only the highest common
-    /// version counts.</remarks>
+    /// <summary>Returns the message ID offset of a subprotocol.</summary>
+    /// <param name="ours">Our capabilities, with the number of IDs each uses.</param>
+    /// <returns>Its first ID, or null if it is not the highest shared version of its name.</returns>
+    /// <remarks>Shared protocols are assigned IDs in name order, using only the highest shared version of each.</remarks>
     public static int? FirstIdOf(
         Capability wanted, IReadOnlyDictionary<Capability, int> ours, IReadOnlyCollection<Capability> theirs)
     {

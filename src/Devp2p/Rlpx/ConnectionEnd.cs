@@ -1,5 +1,5 @@
 namespace OpSync.Devp2p.Rlpx;
 
 /// <summary>How a connection ended.</summary>
-/// <param name="Reason">The reason that one side told the other; null if none was told.</param>
+/// <param name="Reason">The disconnect reason sent by either side, or null.</param>
 public sealed record ConnectionEnd(EndCause Cause, DisconnectReason? Reason = null);

@@ -14,10 +14,10 @@ public enum DisconnectReason : byte
     /// <summary>A message that the protocol does not allow.</summary>
     BreachOfProtocol = 0x02,
 
-    /// <summary>No common protocol. Clients also say so when they only make room for another peer.</summary>
+    /// <summary>No shared protocol. Clients also send this when they free a slot for another peer.</summary>
     UselessPeer = 0x03,
 
-    /// <summary>No place is free.</summary>
+    /// <summary>No peer slot is free.</summary>
     TooManyPeers = 0x04,
 
     /// <summary>There is a connection with this node already.</summary>
@@ -26,7 +26,7 @@ public enum DisconnectReason : byte
     /// <summary>Another version of the base protocol.</summary>
     IncompatibleVersion = 0x06,
 
-    /// <summary>The node said no key.</summary>
+    /// <summary>The node sent no public key.</summary>
     NullIdentity = 0x07,
 
     /// <summary>The client stops.</summary>
@@ -38,10 +38,10 @@ public enum DisconnectReason : byte
     /// <summary>The node is this one.</summary>
     SelfConnection = 0x0a,
 
-    /// <summary>A ping was not answered in time.</summary>
+    /// <summary>A ping timed out.</summary>
     PingTimeout = 0x0b,
 
-    /// <summary>A reason of a protocol on top, such as another chain.</summary>
+    /// <summary>A subprotocol-specific reason, such as a different chain.</summary>
     SubprotocolError = 0x10,
 }
 

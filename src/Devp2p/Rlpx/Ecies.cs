@@ -19,9 +19,9 @@ internal static class Ecies
     private const int SecretSize = 32;
     private const int KeySize = 16;
 
-    /// <summary>Encrypts the content where it lies.</summary>
-    /// <param name="message">Content at <see cref="ContentAt"/>, with room for the tag behind it.</param>
-    /// <param name="authenticated">Data that is not in the message, and that the tag covers as well.</param>
+    /// <summary>Encrypts the content in place.</summary>
+    /// <param name="message">Content at <see cref="ContentAt"/>, followed by space for the tag.</param>
+    /// <param name="authenticated">Additional authenticated data that is not part of the message.</param>
     public static void Encrypt(Span<byte> message, NodePublicKey receiver, ReadOnlySpan<byte> authenticated)
     {
         using NodeKey ephemeral = NodeKey.Create();
@@ -34,8 +34,8 @@ internal static class Ecies
         CryptographicOperations.ZeroMemory(keys);
     }
 
-    /// <summary>Decrypts the content where it lies.</summary>
-    /// <returns>False for a message that was not encrypted to this key, or was changed.</returns>
+    /// <summary>Decrypts the content in place.</summary>
+    /// <returns>False if the message was encrypted to another key or tampered with.</returns>
     public static bool TryDecrypt(
         Span<byte> message, NodeKey key, ReadOnlySpan<byte> authenticated, out ReadOnlySpan<byte> content)
     {
@@ -75,7 +75,7 @@ internal static class Ecies
 
     private static void Tag(ReadOnlySpan<byte> message, ReadOnlySpan<byte> keys, ReadOnlySpan<byte> authenticated, Span<byte> tag)
     {
-        // The second half of the keys is hashed once more before it is one.
+        // The MAC key is the hash of the second half of the derived key material.
         Span<byte> key = stackalloc byte[SecretSize];
         SHA256.HashData(keys[KeySize..], key);
         using IncrementalHash mac = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key);

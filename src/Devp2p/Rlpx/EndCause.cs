@@ -1,24 +1,24 @@
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>What ended a connection, or kept it from coming about.</summary>
+/// <summary>Why a connection ended or could not be established.</summary>
 public enum EndCause : byte
 {
-    /// <summary>This side wanted no more.</summary>
+    /// <summary>Closed locally.</summary>
     Closed,
 
-    /// <summary>The peer ended it, and said why.</summary>
+    /// <summary>The peer sent Disconnect.</summary>
     Disconnected,
 
-    /// <summary>The peer ended it without a word, or the network did.</summary>
+    /// <summary>The peer or the network closed the connection without Disconnect.</summary>
     HungUp,
 
-    /// <summary>Nobody answers at the address.</summary>
+    /// <summary>The address is unreachable.</summary>
     Unreachable,
 
-    /// <summary>The peer does not speak RLPx, or has another key than expected.</summary>
+    /// <summary>The peer does not support RLPx or has an unexpected key.</summary>
     BadHandshake,
 
-    /// <summary>The peer took too long to introduce itself.</summary>
+    /// <summary>The handshake timed out.</summary>
     TooSlow,
 
     /// <summary>A frame with a wrong authentication code.</summary>
@@ -27,28 +27,28 @@ public enum EndCause : byte
     /// <summary>A message larger than any may be.</summary>
     TooLarge,
 
-    /// <summary>A message that cannot be read, or that has no place there.</summary>
+    /// <summary>A malformed or unexpected message.</summary>
     BadMessage,
 
-    /// <summary>The peer sent nothing for too long, not even the answer to a ping.</summary>
+    /// <summary>The peer sent nothing for too long, not even a pong.</summary>
     Silent,
 
     /// <summary>The peer does not read what is sent to it.</summary>
     Stalled,
 
-    /// <summary>The peer does not speak eth/69.</summary>
+    /// <summary>The peer does not support eth/69.</summary>
     NoCommonProtocol,
 
     /// <summary>The peer is of another network or chain.</summary>
     OtherChain,
 
-    /// <summary>The peer is of the same chain with other forks: it lacks one, or we do.</summary>
+    /// <summary>The peer is on the same chain, but one side is missing a hardfork.</summary>
     OtherForks,
 
-    /// <summary>The peer asked for blocks that are no longer held.</summary>
+    /// <summary>The peer requested pruned blocks.</summary>
     AskedTooFarBack,
 
-    /// <summary>No place was free, or somebody else was given this one.</summary>
+    /// <summary>No slot was free, or the peer was evicted.</summary>
     NoPlace,
 
     /// <summary>There is a connection with this node already, or the node is this one.</summary>

@@ -3,21 +3,21 @@ using OpSync.Devp2p.Crypto;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>Encrypts and decrypts frames where they lie. One thread may send while another receives.</summary>
+/// <summary>Encrypts and decrypts frames in place. One thread may send while another receives.</summary>
 /// <remarks><code>
-/// size of the data (3) c2 80 80 and zeros (16) | code (16) | data, filled up with zeros to a multiple of 16 | code (16)
+/// data size (3) c2 80 80 and zeros (16) | MAC (16) | data, zero-padded to a multiple of 16 | MAC (16)
 /// </code></remarks>
 internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, FrameMac receiveMac) : IDisposable
 {
-    /// <summary>Bytes in front of the data: a header and its code.</summary>
+    /// <summary>Size of the frame header and its MAC.</summary>
     public const int HeadSize = 2 * FrameMac.Size;
 
     private const int Block = FrameMac.Size;
 
-    /// <summary>Bytes of data, padding and code.</summary>
+    /// <summary>Size of data, padding and MAC.</summary>
     public static int SealedSize(int dataSize) => ((dataSize + Block - 1) & -Block) + FrameMac.Size;
 
-    /// <param name="frame">Of the exact size; the data stand behind <see cref="HeadSize"/> bytes.</param>
+    /// <param name="frame">The exactly sized frame, with the data at offset <see cref="HeadSize"/>.</param>
     /// <param name="dataSize">Bytes of data, less than 16 MiB.</param>
     public void Seal(Span<byte> frame, int dataSize)
     {
@@ -34,7 +34,7 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
         sendMac.ComputeDataMac(data, frame[^FrameMac.Size..]);
     }
 
-    /// <summary>False for a wrong code: the connection is of no more use.</summary>
+    /// <summary>Returns false on a MAC mismatch, after which the connection is unusable.</summary>
     /// <param name="dataSize">Bytes of data that follow, without padding.</param>
     public bool TryOpenHead(Span<byte> head, out int dataSize)
     {
@@ -47,8 +47,8 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
         return true;
     }
 
-    /// <summary>False for a wrong code: the connection is of no more use.</summary>
-    /// <param name="data">Data, padding and code.</param>
+    /// <summary>Returns false on a MAC mismatch, after which the connection is unusable.</summary>
+    /// <param name="data">Data, padding and MAC.</param>
     public bool TryOpenData(Span<byte> data)
     {
         Span<byte> mac = stackalloc byte[FrameMac.Size];
@@ -58,7 +58,7 @@ internal sealed class FrameCodec(AesCtr send, FrameMac sendMac, AesCtr receive, 
         return true;
     }
 
-    /// <summary>Gives the ciphers back. Neither side may be at work.</summary>
+    /// <summary>Disposes the ciphers. No read or write may be in progress.</summary>
     public void Dispose()
     {
         send.Dispose();

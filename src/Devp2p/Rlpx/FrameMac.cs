@@ -5,8 +5,10 @@ using OpSync.Devp2p.Crypto;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>The authentication code of one direction: a hash over all that was sent, changed by a secret at each frame (devp2p
-/// rlpx.md, "MAC"). Not thread-safe. Allocates nothing per frame.</summary>
+/// <summary>
+/// The MAC state of one direction: a running hash of all bytes sent, mixed with a secret at each frame (devp2p rlpx.md, "MAC").
+/// Not thread-safe. Allocates nothing per frame.
+/// </summary>
 internal sealed class FrameMac(Hash32 secret) : IDisposable
 {
     public const int Size = 16;

@@ -2,9 +2,11 @@ using System.Buffers;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>Reads frames from a stream and decrypts them where they lie. One call at a time.</summary>
-/// <remarks>The buffer grows with what arrives, not with what a frame promises: to make this side hold memory, a peer has to
-/// send as much.</remarks>
+/// <summary>Reads frames from a stream and decrypts them in place. Not thread-safe.</summary>
+/// <remarks>
+/// The buffer grows with the bytes received, not with the declared frame size, so a peer must send as much as it makes us
+/// allocate.
+/// </remarks>
 internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSizeMax)
 {
     private const int BufferSizeMin = 4_096;
@@ -17,15 +19,15 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
     private int _dataSize = NoFrame;   // of the frame whose head was read
     private volatile int _dataSizeMax = dataSizeMax;
 
-    /// <summary>Bytes of data in a frame at most. A change counts from the next frame on. Safe for any thread.</summary>
+    /// <summary>Maximum data size of a frame. A change takes effect at the next frame. Thread-safe.</summary>
     public int DataSizeMax { get => _dataSizeMax; set => _dataSizeMax = value; }
 
     /// <summary>Why there is no further frame.</summary>
     public EndCause Fault { get; private set; }
 
     /// <summary>Reads the next frame.</summary>
-    /// <param name="cancellationToken">Gives up waiting; the next call goes on where this one was.</param>
-    /// <returns>Its data, valid until the next call; empty after a <see cref="Fault"/>.</returns>
+    /// <param name="cancellationToken">Cancels the wait; the next call resumes the partial frame.</param>
+    /// <returns>The frame data, valid until the next call; empty after a <see cref="Fault"/>.</returns>
     public async ValueTask<Memory<byte>> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -42,7 +44,7 @@ internal sealed class FrameReader(Stream transport, FrameCodec codec, int dataSi
         while (await TryFillAsync(cancellationToken));
     }
 
-    /// <summary>Gives the memory back. The reader may not be at work.</summary>
+    /// <summary>Returns the buffer to the pool. No read may be in progress.</summary>
     public void Release()
     {
         if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);

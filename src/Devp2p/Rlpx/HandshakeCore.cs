@@ -8,22 +8,22 @@ using OpSync.Devp2p.Crypto;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>One side of the handshake of RLPx, without its connection. Each object is good for one handshake.</summary>
+/// <summary>One side of an RLPx handshake, without I/O. Single use.</summary>
 /// <remarks>
 /// <code>
-/// dialler                                                    listener
-///    | -- auth: signature by a one-time key, own key, nonce --> |
-///    | &lt;---------------- ack: one-time key, nonce ------------- |
+/// initiator                                                  recipient
+///    | -- auth: ephemeral-key signature, static key, nonce ---> |
+///    | &lt;---------------- ack: ephemeral key, nonce ------------ |
 /// </code>
-/// Both one-time keys give the secret of the frames. Both static keys give what the dialler signs, so that it shows that it has
-/// its key; the listener shows it by reading auth.
+/// The frame secrets derive from both ephemeral keys. The initiator proves its identity by signing a secret derived from both
+/// static keys; the recipient proves its identity by decrypting auth.
 /// </remarks>
 internal sealed class HandshakeCore(NodeKey key, NodeKey ephemeralKey, Hash32 nonce)
 {
     public static HandshakeCore Create(NodeKey key, NodeKey ephemeralKey) =>
         new(key, ephemeralKey, new Hash32(RandomNumberGenerator.GetBytes(Hash32.Size)));
 
-    /// <summary>The dialler's first step.</summary>
+    /// <summary>The initiator's first step.</summary>
     public byte[] WriteAuth(NodePublicKey remote)
     {
         Span<byte> signed = stackalloc byte[Hash32.Size];
@@ -33,8 +33,8 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey ephemeralKey, Hash32 no
         return HandshakeMessage.Write(signature, key.PublicKey, nonce, remote);
     }
 
-    /// <summary>The listener's only step.</summary>
-    /// <param name="remote">The dialler's key, which it has proved to own.</param>
+    /// <summary>The recipient's only step.</summary>
+    /// <param name="remote">The initiator's authenticated key.</param>
     public bool TryRespond(
         ReadOnlySpan<byte> auth, [NotNullWhen(true)] out NodePublicKey? remote, [NotNullWhen(true)] out byte[]? ack,
         [NotNullWhen(true)] out FrameCodec? codec)
@@ -56,7 +56,7 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey ephemeralKey, Hash32 no
         return true;
     }
 
-    /// <summary>The dialler's second step.</summary>
+    /// <summary>The initiator's second step.</summary>
     public bool TryFinish(ReadOnlySpan<byte> auth, ReadOnlySpan<byte> ack, [NotNullWhen(true)] out FrameCodec? codec)
     {
         codec = null;
@@ -120,7 +120,7 @@ internal sealed class HandshakeCore(NodeKey key, NodeKey ephemeralKey, Hash32 no
         return true;
     }
 
-    /// <summary>What the dialler's one-time key signs: the secret of both static keys, changed by the dialler's nonce.</summary>
+    /// <summary>Computes what the initiator's ephemeral key signs: the static shared secret XOR the initiator's nonce.</summary>
     private void SignedHash(NodePublicKey remote, Hash32 initiatorNonce, Span<byte> hash)
     {
         Span<byte> shared = stackalloc byte[Hash32.Size];

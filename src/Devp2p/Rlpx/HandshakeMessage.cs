@@ -22,8 +22,8 @@ internal static class HandshakeMessage
     private const int PaddingMax = 199;
     private const int Version = 4;
 
-    /// <summary>Makes a message for its receiver.</summary>
-    /// <param name="signature">Of the dialler's one-time key; the listener signs nothing.</param>
+    /// <summary>Builds an encrypted handshake message.</summary>
+    /// <param name="signature">Signature by the initiator's ephemeral key; empty for the recipient.</param>
     public static byte[] Write(ReadOnlySpan<byte> signature, NodePublicKey key, Hash32 nonce, NodePublicKey receiver)
     {
         byte[] signed = signature.IsEmpty ? [] : RlpItem.Of(signature);
@@ -31,8 +31,8 @@ internal static class HandshakeMessage
             RlpItem.ListOf([.. signed, .. RlpItem.Of(key.Point), .. RlpItem.Of(nonce.Bytes), .. RlpItem.Of(Version)]), receiver);
     }
 
-    /// <summary>Decrypts a message. The version, further items of the list and the padding are not looked at (EIP-8).</summary>
-    /// <param name="message">The whole message; it is decrypted in a copy, since the frames' codes begin with its bytes.</param>
+    /// <summary>Decrypts a message. Ignores the version, extra list items and padding (EIP-8).</summary>
+    /// <param name="message">The whole message. A copy is decrypted, because the original bytes seed the frame MACs.</param>
     public static bool TryOpen(ReadOnlySpan<byte> message, NodeKey key, out RlpReader fields)
     {
         fields = default;
@@ -44,7 +44,7 @@ internal static class HandshakeMessage
 
     private static byte[] Seal(ReadOnlySpan<byte> list, NodePublicKey receiver)
     {
-        // Messages of one length would tell an observer what they are, and a short one could be of the old format.
+        // A fixed length would identify the message to an observer, and a short one could be mistaken for the legacy format.
         int padding = RandomNumberGenerator.GetInt32(PaddingMin, PaddingMax + 1);
         byte[] message = new byte[HeadSize + Ecies.Overhead + list.Length + padding];
         Span<byte> body = message.AsSpan(HeadSize);

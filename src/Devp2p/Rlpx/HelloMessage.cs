@@ -6,10 +6,10 @@ using OpSync.Codec.Secp256k1;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>What a node says of itself in the first message after the handshake.</summary>
-/// <param name="ListenPort">Where it listens; 0 for nowhere. reth shows it in <c>admin_peers</c>.</param>
-/// <param name="Key">Its static key as x and y.</param>
-/// <param name="Version">Version of the base protocol. From 5 on messages are compressed.</param>
+/// <summary>The Hello message, sent first after the handshake.</summary>
+/// <param name="ListenPort">The listen port, or 0 for none. reth shows it in <c>admin_peers</c>.</param>
+/// <param name="Key">The static key as x and y.</param>
+/// <param name="Version">Version of the base protocol. Messages are compressed from version 5 on.</param>
 internal sealed record HelloMessage(
     string ClientName, IReadOnlyList<Capability> Capabilities, ulong ListenPort, ReadOnlyMemory<byte> Key,
     ulong Version = HelloMessage.VersionOurs)
@@ -29,8 +29,7 @@ internal sealed record HelloMessage(
         .. RlpItem.Of(Key.Span),
     ]);
 
-    /// <summary>Reads a message. Further items are not looked at (EIP-8), and protocols with impossible names are left
-    /// out.</summary>
+    /// <summary>Parses a message. Ignores extra items (EIP-8) and capabilities with invalid names.</summary>
     public static bool TryRead(ReadOnlySpan<byte> message, [NotNullWhen(true)] out HelloMessage? hello)
     {
         hello = null;

@@ -5,22 +5,20 @@ using OpSync.Codec.Snappy;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>A connection after the handshake: messages of the protocols on top, over what the base protocol does by
-/// itself.</summary>
+/// <summary>An established RLPx connection. Handles the base protocol and carries subprotocol messages.</summary>
 /// <remarks>
-/// One reader, who reads until there is no message, and then disposes of the connection. Anybody may send; messages leave one
-/// after the other. Pings are answered, and sent when the peer is quiet. Of several causes to end the first one counts. When
-/// this side ends the connection, it says why and leaves the peer a moment to read that and hang up: to close at once would
-/// throw the words away.
+/// A single reader reads until the connection ends and then disposes it. Any thread may send; writes are serialized. Responds to
+/// pings, and pings an idle peer. The first end cause is the one recorded. A local close sends Disconnect and waits briefly for
+/// the peer to close, because closing immediately could discard the message.
 /// </remarks>
 internal sealed class RlpxConnection : IAsyncDisposable
 {
     private const int HelloId = 0, DisconnectId = 1, PingId = 2, PongId = 3;
 
-    /// <summary>Pings that may wait for their answers. reth counts a burst of more than five as a breach.</summary>
+    /// <summary>Maximum number of pending pongs. reth treats a burst of more than 5 pings as a protocol breach.</summary>
     private const int PongsDueMax = 16;
 
-    /// <summary>Times that the clock looks at the connection before a quiet peer is pinged.</summary>
+    /// <summary>Timer ticks before an idle peer is pinged.</summary>
     private const int TicksPerPing = 3;
 
     private const long NoTimestamp = long.MinValue;   // in place of a timestamp
@@ -60,13 +58,13 @@ internal sealed class RlpxConnection : IAsyncDisposable
         _controlLoop = RunControlLoopAsync();
     }
 
-    /// <summary>The peer's key, which it has proved to own.</summary>
+    /// <summary>The peer's authenticated key.</summary>
     public NodePublicKey Remote { get; }
 
     /// <summary>How the connection ended; null while it has not.</summary>
     public ConnectionEnd? End => Volatile.Read(ref _end);
 
-    /// <summary>Largest message that is taken, in bytes and not compressed. A change counts from the next message on.</summary>
+    /// <summary>Maximum uncompressed size of a received message. A change takes effect at the next message.</summary>
     public int ReceivedSizeMax
     {
         get => _receivedSizeMax;
@@ -78,11 +76,11 @@ internal sealed class RlpxConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Both sides introduce themselves.</summary>
-    /// <returns>What the peer says, or null if the connection has ended.</returns>
+    /// <summary>Exchanges Hello messages.</summary>
+    /// <returns>The peer's Hello, or null if the connection has ended.</returns>
     public async ValueTask<HelloMessage?> ExchangeHelloAsync(HelloMessage ours, CancellationToken cancellationToken)
     {
-        // A full peer says so and hangs up, and then our message fails. What it said is there to be read all the same.
+        // A full peer sends Disconnect and closes, so our write may fail. Its message can still be read.
         await SendAsync(HelloId, ours.ToRlp(), cancellationToken);
         _reader.DataSizeMax = HelloMessage.SizeMax + 1;
         Memory<byte> data = await _reader.ReadAsync(cancellationToken);
@@ -112,9 +110,9 @@ internal sealed class RlpxConnection : IAsyncDisposable
         return null;
     }
 
-    /// <summary>The next message of a protocol on top.</summary>
-    /// <param name="cancellationToken">Gives up waiting; the next call goes on where this one was.</param>
-    /// <returns>None when the connection has ended.</returns>
+    /// <summary>Reads the next subprotocol message.</summary>
+    /// <param name="cancellationToken">Cancels the wait; the next call resumes the partial frame.</param>
+    /// <returns>None if the connection has ended.</returns>
     public async ValueTask<RlpxMessage> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -125,7 +123,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
             Volatile.Write(ref _waitingSince, NoTimestamp);
             if (data.IsEmpty) break;
 
-            // Once this side has ended the connection, it only waits for the other one to hang up, or to say the same.
+            // After a local close, only wait for the peer to close or send Disconnect.
             EndCause? fault = Take(data.Span, End is not null, out RlpxMessage message);
             if (!message.IsNone) return message;
             if (fault is { } cause) Fail(cause);
@@ -136,9 +134,9 @@ internal sealed class RlpxConnection : IAsyncDisposable
         return default;
     }
 
-    /// <summary>False if it did not leave whole. The reader learns why.</summary>
-    /// <param name="cancellationToken">Gives up waiting for other messages to leave.</param>
-    /// <param name="owner">Disposed of when the content is not needed any more, if it comes to that.</param>
+    /// <summary>Sends a message. Returns false if it was not fully written; the reader observes the cause.</summary>
+    /// <param name="cancellationToken">Cancels the wait for earlier writes.</param>
+    /// <param name="owner">Disposed once the payload is encoded, if the write gets that far.</param>
     public async ValueTask<bool> SendAsync(
         int id, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken, IDisposable? owner = null)
     {
@@ -162,18 +160,19 @@ internal sealed class RlpxConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the connection and has the peer told why. Without effect once it has ended.</summary>
-    /// <param name="cause">What others are told on this side.</param>
-    /// <param name="reason">What the peer is told.</param>
+    /// <summary>Closes the connection and sends Disconnect. No effect if it has already ended.</summary>
+    /// <param name="cause">The cause reported locally.</param>
+    /// <param name="reason">The reason sent to the peer.</param>
     public void Close(EndCause cause, DisconnectReason reason)
     {
         if (Interlocked.CompareExchange(ref _end, new ConnectionEnd(cause, reason), null) is not null) return;
-        _timer.Change(_options.CloseTimeout, Timeout.InfiniteTimeSpan);   // first, or a tick may come before the reason is said
+        // first, or a tick could abort before Disconnect is sent
+        _timer.Change(_options.CloseTimeout, Timeout.InfiniteTimeSpan);
         _isClosing = true;
         _wake.Release();
     }
 
-    /// <summary>Ends the connection without a word. Without effect on how it ended, if it has.</summary>
+    /// <summary>Closes the connection without sending Disconnect. Keeps an end cause that is already set.</summary>
     public void Abort(ConnectionEnd end)
     {
         Interlocked.CompareExchange(ref _end, end, null);
@@ -181,7 +180,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         _transport.Dispose();
     }
 
-    /// <summary>Gives everything back. The reader must have stopped.</summary>
+    /// <summary>Releases all resources. The reader must have stopped.</summary>
     public async ValueTask DisposeAsync()
     {
         Abort(new ConnectionEnd(EndCause.Closed));
@@ -194,7 +193,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         _writeGate.Release();
     }
 
-    /// <summary>The peer has done something wrong, or is gone.</summary>
+    /// <summary>Ends the connection after a protocol violation or a remote close.</summary>
     private void Fail(EndCause cause)
     {
         if (cause == EndCause.HungUp) Abort(new ConnectionEnd(cause));
@@ -210,8 +209,8 @@ internal sealed class RlpxConnection : IAsyncDisposable
         return isRead;
     }
 
-    /// <summary>Takes a message: what belongs to the base protocol is dealt with here, anything else is handed on.</summary>
-    /// <returns>What is wrong with it, or null.</returns>
+    /// <summary>Handles base protocol messages, and returns subprotocol messages to the caller.</summary>
+    /// <returns>The fault, or null.</returns>
     private EndCause? Take(ReadOnlySpan<byte> data, bool isOver, out RlpxMessage message)
     {
         message = default;
@@ -257,8 +256,10 @@ internal sealed class RlpxConnection : IAsyncDisposable
         return DisconnectMessage.Read(isCompressed ? plain[..length] : payload);
     }
 
-    /// <summary>Answers pings, sends them, and says the last word. It runs beside the reader: one that waits for its own writes
-    /// could wait for ever for a peer that does the same.</summary>
+    /// <summary>
+    /// Sends pongs, pings and the final Disconnect. Runs separately from the reader, because a reader that awaits its own writes
+    /// could deadlock with a peer that does the same.
+    /// </summary>
     private async Task RunControlLoopAsync()
     {
         while (!_isAborted && !_isClosing)
@@ -267,7 +268,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
             for (; Volatile.Read(ref _pongsDue) > 0 && End is null; Interlocked.Decrement(ref _pongsDue))
                 await SendAsync(PongId, s_emptyList, CancellationToken.None);
 
-            // A peer is not quiet while nobody listens to it.
+            // Idle time counts only while we are reading.
             long waitingSince = Volatile.Read(ref _waitingSince);
             TimeSpan quiet = waitingSince == NoTimestamp ? default : _time.GetElapsedTime(waitingSince);
             if (quiet >= _options.QuietMax)
@@ -285,7 +286,7 @@ internal sealed class RlpxConnection : IAsyncDisposable
         await SendAsync(DisconnectId, DisconnectMessage.Write(reason), CancellationToken.None);
     }
 
-    /// <summary>Runs on the clock's thread, so that it can end what the chores wait for.</summary>
+    /// <summary>Runs on the timer thread, so that it can abort a write that blocks the control loop.</summary>
     private void Tick()
     {
         long writingSince = Volatile.Read(ref _writingSince);

@@ -3,11 +3,11 @@ using OpSync.Codec.Secp256k1;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>Turns a stream into a connection with a node whose key is proved.</summary>
+/// <summary>Upgrades a stream to an authenticated RLPx connection.</summary>
 internal static class RlpxHandshake
 {
-    /// <summary>Runs the handshake as the side that dialled.</summary>
-    /// <param name="transport">The stream; the connection owns it. Without one it is closed.</param>
+    /// <summary>Runs the handshake as the initiator.</summary>
+    /// <param name="transport">The stream. The connection takes ownership; on failure it is closed.</param>
     public static ValueTask<(RlpxConnection? Connection, EndCause Fault)> DialAsync(
         Stream transport, NodeKey key, NodePublicKey remote, RlpxOptions options, TimeProvider time,
         CancellationToken cancellationToken) =>
@@ -22,7 +22,7 @@ internal static class RlpxHandshake
                 ? new RlpxConnection(transport, codec, remote, options, time) : null;
         });
 
-    /// <summary>Runs the handshake as the side that was dialled.</summary>
+    /// <summary>Runs the handshake as the recipient.</summary>
     public static ValueTask<(RlpxConnection? Connection, EndCause Fault)> AcceptAsync(
         Stream transport, NodeKey key, RlpxOptions options, TimeProvider time, CancellationToken cancellationToken) =>
         GuardAsync(transport, async () =>

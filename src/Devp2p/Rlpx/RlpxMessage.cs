@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>A message of a protocol on top, in memory of its own. Whoever has it disposes of it, once.</summary>
+/// <summary>A subprotocol message in a pooled buffer. The owner disposes it exactly once.</summary>
 internal readonly struct RlpxMessage(int id, byte[] buffer, int length) : IDisposable
 {
     /// <summary>Its id, counted from where the ids of the connection begin.</summary>

@@ -1,6 +1,6 @@
 namespace OpSync.Devp2p.Rlpx;
 
-/// <summary>Times of a connection. The defaults are close to those of geth and reth.</summary>
+/// <summary>Connection timeouts. The defaults are close to those of geth and reth.</summary>
 public sealed record RlpxOptions
 {
     /// <summary>Time for the handshake, and again for Hello.</summary>
@@ -13,9 +13,9 @@ public sealed record RlpxOptions
     /// that.</summary>
     public TimeSpan QuietMax { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Time for the peer to take a message.</summary>
+    /// <summary>Timeout for the peer to read a message.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>Time for the peer to read a reason and hang up, before this side does (devp2p rlpx.md, "Disconnect").</summary>
+    /// <summary>Time for the peer to read Disconnect and close, before this side closes (devp2p rlpx.md, "Disconnect").</summary>
     public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(2);
 }

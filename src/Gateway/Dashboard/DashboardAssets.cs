@@ -4,10 +4,10 @@ using System.Security.Cryptography;
 
 namespace OpSync.Gateway.Dashboard;
 
-/// <summary>The files of the page, embedded in this assembly and read once.</summary>
+/// <summary>The dashboard's files, embedded in this assembly and loaded once.</summary>
 internal static class DashboardAssets
 {
-    /// <summary>Begins the resource names; the project file sets it.</summary>
+    /// <summary>Prefix of the resource names, set in the project file.</summary>
     private const string Prefix = "page/";
 
     public const string Index = "index.html";
@@ -33,7 +33,8 @@ internal static class DashboardAssets
             byte[] bytes = new byte[stream.Length];
             stream.ReadExactly(bytes);
             string name = resource[Prefix.Length..];
-            all.Add(name, new DashboardAsset(bytes, Types[Path.GetExtension(name)], $"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 16))}\""));
+            all.Add(name, new DashboardAsset(
+                bytes, Types[Path.GetExtension(name)], $"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 16))}\""));
         }
 
         return all.ToFrozenDictionary();

@@ -8,13 +8,19 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Dashboard;
 
-/// <summary>The dashboard at <c>/</c>. Its files tell nothing of the service and need no token; what it shows it asks of the REST
-/// interface, as any other caller.</summary>
+/// <summary>
+/// Serves the dashboard at <c>/</c>. Its static files contain no service data and need no token. It loads data from the REST API
+/// like any other caller.
+/// </summary>
 public static class DashboardEndpoints
 {
-    /// <summary>Own files only, nothing inline, and no text becomes markup or script (CSP level 3; W3C Trusted Types).</summary>
+    /// <summary>
+    /// Allows only same-origin files, nothing inline, and no conversion of strings to markup or script (CSP level 3; W3C Trusted
+    /// Types).
+    /// </summary>
     private const string ContentPolicy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        + "base-uri 'none'; form-action 'none'; "
         + "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
     /// <summary>Maps <c>/</c> and <c>/page/*</c>.</summary>
@@ -29,15 +35,17 @@ public static class DashboardEndpoints
 
     private static IResult Send(HttpContext context, string name)
     {
-        if (!DashboardAssets.All.TryGetValue(name, out DashboardAsset? asset)) return Problem.NotFound("no-such-file", $"The page has no file '{CallerText.Short(name)}'.");
+        if (!DashboardAssets.All.TryGetValue(name, out DashboardAsset? asset))
+            return Problem.NotFound("no-such-file", $"The page has no file '{CallerText.Short(name)}'.");
         IHeaderDictionary headers = context.Response.Headers;
         headers.ContentSecurityPolicy = ContentPolicy;
         headers["Cross-Origin-Opener-Policy"] = "same-origin";
         headers["Permissions-Policy"] = "camera=(), geolocation=(), microphone=(), payment=(), usb=()";
 
-        // Asked for again each time, so that a new version is never mixed with an old one; an unchanged file costs a 304.
+        // Always revalidate, so that files of different versions are never mixed. An unchanged file costs a 304.
         headers.CacheControl = "no-cache";
-        FileContentHttpResult file = TypedResults.File(asset.Bytes, asset.ContentType, entityTag: EntityTagHeaderValue.Parse(asset.ETag));
+        FileContentHttpResult file = TypedResults.File(
+            asset.Bytes, asset.ContentType, entityTag: EntityTagHeaderValue.Parse(asset.ETag));
         return file;
     }
 }

@@ -23,15 +23,19 @@ internal static class BlockEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/chains/{chain}/blocks").WithTags("blocks");
         group.MapGet("/{block}", ShowAsync).RequireAuthorization(Policies.Read)
-            .Produces(200, contentType: BlockFormats.Ssz, additionalContentTypes: BlockTypes).Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406)
+            .Produces(200, contentType: BlockFormats.Ssz, additionalContentTypes: BlockTypes)
+            .Produces(StatusCodes.Status304NotModified).WithProblems(400, 404, 406)
             .WithName("showBlock").WithSummary("A block by height or hash, in the form that Accept or format names.");
         group.MapGet("", StreamAsync).RequireAuthorization(Policies.Read).WithMetadata(new DisableRequestTimeoutAttribute())
-            .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes).WithProblems(400, 404, 406, 409)
-            .WithName("streamBlocks").WithSummary("Blocks in ascending order from 'from' to 'to'; with follow=true it waits for those not there yet.");
+            .Produces(200, contentType: BlockFormats.SszStream, additionalContentTypes: StreamTypes)
+            .WithProblems(400, 404, 406, 409)
+            .WithName("streamBlocks")
+            .WithSummary("Blocks in ascending order from 'from' to 'to'; with follow=true it waits for those not there yet.");
     }
 
     private static async Task<IResult> ShowAsync(
-        string chain, string block, [AllowedValues("ssz", "wire", "json", "header")] string? format, string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
+        string chain, string block, [AllowedValues("ssz", "wire", "json", "header")] string? format,
+        string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
         BlockLoader loader, GenesisBlocks genesis)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
@@ -41,22 +45,27 @@ internal static class BlockEndpoints
         bool byHash = block.StartsWith("0x", StringComparison.Ordinal);
         if (byHash)
         {
-            if (!Hash32.TryParse(block, out Hash32 hash)) return Problem.Bad("bad-block", "A hash is 0x and 64 hex digits; a height is decimal.");
+            if (!Hash32.TryParse(block, out Hash32 hash))
+                return Problem.Bad("bad-block", "A hash is 0x and 64 hex digits; a height is decimal.");
             if (range is not null) return Problem.Bad("bad-block", "A block of a range is named by its height.");
 
             await genesis.FetchAsync(found.Spec, hash);
 
-            // What lost its height, or has only some caller's word for it, is not shown by its hash either.
-            read = async () => await reader.GetByHash(hash) is { } one && await reader.GetRank(one.Block) is not null ? one : null;
+            // Do not serve non-canonical blocks, or blocks trusted only by a caller, by hash either.
+            read =
+                async () => await reader.GetByHash(hash) is { } one && await reader.GetRank(one.Block) is not null ? one : null;
         }
         else
         {
-            if (!ulong.TryParse(block, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)) return Problem.Bad("bad-block", "A block is named by its decimal height or its hash.");
+            if (!ulong.TryParse(block, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
+                return Problem.Bad("bad-block", "A block is named by its decimal height or its hash.");
             bool includeCallers = false;
             if (range is not null)
             {
-                if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId) return RangeEndpoints.NoRange(range);
-                if (number < owner.First || number > owner.Last) return Problem.Bad("bad-block", $"The range is from {owner.First} to {owner.Last}.");
+                if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
+                    return RangeEndpoints.NoRange(range);
+                if (number < owner.First || number > owner.Last)
+                    return Problem.Bad("bad-block", $"The range is from {owner.First} to {owner.Last}.");
                 if (!owner.IsProven) return NotProven();
                 includeCallers = true;
             }
@@ -67,8 +76,11 @@ internal static class BlockEndpoints
         }
 
         using BlockLoader.Loaded? loaded = await loader.LoadAsync(Caller.Of(context), blockFormat, read, context.RequestAborted);
-        if (loaded is null) return Problem.Of(StatusCodes.Status503ServiceUnavailable, "busy", "More blocks are asked for than are read at a time; try again.");
-        if (loaded.Block is not { } stored) return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
+        if (loaded is null)
+            return Problem.Of(
+                StatusCodes.Status503ServiceUnavailable, "busy", "More blocks are asked for than are read at a time; try again.");
+        if (loaded.Block is not { } stored)
+            return Problem.NotFound("no-such-block", $"Block {block} is not stored; post a range that has it.");
         string tag = TagOf(stored.Block.Hash, blockFormat);
         HttpResponse response = context.Response;
         response.Headers.ETag = tag;
@@ -79,7 +91,8 @@ internal static class BlockEndpoints
         if (IsKnown(context, tag)) return TypedResults.StatusCode(StatusCodes.Status304NotModified);
 
         response.ContentType = BlockFormats.TypeOf(blockFormat);
-        if (blockFormat is BlockFormat.Ssz or BlockFormat.Wire) response.ContentLength = BlockFormatWriter.SentBytesMax(stored, blockFormat);
+        if (blockFormat is BlockFormat.Ssz or BlockFormat.Wire)
+            response.ContentLength = BlockFormatWriter.SentBytesMax(stored, blockFormat);
         if (HttpMethods.IsHead(context.Request.Method)) return TypedResults.Empty;
         BlockFormatWriter.Write(response.BodyWriter, found.Spec, stored, blockFormat);
         await response.BodyWriter.FlushAsync(context.RequestAborted);
@@ -87,12 +100,14 @@ internal static class BlockEndpoints
     }
 
     private static async Task<IResult> StreamAsync(
-        string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format, string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
+        string chain, ulong from, ulong? to, bool? follow, [AllowedValues("ssz", "wire", "json", "header")] string? format,
+        string? range, HttpContext context, GatewayChains chains, IGrainFactory grains,
         BlockStream stream, GenesisBlocks genesis)
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         if (BlockFormats.Of(context.Request, format, stream: true) is not { } blockFormat) return UnsupportedFormat(format);
-        if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");   // else it would be 0
+        // It would otherwise default to 0.
+        if (context.Request.Query["from"].ToString().Length == 0) return Problem.Bad("bad-range", "from is missing.");
         if (from >= long.MaxValue) return Problem.Bad("bad-range", $"from {from} is beyond every chain.");
         if (to < from) return Problem.Bad("bad-range", $"from {from} is above to {to}.");
         await genesis.FetchAsync(found.Spec, from);
@@ -100,7 +115,8 @@ internal static class BlockEndpoints
         ulong last = Math.Min(to ?? long.MaxValue, long.MaxValue);
         if (range is not null)
         {
-            if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId) return RangeEndpoints.NoRange(range);
+            if (await RangeEndpoints.FindAsync(range, chains, grains) is not { } owner || owner.ChainId != found.ChainId)
+                return RangeEndpoints.NoRange(range);
             if (from < owner.First) return Problem.Bad("bad-range", $"The range begins at {owner.First}.");
             if (!owner.IsProven) return NotProven();
             last = Math.Min(last, owner.Last);
@@ -109,8 +125,9 @@ internal static class BlockEndpoints
 
         else if (follow != true && (await grains.GetReader(found.ChainId).GetRuns(new BlockRange(from, from))).Runs is [])
         {
-            // An empty answer would look as if there were nothing to ask for.
-            return Problem.NotFound("no-such-block", $"Block {from} is not stored; post a range that has it, or wait for it with follow=true.");
+            // An empty response would suggest that the requested blocks do not exist.
+            return Problem.NotFound(
+                "no-such-block", $"Block {from} is not stored; post a range that has it, or wait for it with follow=true.");
         }
 
         if (HttpMethods.IsHead(context.Request.Method))
@@ -119,16 +136,22 @@ internal static class BlockEndpoints
             return TypedResults.Empty;
         }
 
-        return await stream.RunAsync(context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, includeCallers));
+        return await stream.RunAsync(
+            context, new BlockStreamQuery(found, from, last, follow ?? false, blockFormat, includeCallers));
     }
 
-    /// <summary>Hash and form: another form is another representation.</summary>
+    /// <summary>Builds the ETag from hash and format, since each format is a separate representation.</summary>
     private static string TagOf(Hash32 hash, BlockFormat form) => $"\"{hash}-{(int)form}\"";
 
-    private static bool IsKnown(HttpContext context, string tag) => context.Request.Headers.IfNoneMatch.Any(v => v is not null && (v.Contains(tag, StringComparison.Ordinal) || v.Trim() == "*"));
+    private static bool IsKnown(HttpContext context, string tag) =>
+        context.Request.Headers.IfNoneMatch.Any(
+            v => v is not null && (v.Contains(tag, StringComparison.Ordinal) || v.Trim() == "*"));
 
     private static IResult UnsupportedFormat(string? format) => format is null
-        ? Problem.Of(StatusCodes.Status406NotAcceptable, "not-acceptable", $"Blocks come as {BlockFormats.Ssz}, {string.Join(", ", BlockTypes)}; streams as {BlockFormats.SszStream}, {string.Join(", ", StreamTypes)}.")
+        ? Problem.Of(
+            StatusCodes.Status406NotAcceptable, "not-acceptable",
+            $"Blocks come as {BlockFormats.Ssz}, {string.Join(", ", BlockTypes)}; "
+                + $"streams as {BlockFormats.SszStream}, {string.Join(", ", StreamTypes)}.")
         : Problem.Bad("bad-format", $"format is {BlockFormats.Names}.");
 
     private static IResult NotProven() => Problem.Conflict(

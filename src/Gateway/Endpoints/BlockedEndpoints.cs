@@ -10,7 +10,9 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Who is kept out by every silo. Peers are blocked below <c>/v1/peers</c>, addresses and subnets here.</summary>
+/// <summary>
+/// Routes for the cluster-wide blocklist. Addresses and subnets are blocked here, peers under <c>/v1/peers</c>.
+/// </summary>
 internal static class BlockedEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -19,8 +21,10 @@ internal static class BlockedEndpoints
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<BlockedJson>>().WithProblems(400)
             .WithName("listBlocked").WithSummary("Peers, addresses and subnets that are kept out.");
         group.MapPost("", BlockAsync).RequireAuthorization(Policies.Admin).Produces<BlockedJson>().WithProblems(400, 409)
-            .WithName("blockNetwork").WithSummary("Keeps an address or a subnet out for that many seconds, or until it is unblocked.");
-        group.MapDelete("", UnblockAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent).WithProblems(400, 404)
+            .WithName("blockNetwork")
+            .WithSummary("Keeps an address or a subnet out for that many seconds, or until it is unblocked.");
+        group.MapDelete("", UnblockAsync).RequireAuthorization(Policies.Admin)
+            .Produces(StatusCodes.Status204NoContent).WithProblems(400, 404)
             .WithName("unblockNetwork").WithSummary("Takes the block of exactly this address or subnet back.");
     }
 
@@ -34,7 +38,9 @@ internal static class BlockedEndpoints
     {
         if (!NetworkText.TryParse(body.Network, out IPNetwork network)) return NoNetwork();
         if (body.Seconds is < 1) return Problem.Bad("bad-seconds", "seconds is 1 or more, or left out for a block without end.");
-        BlockedEntry block = new(NetworkText.Write(network), IsPeer: false, body.Seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null, [], ByOperator: true);
+        BlockedEntry block = new(
+            NetworkText.Write(network), IsPeer: false,
+            body.Seconds is { } length ? time.GetUtcNow().AddSeconds(length) : null, [], ByOperator: true);
         return await grains.GetCluster().BlockNetwork(block.Subject, block.Until) == BlockVerdict.Done
             ? TypedResults.Ok(Json.JsonMapper.Blocked(block))
             : Problem.Conflict(
@@ -52,5 +58,6 @@ internal static class BlockedEndpoints
             : Problem.NotFound("not-blocked", $"{text} is not blocked by an operator; /v1/blocked lists what is.");
     }
 
-    private static IResult NoNetwork() => Problem.Bad("bad-network", "network is an IP address or a subnet: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32.");
+    private static IResult NoNetwork() =>
+        Problem.Bad("bad-network", "network is an IP address or a subnet: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32.");
 }

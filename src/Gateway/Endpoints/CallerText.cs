@@ -1,10 +1,10 @@
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Texts of callers that come back to them.</summary>
+/// <summary>Helpers for echoing caller input in responses.</summary>
 internal static class CallerText
 {
     private const int LengthMax = 80;
 
-    /// <summary>A caller's text, cut to what a message needs.</summary>
+    /// <summary>Truncates caller input for use in a message.</summary>
     public static string Short(string text) => text.Length <= LengthMax ? text : text[..LengthMax] + "...";
 }

@@ -19,7 +19,7 @@ internal static class ChainEndpoints
     private const int AnchorsShown = 100;
     private const int RunsShown = 1_000;
 
-    /// <summary>Heights of one length sort as numbers.</summary>
+    /// <summary>Zero-pads heights so that they sort numerically as strings.</summary>
     private const string AnchorKey = "D20";
     private const int AnchorKeyLength = 20;
 
@@ -30,22 +30,27 @@ internal static class ChainEndpoints
             .WithName("listChains").WithSummary("Chains with their heads.");
         group.MapGet("/{chain}", ShowAsync).RequireAuthorization(Policies.Read).Produces<ChainDetailJson>().WithProblems(404)
             .WithName("showChain").WithSummary("A chain: heads, anchors, stored runs, sources, ranges and peers.");
-        group.MapGet("/{chain}/anchors", ListAnchorsAsync).RequireAuthorization(Policies.Read).Produces<PageJson<AnchorJson>>().WithProblems(400, 404)
+        group.MapGet("/{chain}/anchors", ListAnchorsAsync).RequireAuthorization(Policies.Read)
+            .Produces<PageJson<AnchorJson>>().WithProblems(400, 404)
             .WithName("listAnchors").WithSummary("What is trusted of a chain, highest first.");
-        group.MapPost("/{chain}/anchors", PostAnchorAsync).RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
+        group.MapPost("/{chain}/anchors", PostAnchorAsync)
+            .RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<AnchorJson>(StatusCodes.Status201Created).WithProblems(400, 404, 409, 422)
             .WithName("postAnchor").WithSummary("Adds a trusted block. Its rank is configured, unless a higher one is claimed.");
     }
 
-    /// <summary>In the order of the configuration; all of them unless a limit is given.</summary>
+    /// <summary>Lists chains in configuration order. Returns all of them unless a limit is given.</summary>
     private static async Task<IResult> ListAsync(string? cursor, int? limit, GatewayChains chains, ChainViewCache views)
     {
         GatewayChain[] all = [.. chains.All];
         int first = cursor is null ? 0 : Array.FindIndex(all, c => c.Name == cursor) + 1, count = limit ?? int.MaxValue;
         if (count < 1) return Problem.Bad("bad-limit", "limit is a whole number from 1 on.");
-        if (cursor is not null && first == 0) return Problem.Bad("bad-cursor", $"cursor is what a page of this list has as next, not '{CallerText.Short(cursor)}'.");
+        if (cursor is not null && first == 0)
+            return Problem.Bad(
+                "bad-cursor", $"cursor is what a page of this list has as next, not '{CallerText.Short(cursor)}'.");
         GatewayChain[] shown = [.. all.Skip(first).Take(count)];
-        return TypedResults.Ok(new PageJson<ChainJson>(await views.ListAsync(shown), first + shown.Length < all.Length ? shown[^1].Name : null));
+        return TypedResults.Ok(
+            new PageJson<ChainJson>(await views.ListAsync(shown), first + shown.Length < all.Length ? shown[^1].Name : null));
     }
 
     private static async Task<IResult> ShowAsync(string chain, GatewayChains chains, ChainViewCache views, HeadsReportCache heads)
@@ -67,7 +72,7 @@ internal static class ChainEndpoints
         });
     }
 
-    /// <summary>The sources that the gateway has offered to a chain that does not ask any yet.</summary>
+    /// <summary>Lists the gateway's configured trusted sources for a chain that is not polling any yet.</summary>
     private static async Task<SourceJson[]> NameSourcesAsync(GatewayChain chain, HeadsReportCache heads)
     {
         if (chain.Sources is []) return [];
@@ -78,13 +83,15 @@ internal static class ChainEndpoints
         })];
     }
 
-    private static async Task<IResult> ListAnchorsAsync(string chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, IGrainFactory grains)
+    private static async Task<IResult> ListAnchorsAsync(
+        string chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, IGrainFactory grains)
     {
         if (chains.Find(chain) is not { } found) return NoChain(chain);
         ChainReport report = await grains.GetChain(found.ChainId).GetReport();
         return await Paging.PageAsync(
             report.Anchors, a => a.Block.Number.ToString(AnchorKey, CultureInfo.InvariantCulture),
-            static k => k.Length == AnchorKeyLength && ulong.TryParse(k, NumberStyles.None, CultureInfo.InvariantCulture, out _), cursor, limit,
+            static k => k.Length == AnchorKeyLength && ulong.TryParse(k, NumberStyles.None, CultureInfo.InvariantCulture, out _),
+            cursor, limit,
             a => Task.FromResult<AnchorJson?>(Json.JsonMapper.Anchor(a)));
     }
 
@@ -101,22 +108,26 @@ internal static class ChainEndpoints
         BlockId block = new(body.Number, hash);
         if (FindGenesisFault(found, block) is { } fault) return fault;
         AnchorPostResult posted = await grains.GetChain(found.ChainId).PostAnchor(new Anchor(block, rank));
-        if (posted.Accepted) return TypedResults.Created($"/v1/chains/{found.ChainId}/anchors", body with { Hash = hash.ToString() });
+        if (posted.Accepted)
+            return TypedResults.Created($"/v1/chains/{found.ChainId}/anchors", body with { Hash = hash.ToString() });
         return posted.Conflict is { } other
             ? Problem.Conflict(
                 "anchor-conflict", $"Another anchor of equal or higher rank stands at height {body.Number}: {other}.")
             : Problem.Refused("anchors-full", "As many anchors as are kept outrank this one or lie above it.");
     }
 
-    /// <summary>Why a block cannot be of the chain, as far as its genesis tells; null if it can.</summary>
+    /// <summary>Returns an error if a block is incompatible with the chain's genesis, otherwise null.</summary>
     public static IResult? FindGenesisFault(GatewayChain chain, BlockId block)
     {
         BlockId genesis = chain.Spec.Genesis;
-        if (block.Number < genesis.Number) return Problem.Bad("bad-number", $"Block {block.Number} is below the genesis block {genesis.Number}.");
+        if (block.Number < genesis.Number)
+            return Problem.Bad("bad-number", $"Block {block.Number} is below the genesis block {genesis.Number}.");
         return block.Number == genesis.Number && block != genesis
             ? Problem.Conflict("anchor-conflict", $"The genesis block {genesis.Number} of this chain is {genesis.Hash}.")
             : null;
     }
 
-    public static IResult NoChain(string chain) => Problem.NotFound("no-such-chain", $"Chain '{CallerText.Short(chain)}' is not configured here; GET /v1/chains lists those that are.");
+    public static IResult NoChain(string chain) =>
+        Problem.NotFound(
+            "no-such-chain", $"Chain '{CallerText.Short(chain)}' is not configured here; GET /v1/chains lists those that are.");
 }

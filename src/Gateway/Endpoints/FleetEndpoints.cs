@@ -11,10 +11,10 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>What is done with all nodes together.</summary>
+/// <summary>Routes for fleet-wide operations.</summary>
 internal static class FleetEndpoints
 {
-    /// <summary>A pause is no longer than 30 days.</summary>
+    /// <summary>Maximum pause duration in seconds (30 days).</summary>
     public const int PauseMax = 30 * 86_400;
 
     private const int ReasonMax = 200;
@@ -24,22 +24,25 @@ internal static class FleetEndpoints
         RouteGroupBuilder group = routes.MapGroup("/fleet").WithTags("nodes");
         group.MapGet("/turn", ShowAsync).RequireAuthorization(Policies.Read).Produces<RollingRestartReport>()
             .WithName("showTurn").WithSummary("Nodes that are restarted in turn, and how far that is.");
-        group.MapPost("/turn", BeginAsync).RequireAuthorization(Policies.Admin).Produces<RollingRestartReport>().WithProblems(400, 409)
+        group.MapPost("/turn", BeginAsync).RequireAuthorization(Policies.Admin)
+            .Produces<RollingRestartReport>().WithProblems(400, 409)
             .WithName("beginTurn").WithSummary("Begins to restart nodes in turn, or goes on where that stopped.");
-        group.MapPost("/turn/step", StepAsync).RequireAuthorization(Policies.Admin).Produces<RollingRestartReport>().WithProblems(400, 409)
-            .WithMetadata(new RpcReadsByPost())   // so often is no news for the log
+        group.MapPost("/turn/step", StepAsync).RequireAuthorization(Policies.Admin)
+            .Produces<RollingRestartReport>().WithProblems(400, 409)
+            .WithMetadata(new RpcReadsByPost())   // too frequent for the audit log
             .WithName("stepTurn")
             .WithSummary("Says which scripts run and have ended, and hears which ones to run: every few seconds.");
         group.MapPost("/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
             .WithProblems(400).WithName("pauseAll").WithSummary("Hands no node any blocks for that many seconds.");
         group.MapPost("/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
             .WithName("resumeAll").WithSummary("Ends the pause of all. A node that was paused by its name stays so.");
-        group.MapPost("/pair", SyncPairAsync).RequireAuthorization(Policies.Admin).Produces<PairSyncMessage>().WithProblems(400, 409)
+        group.MapPost("/pair", SyncPairAsync).RequireAuthorization(Policies.Admin)
+            .Produces<PairSyncMessage>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())
             .WithName("tellPair").WithSummary("What a second service for the same fleet says, every other second.");
     }
 
-    /// <summary>What is wrong with a pause; null if nothing is.</summary>
+    /// <summary>Validates the parameters of a pause. Returns null if they are valid.</summary>
     public static IResult? Check(int? seconds, string? why) =>
         seconds is < 1 or > PauseMax ? Problem.Bad("bad-seconds", $"seconds is from 1 to {PauseMax}.")
             : seconds is null && why is not null ? Problem.Bad("bad-reason", "why is for a pause that ends: give seconds, too.")

@@ -11,9 +11,11 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Probes. Alive: grains carry out calls, a new one too, where they are in this process. Ready: every chain's grain and
-/// store answer, and the process is not about to stop. Ready for reads: a silo answers. A full or silent database makes no
-/// gateway unready for reads: what is known without it, and the means against it, must stay within reach.</summary>
+/// <summary>
+/// Health probes. Liveness: in-process grains, including a newly activated one, respond. Readiness: every chain's grain and store
+/// respond, and the process is not stopping. Read readiness: a silo responds. A full or unresponsive database does not affect
+/// read readiness, so that cached data and the routes for fixing the problem stay reachable.
+/// </summary>
 internal static class HealthEndpoints
 {
     private static readonly TimeSpan AliveTimeout = TimeSpan.FromSeconds(10);
@@ -21,10 +23,13 @@ internal static class HealthEndpoints
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        // No caller's requests may have a probe refused, which would restart a process that is well; but whoever asks, one look at a time is taken.
-        routes.MapGet("/healthz", AliveAsync).AllowAnonymous().DisableRateLimiting().Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
+        // Probes are not rate limited, because a rejected probe would restart a healthy process. Concurrent probes are coalesced
+        // instead.
+        routes.MapGet("/healthz", AliveAsync).AllowAnonymous().DisableRateLimiting()
+            .Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
             .WithTags("health").WithName("healthz").WithSummary("Alive: a restart would not help.");
-        routes.MapGet("/readyz", ReadyAsync).AllowAnonymous().DisableRateLimiting().Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
+        routes.MapGet("/readyz", ReadyAsync).AllowAnonymous().DisableRateLimiting()
+            .Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
             .WithTags("health").WithName("readyz").WithSummary("Ready: every chain and its store answer.");
         routes.MapGet("/readyz/reads", ReadsAsync).AllowAnonymous().DisableRateLimiting()
             .Produces<HealthJson>().Produces<HealthJson>(StatusCodes.Status503ServiceUnavailable)
@@ -35,10 +40,11 @@ internal static class HealthEndpoints
     private static async Task<IResult> AliveAsync(
         HealthProbes probes, GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time,
         IHostApplicationLifetime lifetime) =>
-        ToResult(Stopping(lifetime) is { Length: > 0 } stopping ? stopping   // a part of it may have failed
+        ToResult(Stopping(lifetime) is { Length: > 0 } stopping ? stopping   // a component may have failed
             : await probes.Alive.RunAsync(() => ProbeAliveAsync(settings, chains, grains, time)));
 
-    private static async Task<string[]> ProbeAliveAsync(GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
+    private static async Task<string[]> ProbeAliveAsync(
+        GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
         settings.Cluster is null && chains.All is not []
             && await ProbeAsync(
                 () => Task.WhenAll(AnyAsync(chains, c => grains.GetChain(c).GetReport()), grains.GetNewReader(time).Ping()),
@@ -47,10 +53,15 @@ internal static class HealthEndpoints
             ? [$"the grains: {problem}"]
             : [];
 
-    private static async Task<IResult> ReadyAsync(HealthProbes probes, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime, Outages outages) =>
-        ToResult(outages.Current is { } outage ? [outage.Text] : await probes.Ready.RunAsync(() => ProbeReadyAsync(chains, grains, time, lifetime)));
+    private static async Task<IResult> ReadyAsync(
+        HealthProbes probes, GatewayChains chains, IGrainFactory grains,
+        TimeProvider time, IHostApplicationLifetime lifetime, Outages outages) =>
+        ToResult(outages.Current is { } outage
+            ? [outage.Text]
+            : await probes.Ready.RunAsync(() => ProbeReadyAsync(chains, grains, time, lifetime)));
 
-    private static async Task<string[]> ProbeReadyAsync(GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
+    private static async Task<string[]> ProbeReadyAsync(
+        GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
     {
         string?[] found = await Task.WhenAll(
             chains.All.SelectMany(c => new[] { ProbeGrainAsync(c, grains, time), ProbeStoreAsync(c, grains, time) }));
@@ -68,17 +79,18 @@ internal static class HealthEndpoints
     {
         string[] stopping = Stopping(lifetime);
         if (chains.All is []) return stopping;
-        OutageFilter.IsProbe = true;   // a silent database refuses other calls of readers
+        OutageFilter.IsProbe = true;   // bypass the filter that rejects reads during a database outage
 
-        // In an upgrade, a gateway is of use once a silo understands its calls. Those of heads are among the newest.
+        // During an upgrade, a gateway is usable once a silo supports its calls. The head grain's calls are among the newest.
         string? failure = await ProbeAsync(
             () => AnyAsync(chains, c => Task.WhenAll(grains.GetReader(c).Ping(), grains.GetHeads(c).GetReport())), ReadyTimeout,
             time);
         return [.. stopping, .. failure is null ? [] : new[] { $"the silos: {failure}" }];
     }
 
-    /// <summary>Ends well once one chain has answered. The trouble of one chain must not have the process restarted, or keep
-    /// callers from the others.</summary>
+    /// <summary>
+    /// Succeeds once any chain responds. One failing chain must not cause a restart or cut off access to the others.
+    /// </summary>
     private static async Task AnyAsync(GatewayChains chains, Func<ulong, Task> invoke)
     {
         Task[] calls = [.. chains.All.Select(c => invoke(c.ChainId))];
@@ -107,7 +119,7 @@ internal static class HealthEndpoints
         return (broken ?? full) is { } reason ? $"store of {chain.Name}: {reason}" : null;
     }
 
-    /// <summary>What is wrong, in words that tell nothing of the inside, or null.</summary>
+    /// <summary>Returns a failure description without internal details, or null on success.</summary>
     private static async Task<string?> ProbeAsync(Func<Task> call, TimeSpan timeout, TimeProvider time)
     {
         try
@@ -130,7 +142,7 @@ internal static class HealthEndpoints
         statusCode: problems.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 }
 
-/// <summary>Looks at how the service is, one of a kind at a time: who asks meanwhile gets the same answer.</summary>
+/// <summary>Runs at most one probe of each kind at a time. Concurrent callers share its result.</summary>
 internal sealed class HealthProbes
 {
     public Probe Alive { get; } = new();
@@ -145,7 +157,7 @@ internal sealed class HealthProbes
         private readonly Lock _lock = new();
         private Task<string[]> _last = Task.FromResult<string[]>([]);
 
-        /// <summary>What is not well, as the look under way finds it, or else a new one.</summary>
+        /// <summary>Returns the problems found by the in-flight probe, or starts a new probe.</summary>
         public Task<string[]> RunAsync(Func<Task<string[]>> probe)
         {
             lock (_lock) return _last.IsCompleted ? _last = probe() : _last;

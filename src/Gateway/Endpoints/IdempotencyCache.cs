@@ -3,18 +3,21 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Answers by idempotency key. Bounded in number and age; failures are not remembered.</summary>
-/// <remarks>Thread-safe. Of one process: with several gateways the grains' own idempotency remains, the same range being one job.</remarks>
+/// <summary>Caches responses by idempotency key, bounded by count and age. Failures are not cached.</summary>
+/// <remarks>
+/// Thread-safe. The cache is per process. With several gateways, the grains' own idempotency still applies: identical ranges are
+/// one job.
+/// </remarks>
 internal sealed class IdempotencyCache(GatewayLimits limits, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly OrderedDictionary<Name, Entry> _entries = [];   // the oldest first
 
-    /// <summary>Who posted what under which key.</summary>
+    /// <summary>The cache key: caller, path and idempotency key.</summary>
     internal readonly record struct Name(Caller Caller, string Path, string Key);
 
-    /// <summary>Runs the work, or takes the answer of the first run, which may still be under way.</summary>
-    /// <returns>Null if the key was used with another body.</returns>
+    /// <summary>Runs the work, or returns the response of the first run, which may still be in flight.</summary>
+    /// <returns>Null if the key was used with a different body.</returns>
     public async Task<object?> RunAsync(Name name, object? body, Func<Task<object?>> work)
     {
         TaskCompletionSource<object?> mine = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,7 +42,7 @@ internal sealed class IdempotencyCache(GatewayLimits limits, TimeProvider time)
         {
             Drop(name);
             mine.SetException(e);
-            _ = mine.Task.Exception;   // observed: a repetition that waited sees it too
+            _ = mine.Task.Exception;   // mark as observed; a waiting duplicate request also gets it
             throw;
         }
     }

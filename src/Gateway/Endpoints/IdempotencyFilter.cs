@@ -6,8 +6,10 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>The header <c>Idempotency-Key</c>: a post repeated with the same key and body gets the answer of the first one, and is
-/// not carried out again.</summary>
+/// <summary>
+/// Implements the <c>Idempotency-Key</c> header: a POST repeated with the same key and body gets the first response and is not
+/// executed again.
+/// </summary>
 internal sealed class IdempotencyFilter(IdempotencyCache cache) : IEndpointFilter
 {
     public const string Header = "Idempotency-Key";
@@ -23,7 +25,8 @@ internal sealed class IdempotencyFilter(IdempotencyCache cache) : IEndpointFilte
             return Problem.Bad("bad-idempotency-key", $"{Header} is one text of 1 to {KeyLengthMax} ASCII characters.");
         }
 
-        object? body = context.Arguments.FirstOrDefault(a => a is not null && a.GetType().Namespace == typeof(Json.GatewayJson).Namespace);
+        object? body = context.Arguments.FirstOrDefault(
+            a => a is not null && a.GetType().Namespace == typeof(Json.GatewayJson).Namespace);
         IdempotencyCache.Name name = new(Caller.Of(http), http.Request.Path, key);
         if (await cache.RunAsync(name, body, async () => await next(context)) is { } first) return first;
         return Problem.Refused("idempotency-key-reused", $"This {Header} was used with another body.");

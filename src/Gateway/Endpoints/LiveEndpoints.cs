@@ -11,9 +11,11 @@ using OpSync.Gateway.Streaming;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Live events (server-sent events). A new subscriber first gets the state of everything; one that comes back with the
-/// header Last-Event-ID gets what changed since. Where everything is told from the start, an event <c>reset</c> says so first.
-/// Libraries that stand in for the browser's own EventSource cannot set that header, and name the event in the query.</summary>
+/// <summary>
+/// Server-sent event routes. A new subscriber first receives the full state, preceded by a <c>reset</c> event. One that
+/// reconnects with Last-Event-ID receives only the changes. EventSource polyfills cannot set that header and pass the ID in the
+/// query instead.
+/// </summary>
 internal static class LiveEndpoints
 {
     private const string ContentType = "text/event-stream";
@@ -21,8 +23,10 @@ internal static class LiveEndpoints
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        Describe(routes.MapGet("/events", WatchServiceAsync)).WithName("watchService").WithSummary("Live: every chain, range and peer.");
-        Describe(routes.MapGet("/chains/{chain}/events", WatchChainAsync)).WithName("watchChain").WithSummary("Live: a chain, its ranges and peers.");
+        Describe(routes.MapGet("/events", WatchServiceAsync)).WithName("watchService")
+            .WithSummary("Live: every chain, range and peer.");
+        Describe(routes.MapGet("/chains/{chain}/events", WatchChainAsync))
+            .WithName("watchChain").WithSummary("Live: a chain, its ranges and peers.");
         Describe(routes.MapGet("/ranges/{id}/events", WatchRangeAsync)).WithName("watchRange").WithSummary("Live: one range.");
     }
 
@@ -62,13 +66,14 @@ internal static class LiveEndpoints
         LiveFeed feed = feeds.Enter(subject);
         try
         {
-            using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
+            using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
+                context.RequestAborted, lifetime.ApplicationStopping);
             string? last = context.Request.Headers["Last-Event-ID"].FirstOrDefault() ?? lastEventId;
             await SendAsync(context, feed, last, stop.Token);
         }
         catch (OperationCanceledException)
         {
-            // The subscriber went, or the process stops; either way the stream ends here.
+            // The subscriber disconnected or the process is stopping.
         }
         finally
         {
@@ -88,11 +93,11 @@ internal static class LiveEndpoints
         if (cursor == 0) await target.WriteAsync(LiveEvent.Reset, cancellationToken);
         while (!feed.HasFailed)
         {
-            Task changed = feed.Log.Changed;   // before the look: what comes after it wakes
+            Task changed = feed.Log.Changed;   // capture before reading, so that no change is missed
             LiveEvent[] events = feed.Log.After(cursor, BatchMax);
             foreach (LiveEvent one in events)
             {
-                // Waits for a slow reader here, and only here.
+                // This is the only point of backpressure from a slow reader.
                 await target.WriteAsync(one.Frame, cancellationToken);
                 cursor = one.Sequence;
             }

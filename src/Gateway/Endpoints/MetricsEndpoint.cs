@@ -9,10 +9,13 @@ namespace OpSync.Gateway.Endpoints;
 
 internal static class MetricsEndpoint
 {
-    public static void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", WriteAsync).RequireAuthorization(Policies.Read)
-        .Produces(200, contentType: "text/plain").WithTags("health").WithName("metrics").WithSummary("Measures in Prometheus text.");
+    public static void Map(IEndpointRouteBuilder routes) =>
+        routes.MapGet("/metrics", WriteAsync).RequireAuthorization(Policies.Read)
+            .Produces(200, contentType: "text/plain").WithTags("health")
+            .WithName("metrics").WithSummary("Measures in Prometheus text.");
 
-    private static async Task WriteAsync(HttpContext context, GatewayMetrics metrics, PrometheusScrape scrape, GatewayChains chains, ChainViewCache views)
+    private static async Task WriteAsync(
+        HttpContext context, GatewayMetrics metrics, PrometheusScrape scrape, GatewayChains chains, ChainViewCache views)
     {
         await metrics.RefreshAsync(chains, views);
         await scrape.HandleAsync(context);

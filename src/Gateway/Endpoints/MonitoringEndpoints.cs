@@ -11,10 +11,10 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>What was not well, and how everything stood.</summary>
+/// <summary>Routes for incidents and chain history.</summary>
 internal static class MonitoringEndpoints
 {
-    /// <summary>Ids of one length sort as numbers.</summary>
+    /// <summary>Zero-pads IDs so that they sort numerically as strings.</summary>
     private const string IdKey = "D20";
 
     private const int HoursMax = 168, HoursDefault = 24;

@@ -72,8 +72,10 @@ internal static class NodeEndpoints
         if (SyncModeText.Find(body.SyncMode ?? "consensus-layer") is not { } mode)
             return Problem.Bad("bad-mode", "syncMode is consensus-layer or execution-layer.");
         if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
-        if (await FindDuplicateAsync(body.Name, url, body.Engine is null ? NodeKind.OpNode : NodeKind.Engine, grains) is { } duplicate)
-            return Problem.Conflict("same-client", $"This is the client of node '{duplicate}', which is kept at the tip already.");
+        if (await FindDuplicateAsync(
+            body.Name, url, body.Engine is null ? NodeKind.OpNode : NodeKind.Engine, grains) is { } duplicate)
+            return Problem.Conflict(
+                "same-client", $"This is the client of node '{duplicate}', which is kept at the tip already.");
         if (!await grains.GetNodeRegistry().Add(body.Name))
             return Problem.Conflict("too-many", $"A service has {INodeRegistryGrain.NodesMax} nodes at most.");
         NodeReport report = await grains.GetNode(body.Name).Configure(new NodeSetup
@@ -91,8 +93,10 @@ internal static class NodeEndpoints
         return TypedResults.Created($"/v1/nodes/{body.Name}", report);
     }
 
-    /// <summary>The node that is the same client, by whatever name it is reached; null if there is none. Behind TLS, and below a
-    /// path, a proxy may lead to several clients at one address.</summary>
+    /// <summary>
+    /// Returns the existing node for the same client, under any host name, or null. URLs with TLS or a path are skipped, because
+    /// a proxy may route them to different clients.
+    /// </summary>
     private static async Task<string?> FindDuplicateAsync(string name, Uri url, NodeKind kind, IGrainFactory grains)
     {
         if (url is not { Scheme: "http" or "ws", PathAndQuery: "/" }) return null;
@@ -108,10 +112,11 @@ internal static class NodeEndpoints
         }
         catch (SocketException)
         {
-            // Its name leads nowhere yet.
+            // The host name does not resolve yet.
         }
 
-        return Array.Find(others, n => servers.Contains(n.Server ?? "") || servers.Contains(AuthorityOf(new Uri(n.Address))))?.Name;
+        return Array.Find(others, n => servers.Contains(n.Server ?? "") || servers.Contains(AuthorityOf(new Uri(n.Address))))
+            ?.Name;
 
         static string AuthorityOf(Uri url) => $"{url.IdnHost.Trim('[', ']')}:{url.Port}";
     }
@@ -137,14 +142,15 @@ internal static class NodeEndpoints
     private static async Task<IResult> ResumeAsync(string node, IGrainFactory grains) =>
         ToResult(node, await FindAsync(node, grains) is null ? null : await grains.GetNode(node).Pause(false));
 
-    /// <summary>Only names of the book are asked: any other text would wake a grain for nothing.</summary>
+    /// <summary>Queries only registered names, to avoid activating grains for arbitrary input.</summary>
     private static async Task<NodeReport?> FindAsync(string name, IGrainFactory grains) =>
         (await grains.GetNodeRegistry().List()).Contains(name) ? await grains.GetNode(name).GetReport() : null;
 
     private static IResult ToResult(string name, NodeReport? node) =>
         node is null ? NoNode(name) : TypedResults.Ok(node);
 
-    public static IResult NoNode(string name) => Problem.NotFound("no-such-node", $"There is no node '{CallerText.Short(name)}'.");
+    public static IResult NoNode(string name) =>
+        Problem.NotFound("no-such-node", $"There is no node '{CallerText.Short(name)}'.");
 
     private static IResult Configured() =>
         Problem.Conflict("node-configured", "The configuration names this node; change it there.");

@@ -10,10 +10,10 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Tells load balancers whether a node is fresh, and orchestrators whether to restart it.</summary>
+/// <summary>Reports to load balancers whether a node is fresh, and to orchestrators whether to restart it.</summary>
 internal static class NodeHealthEndpoint
 {
-    /// <summary>Seconds that a node's newest block may be older than it should be, where the caller sets no limit.</summary>
+    /// <summary>Default limit, in seconds, on how far a node's head may lag behind its target.</summary>
     private const double LateMax = 30;
 
     private const double LagMax = 86_400;
@@ -33,7 +33,8 @@ internal static class NodeHealthEndpoint
 
     private static async Task<IResult> ShowAliveAsync(string node, NodeStatusCache statusCache) =>
         await statusCache.FindAsync(node) is not { } report ? NodeEndpoints.NoNode(node)
-        : await statusCache.MustRestartAsync(report) ? ToResult(false, "It is stuck on a block that others have passed: restart it.")
+        : await statusCache.MustRestartAsync(report)
+            ? ToResult(false, "It is stuck on a block that others have passed: restart it.")
         : ToResult(true, report.IsStuck ? "It is stuck. Its turn to be restarted has yet to come." : "It needs no restart.");
 
     private static async Task<IResult> ShowAsync(
@@ -51,10 +52,12 @@ internal static class NodeHealthEndpoint
     private static IResult ToResult(bool isWell, string text) => TypedResults.Text(
         text + "\n", "text/plain", statusCode: isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 
-    /// <summary>Whether a node is fresh, and why. Without a limit it has to be where it should be: one that is kept behind on
-    /// purpose is, and so is one whose chain nobody follows.</summary>
-    /// <param name="lagMax">Age of its newest block at most, in seconds; null for any.</param>
-    /// <param name="behindMax">Blocks that it may lack at most; null for any.</param>
+    /// <summary>
+    /// Returns whether a node is fresh, and why. Without explicit limits, lag is measured against the node's target, so a node
+    /// that deliberately trails the tip is fresh, as is one whose chain is not followed.
+    /// </summary>
+    /// <param name="lagMax">Maximum age of the node's head in seconds; null for no limit.</param>
+    /// <param name="behindMax">Maximum number of blocks behind; null for no limit.</param>
     internal static (bool IsFresh, string Text) Evaluate(NodeReport node, double? lagMax, long? behindMax)
     {
         if (node.IsSilent) return (false, "It does not answer.");

@@ -4,14 +4,15 @@ using System.Net.Sockets;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>The form of peer addresses, as far as the gateway must know it; the silo's own parser has the last word.</summary>
+/// <summary>Basic validation of peer addresses in the gateway. The silo's parser is authoritative.</summary>
 internal static class PeerAddress
 {
     private const string Base58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
     private const int AddressLengthMax = 256, EnodeLengthMax = 512;
 
-    /// <summary>The peer id at the end of a TCP multiaddr, or the name of the execution client that an enode URL names; null for
-    /// any other text.</summary>
+    /// <summary>
+    /// Returns the peer ID of a TCP multiaddr or the execution client ID of an enode URL, or null for any other text.
+    /// </summary>
     public static string? PeerIdOf(string address)
     {
         if (ExecutionKey.OfUrl(address) is { } client) return address.Length <= EnodeLengthMax ? client.Value : null;
@@ -19,7 +20,7 @@ internal static class PeerAddress
         string[] parts = Clean(address).Split('/');
         bool isKnown = parts switch
         {
-            ["", "dnsaddr", var host, "p2p", _] => IsHost("dns", host),   // its records have the ports
+            ["", "dnsaddr", var host, "p2p", _] => IsHost("dns", host),   // the DNS records contain the ports
             ["", var kind, var host, "tcp", var port, "p2p", _] => IsHost(kind, host)
                 && ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number) && number > 0,
             _ => false,
@@ -27,14 +28,18 @@ internal static class PeerAddress
         return isKnown && IsPeerId(parts[^1]) ? parts[^1] : null;
     }
 
-    /// <summary>The address as the silo writes it: without slashes behind it and the final dot of a name, and with the newer name of p2p.</summary>
+    /// <summary>
+    /// Normalizes an address as the silo does: removes trailing slashes and a host's trailing dot, and replaces /ipfs/ with
+    /// /p2p/.
+    /// </summary>
     public static string Clean(string address) =>
         address.TrimEnd('/').Replace("./", "/", StringComparison.Ordinal).Replace("/ipfs/", "/p2p/", StringComparison.Ordinal);
 
-    /// <summary>An IPv4 address has four parts here: the library reads a single number as one, too.</summary>
+    /// <summary>Validates a host. IPv4 addresses must have four parts, although .NET also accepts a single number.</summary>
     private static bool IsHost(string kind, string host) => kind switch
     {
-        "ip4" => IPAddress.TryParse(host, out IPAddress? address) && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == host,
+        "ip4" => IPAddress.TryParse(host, out IPAddress? address)
+            && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == host,
         "ip6" => IPAddress.TryParse(host, out IPAddress? address) && address.AddressFamily == AddressFamily.InterNetworkV6,
         "dns" or "dns4" or "dns6" => Uri.CheckHostName(host) == UriHostNameType.Dns,
         _ => false,

@@ -12,7 +12,7 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Peers: whom blocks are asked of.</summary>
+/// <summary>Routes for the peers that blocks are requested from.</summary>
 internal static class PeerEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -25,23 +25,31 @@ internal static class PeerEndpoints
         group.MapPost("", AddAsync).RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<PeerReport>(StatusCodes.Status201Created).WithProblems(400, 404)
             .WithName("addPeer").WithSummary("Makes a peer known and connects to it.");
-        group.MapDelete("/{peer}", RemoveAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent).WithProblems(404, 409)
+        group.MapDelete("/{peer}", RemoveAsync).RequireAuthorization(Policies.Admin)
+            .Produces(StatusCodes.Status204NoContent).WithProblems(404, 409)
             .WithName("removePeer").WithSummary("Forgets a peer on every chain. Its ban, if it has one, stays.");
-        group.MapPost("/{peer}/block", BlockAsync).RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(400, 404)
+        group.MapPost("/{peer}/block", BlockAsync).RequireAuthorization(Policies.Admin)
+            .Produces<PeerReport>().WithProblems(400, 404)
             .WithName("blockPeer").WithSummary("Keeps a peer out for that many seconds, or until it is unblocked.");
-        group.MapPost("/{peer}/unblock", UnblockAsync).RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
+        group.MapPost("/{peer}/unblock", UnblockAsync)
+            .RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
             .WithName("unblockPeer").WithSummary("Lifts a block, a ban and a rest, and forgives.");
-        group.MapPost("/{peer}/protect", ProtectAsync).RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
+        group.MapPost("/{peer}/protect", ProtectAsync)
+            .RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
             .WithName("protectPeer").WithSummary("Rests a peer where it would be banned.");
-        group.MapPost("/{peer}/unprotect", UnprotectAsync).RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
+        group.MapPost("/{peer}/unprotect", UnprotectAsync)
+            .RequireAuthorization(Policies.Admin).Produces<PeerReport>().WithProblems(404)
             .WithName("unprotectPeer").WithSummary("Takes a protection back.");
     }
 
-    private static async Task<IResult> ListAsync(string? chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit, GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
+    private static async Task<IResult> ListAsync(
+        string? chain, string? cursor, [Range(1, Paging.LimitMax)] int? limit,
+        GatewayChains chains, IGrainFactory grains, GrainReportReader reports)
     {
         if (chain is not null && chains.Find(chain) is null) return ChainEndpoints.NoChain(chain);
         HashSet<string> ids = [];
-        foreach (GatewayChain one in chain is null ? chains.All : [chains.Find(chain)!]) ids.UnionWith((await grains.GetChain(one.ChainId).GetReport()).PeerIds);
+        foreach (GatewayChain one in chain is null ? chains.All : [chains.Find(chain)!])
+            ids.UnionWith((await grains.GetChain(one.ChainId).GetReport()).PeerIds);
         return await Paging.PageAsync(
             ids, id => id, PeerAddress.IsName, cursor, limit, async id => await reports.OfPeerAsync(id));
     }
@@ -54,10 +62,14 @@ internal static class PeerEndpoints
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
         if (PeerAddress.PeerIdOf(body.Address) is not { } id)
         {
-            return Problem.Bad("bad-address", "address is a TCP multiaddr that ends in the peer id, as /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA..., or enode://KEY@HOST:PORT of an execution client.");
+            return Problem.Bad(
+                "bad-address",
+                "address is a TCP multiaddr that ends in the peer id, as /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA..., "
+                    + "or enode://KEY@HOST:PORT of an execution client.");
         }
 
-        PeerReport report = await grains.GetChain(chain.ChainId).AddPeer(id, [PeerAddress.Clean(body.Address)], configured: false);
+        PeerReport report = await grains.GetChain(chain.ChainId)
+            .AddPeer(id, [PeerAddress.Clean(body.Address)], configured: false);
         return TypedResults.Created($"/v1/peers/{id}", report);
     }
 
@@ -73,12 +85,14 @@ internal static class PeerEndpoints
         return TypedResults.NoContent();
     }
 
-    /// <summary>A stranger can be blocked too: its id is enough.</summary>
-    private static async Task<IResult> BlockAsync(string peer, [Range(1, int.MaxValue)] int? seconds, HttpRequest request, IGrainFactory grains, TimeProvider time)
+    /// <summary>Blocks a peer by ID, even if it is unknown.</summary>
+    private static async Task<IResult> BlockAsync(
+        string peer, [Range(1, int.MaxValue)] int? seconds, HttpRequest request, IGrainFactory grains, TimeProvider time)
     {
         if (!PeerAddress.IsName(peer)) return Problem.Bad("bad-peer", $"'{CallerText.Short(peer)}' is no base58 peer id.");
 
-        // Who sends a time in a body must not get a block without end. Some programs send an empty object with each POST.
+        // Reject a body, so that a duration sent there does not result in a permanent block. Some clients send an empty object
+        // with every POST.
         byte[] body = new byte[16];
         int size = await request.Body.ReadAtLeastAsync(
             body, body.Length, throwOnEndOfStream: false, request.HttpContext.RequestAborted);
@@ -98,14 +112,17 @@ internal static class PeerEndpoints
     private static Task<IResult> UnprotectAsync(string peer, GatewayChains chains, IGrainFactory grains) =>
         ChangeAsync(peer, chains, grains, static p => p.Protect(false));
 
-    private static async Task<IResult> ChangeAsync(string peer, GatewayChains chains, IGrainFactory grains, Func<IPeerGrain, Task<PeerReport>> change) =>
+    private static async Task<IResult> ChangeAsync(
+        string peer, GatewayChains chains, IGrainFactory grains, Func<IPeerGrain, Task<PeerReport>> change) =>
         await IsKnownAsync(peer, chains, grains) ? TypedResults.Ok(await change(grains.GetPeer(peer))) : NoPeer(peer);
 
     private static Task<bool> IsKnownAsync(string peer, GatewayChains chains, IGrainFactory grains) =>
         IsKnownAsync(peer, chains.All.Select(static c => c.ChainId), grains);
 
-    /// <summary>Whether one of these chains lists a peer, or the cluster keeps it out. Others may not be shown or changed: a
-    /// made-up name must not wake a grain.</summary>
+    /// <summary>
+    /// Returns whether one of the chains or the cluster blocklist contains a peer. Other peers cannot be read or changed, so that
+    /// arbitrary IDs do not activate grains.
+    /// </summary>
     public static async Task<bool> IsKnownAsync(string peer, IEnumerable<ulong> chains, IGrainFactory grains)
     {
         if (!PeerAddress.IsName(peer)) return false;
@@ -117,5 +134,6 @@ internal static class PeerEndpoints
         return (await grains.GetCluster().List()).Entries.Any(e => e.IsPeer && e.Subject == peer);
     }
 
-    private static IResult NoPeer(string peer) => Problem.NotFound("no-such-peer", $"No chain knows a peer '{CallerText.Short(peer)}', and it is not kept out.");
+    private static IResult NoPeer(string peer) =>
+        Problem.NotFound("no-such-peer", $"No chain knows a peer '{CallerText.Short(peer)}', and it is not kept out.");
 }

@@ -12,7 +12,7 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Ranges: what is to be fetched, and how far it is.</summary>
+/// <summary>Routes for submitting block ranges and tracking their progress.</summary>
 internal static class RangeEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -21,8 +21,12 @@ internal static class RangeEndpoints
         group.MapPost("", PostAsync).RequireAuthorization(Policies.Sync).AddEndpointFilter<IdempotencyFilter>()
             .Produces<RangeReport>(StatusCodes.Status202Accepted).WithProblems(400, 404, 409, 422)
             .WithName("postRange").WithSummary("Fetches a range of blocks. The same range posted again is the same job.")
-            .WithDescription("An open range that is posted again takes the priority and the preferred peer of the latest post, where it names them. "
-                + "It is the same if chain, heights, anchor, lower link and deadline are; a range with another deadline is another one, since it must not end for those who want it longer. Overlapping ranges share their downloads.");
+            .WithDescription(
+                "An open range that is posted again takes the priority and the preferred peer of the latest post, "
+                + "where it names them. "
+                    + "It is the same if chain, heights, anchor, lower link and deadline are; "
+                    + "a range with another deadline is another one, since it must not end for those who want it longer. "
+                    + "Overlapping ranges share their downloads.");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<RangeReport>>().WithProblems(400, 404)
             .WithName("listRanges").WithSummary("Ranges, newest first: the open ones and those that ended lately.")
             .WithDescription("Those that people ordered. With own=true the open ones that the service ordered for itself: "
@@ -31,30 +35,39 @@ internal static class RangeEndpoints
             .WithName("showRange").WithSummary("Where a range stands, and why it does not move if it does not.");
         group.MapDelete("/{id}", CancelAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
             .WithName("cancelRange").WithSummary("Ends a range; what is stored stays.");
-        group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
+        group.MapPost("/{id}/pause", PauseAsync).RequireAuthorization(Policies.Sync)
+            .Produces<RangeReport>().WithProblems(404, 409)
             .WithName("pauseRange").WithSummary("Pauses a range; others that wait for its heights take them over.");
-        group.MapPost("/{id}/resume", ResumeAsync).RequireAuthorization(Policies.Sync).Produces<RangeReport>().WithProblems(404, 409)
+        group.MapPost("/{id}/resume", ResumeAsync).RequireAuthorization(Policies.Sync)
+            .Produces<RangeReport>().WithProblems(404, 409)
             .WithName("resumeRange").WithSummary("Resumes a paused range.");
     }
 
-    private static async Task<IResult> PostAsync(RangePostJson body, HttpContext context, GatewayChains chains, IGrainFactory grains, TimeProvider time)
+    private static async Task<IResult> PostAsync(
+        RangePostJson body, HttpContext context, GatewayChains chains, IGrainFactory grains, TimeProvider time)
     {
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
         if (body.First > body.Last) return Problem.Bad("bad-range", $"first {body.First} is above last {body.Last}.");
         if (body.First >= long.MaxValue) return Problem.Bad("bad-range", $"first {body.First} is beyond every chain.");
         if (body.Last >= long.MaxValue) return Problem.Bad("bad-range", $"last {body.Last} is beyond every chain.");
-        if (body.First < chain.Spec.Genesis.Number) return Problem.Bad("bad-range", $"first {body.First} is below the genesis block {chain.Spec.Genesis.Number}.");
-        if (body.Deadline <= time.GetUtcNow()) return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has passed already.");
-        if (Math.Abs((long)(body.Priority ?? 0)) > RangePostJson.PriorityMax) return Problem.Bad("bad-priority", $"priority is from -{RangePostJson.PriorityMax} to {RangePostJson.PriorityMax}.");
-        if (!TryRead(body.Anchor, out BlockId? anchor)) return Problem.Bad("bad-hash", "anchor.hash is not 0x and 64 hex digits.");
-        if (!TryRead(body.LowerLink, out BlockId? lowerLink)) return Problem.Bad("bad-hash", "lowerLink.hash is not 0x and 64 hex digits.");
+        if (body.First < chain.Spec.Genesis.Number)
+            return Problem.Bad("bad-range", $"first {body.First} is below the genesis block {chain.Spec.Genesis.Number}.");
+        if (body.Deadline <= time.GetUtcNow())
+            return Problem.Bad("bad-deadline", $"deadline {body.Deadline:O} has passed already.");
+        if (Math.Abs((long)(body.Priority ?? 0)) > RangePostJson.PriorityMax)
+            return Problem.Bad("bad-priority", $"priority is from -{RangePostJson.PriorityMax} to {RangePostJson.PriorityMax}.");
+        if (!TryRead(body.Anchor, out BlockId? anchor))
+            return Problem.Bad("bad-hash", "anchor.hash is not 0x and 64 hex digits.");
+        if (!TryRead(body.LowerLink, out BlockId? lowerLink))
+            return Problem.Bad("bad-hash", "lowerLink.hash is not 0x and 64 hex digits.");
 
         if (body.PreferredPeer is { } peer && !PeerAddress.IsName(peer))
             return Problem.Bad("bad-peer", "preferredPeer is a base58 peer id or the name of an endpoint.");
 
         if (anchor is { } given && ChainEndpoints.FindGenesisFault(chain, given) is { } fault) return fault;
 
-        // What an administrator's anchor proves is shown to everybody; anybody else's blocks are seen through this range only.
+        // Blocks verified by an administrator's anchor are visible to all callers. Other callers' blocks are visible only through
+        // this range.
         TrustRank rank = Caller.May(context.User, Policies.Admin) ? TrustRank.Configured : TrustRank.Caller;
         RangePostResult posted = await grains.GetChain(chain.ChainId).PostRange(
             new RangePost(

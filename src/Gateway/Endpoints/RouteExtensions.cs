@@ -6,18 +6,23 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>What most routes have in common.</summary>
+/// <summary>Conventions shared by most routes.</summary>
 internal static class RouteExtensions
 {
-    /// <summary>Has every route that is read with GET take HEAD as well, with which monitors and downloaders ask. A stream answers it
-    /// without beginning: it would not end.</summary>
+    /// <summary>
+    /// Makes every GET route also accept HEAD, which monitors and downloaders use. Streaming routes respond without starting the
+    /// stream, which would never end.
+    /// </summary>
     public static T WithHead<T>(this T routes)
         where T : IEndpointConventionBuilder
     {
         routes.Add(static built =>
         {
-            if (built.Metadata.OfType<IHttpMethodMetadata>().LastOrDefault()?.HttpMethods is not [var only] || !HttpMethods.IsGet(only)) return;
-            foreach (object methods in built.Metadata.Where(static m => m is IHttpMethodMetadata).ToArray()) built.Metadata.Remove(methods);
+            if (built.Metadata.OfType<IHttpMethodMetadata>().LastOrDefault()?.HttpMethods is not [var only]
+                || !HttpMethods.IsGet(only))
+                return;
+            foreach (object methods in built.Metadata.Where(static m => m is IHttpMethodMetadata).ToArray())
+                built.Metadata.Remove(methods);
             built.Metadata.Add(new HttpMethodMetadata([HttpMethods.Get, HttpMethods.Head]));
         });
         return routes;

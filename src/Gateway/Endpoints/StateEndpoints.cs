@@ -11,7 +11,7 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Whole states that are fetched by their roots and kept.</summary>
+/// <summary>Routes for world states that are downloaded by state root and stored.</summary>
 internal static class StateEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)

@@ -7,7 +7,7 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>The service in short.</summary>
+/// <summary>The service's status summary.</summary>
 internal static class StatusEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes) =>
@@ -16,7 +16,8 @@ internal static class StatusEndpoints
             .WithSummary("Version, uptime, every chain in short, the nodes, and whether all is well.");
 
     private static async Task<IResult> ShowAsync(
-        GatewaySettings settings, GatewayChains chains, ChainViewCache views, GrainReportReader reports, HealthSummaryCache healthCache,
+        GatewaySettings settings, GatewayChains chains, ChainViewCache views,
+        GrainReportReader reports, HealthSummaryCache healthCache,
         GatewayClock clock) =>
         TypedResults.Ok(new StatusJson
         {
@@ -30,7 +31,7 @@ internal static class StatusEndpoints
         });
 }
 
-/// <summary>Since when the gateway runs.</summary>
+/// <summary>Tracks the gateway's uptime.</summary>
 internal sealed class GatewayClock(TimeProvider time)
 {
     private readonly long _started = time.GetTimestamp();

@@ -8,7 +8,7 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>The room that a chain takes.</summary>
+/// <summary>Routes for a chain's disk usage and pruning.</summary>
 internal static class StoreEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)

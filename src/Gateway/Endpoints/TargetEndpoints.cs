@@ -10,7 +10,7 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Endpoints;
 
-/// <summary>Blocks to which a chain is to be complete.</summary>
+/// <summary>Routes for sync targets: blocks up to which a chain is to be completed.</summary>
 internal static class TargetEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -61,7 +61,8 @@ internal static class TargetEndpoints
         TargetPostResult posted = await grains.GetSyncManager(found.ChainId).Post(
             new TargetPost(hash, head?.Id.Number ?? body.Number, rank, body.First, body.Source, body.Deadline));
         return posted.Report is { } report
-            ? TypedResults.Accepted($"/v1/chains/{found.ChainId}/targets/{report.Hash}", Json.JsonMapper.Target(found.ChainId, report))
+            ? TypedResults.Accepted(
+                $"/v1/chains/{found.ChainId}/targets/{report.Hash}", Json.JsonMapper.Target(found.ChainId, report))
             : Problem.Refused("target-refused", posted.Refusal ?? "The target was refused.");
     }
 
@@ -69,7 +70,8 @@ internal static class TargetEndpoints
     {
         if (chains.Find(chain) is not { } found) return ChainEndpoints.NoChain(chain);
         TargetReport[] targets = await grains.GetSyncManager(found.ChainId).List();
-        return TypedResults.Ok(new PageJson<TargetJson>([.. targets.Select(t => Json.JsonMapper.Target(found.ChainId, t))], null));
+        return TypedResults.Ok(
+            new PageJson<TargetJson>([.. targets.Select(t => Json.JsonMapper.Target(found.ChainId, t))], null));
     }
 
     private static async Task<IResult> ShowAsync(string chain, string hash, GatewayChains chains, IGrainFactory grains)

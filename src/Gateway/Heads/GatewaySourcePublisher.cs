@@ -7,11 +7,13 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Heads;
 
-/// <summary>Tells chains that have no trusted source of those that the configuration of this gateway names.</summary>
-/// <remarks>A silo usually knows it from its own configuration. One that does not forgets an offer when it ends, so it is made
-/// again.</remarks>
+/// <summary>Supplies this gateway's configured trusted sources to chains that have none.</summary>
+/// <remarks>
+/// A silo usually has them in its own configuration. Otherwise it loses them on restart, so they are sent repeatedly.
+/// </remarks>
 internal sealed class GatewaySourcePublisher(
-    HeadsReportCache views, IGrainFactory grains, GatewaySettings settings, TimeProvider time, ILogger<GatewaySourcePublisher> log)
+    HeadsReportCache views, IGrainFactory grains, GatewaySettings settings,
+    TimeProvider time, ILogger<GatewaySourcePublisher> log)
     : BackgroundService
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
@@ -21,7 +23,7 @@ internal sealed class GatewaySourcePublisher(
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
         [
-            Task.Delay(Timeout.Infinite, stoppingToken),   // also without any chain
+            Task.Delay(Timeout.Infinite, stoppingToken),   // keep running even without chains
             .. settings.Chains.Select(c => Loop.RunPeriodicAsync(
                 PollInterval, time, _ => ReconcileAsync(c), e => RpcLog.SourceNotOffered(log, c.ChainId, e), stoppingToken)),
         ]);
@@ -34,7 +36,8 @@ internal sealed class GatewaySourcePublisher(
         bool isKnown = _offered.TryGetValue(chain.ChainId, out (long At, string Keys) last) && last.Keys == keys;
         if (isKnown && time.GetElapsedTime(last.At) < OfferPeriod) return;
 
-        // What is new here has to follow, also what was changed while nobody could tell. A source of the silos' own counts more.
+        // Always send new settings, including changes made while the gateway was down. Sources configured in the silos take
+        // precedence.
         if (isKnown && await views.FindAsync(chain.ChainId) is not { Source: null }) return;
         await grains.GetHeads(chain.ChainId).OfferSource(
             offers is [var only] ? only : offers[0] with { Others = offers[1..] });

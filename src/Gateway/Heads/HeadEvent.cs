@@ -7,12 +7,12 @@ using OpSync.Gateway.Live;
 
 namespace OpSync.Gateway.Heads;
 
-/// <summary>A header, as <see cref="HeadFeed"/> tells it.</summary>
-/// <param name="ReceiptsRoot">What proves the receipts of the block.</param>
-/// <param name="LogsBloom">What logs it may have.</param>
+/// <summary>A header as published by <see cref="HeadFeed"/>.</summary>
+/// <param name="ReceiptsRoot">Used to verify the block's receipts.</param>
+/// <param name="LogsBloom">Bloom filter of the block's logs.</param>
 internal readonly record struct HeadEvent(BlockId Block, Hash32 ParentHash, Hash32 ReceiptsRoot, byte[] LogsBloom)
 {
-    /// <summary>The block below it; null for the lowest there is.</summary>
+    /// <summary>The parent block, or null at height 0.</summary>
     public BlockId? Parent => Block.Number == 0 ? null : new BlockId(Block.Number - 1, ParentHash);
 
     /// <summary>Reads a new head.</summary>
@@ -22,7 +22,7 @@ internal readonly record struct HeadEvent(BlockId Block, Hash32 ParentHash, Hash
         return Read(header.RootElement);
     }
 
-    /// <summary>Reads the blocks that the chain has left, the lowest first.</summary>
+    /// <summary>Reads the reorged-out blocks, lowest first.</summary>
     public static HeadEvent[] ReadReorged(LiveEvent reorged)
     {
         using JsonDocument headers = JsonDocument.Parse(reorged.Json);
@@ -39,12 +39,12 @@ internal readonly record struct HeadEvent(BlockId Block, Hash32 ParentHash, Hash
             : throw new InvalidDataException("A head was told in another form.");
 }
 
-/// <summary>Blocks that were too many to be told one by one.</summary>
+/// <summary>A range of blocks that is too long to publish individually.</summary>
 /// <param name="First">The lowest height.</param>
-/// <param name="Last">The highest block, which all others lead to.</param>
+/// <param name="Last">The highest block, which descends from all the others.</param>
 internal readonly record struct SkippedHeadsEvent(ulong First, BlockId Last)
 {
-    /// <summary>As it is told.</summary>
+    /// <summary>Serializes the event's payload.</summary>
     public byte[] ToJson() => Encoding.ASCII.GetBytes(
         string.Create(CultureInfo.InvariantCulture, $"[{First},{Last.Number},\"{Last.Hash}\"]"));
 

@@ -9,42 +9,45 @@ using OpSync.Gateway.Rpc;
 
 namespace OpSync.Gateway.Heads;
 
-/// <summary>Follows the stored head of one chain, with one open call. Each block that is new there is an event with its header as
-/// execution clients write it in JSON.</summary>
+/// <summary>
+/// Follows a chain's stored head with a single long poll. Publishes each new block as an event with its header in execution
+/// client JSON format.
+/// </summary>
 /// <remarks>
 /// <code>
 /// stored head:  5       8              7'            900
-/// told:                 6 7 8    left: 6 7 8   6' 7'     gap: 8 to 644   645 ... 900
+/// published:            6 7 8    left: 6 7 8   6' 7'     gap: 8 to 644   645 ... 900
 /// </code>
-/// What was told and is not of the chain any more is told once more, as left: the links of the old blocks lead to where the two
-/// branches meet.
+/// Published blocks that were reorged out are published again in a "left" event. They are found by following parent hashes to the
+/// common ancestor.
 /// </remarks>
 internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockResolver blocks, TimeProvider time, ILogger log)
-    : Feed(new LiveLog("", 2 * ReplayLimitOf(chain.Spec)))   // who is not further behind than half of them misses nothing
+    : Feed(new LiveLog("", 2 * ReplayLimitOf(chain.Spec)))   // a reader that lags by at most half of the log misses nothing
 {
     /// <summary>Type of the event with a new block's header.</summary>
     public const string Head = "head";
 
-    /// <summary>Type of the event with the headers of blocks that the chain has left: see <see
-    /// cref="HeadEvent.ReadReorged"/>.</summary>
+    /// <summary>Type of the event with the headers of reorged-out blocks. See <see cref="HeadEvent.ReadReorged"/>.</summary>
     public const string Reorged = "left";
 
-    /// <summary>Type of the event that says which blocks are not told one by one: a <see cref="SkippedHeadsEvent"/>.</summary>
+    /// <summary>
+    /// Type of the event for a range of blocks that are not published individually: a <see cref="SkippedHeadsEvent"/>.
+    /// </summary>
     public const string Gap = "gap";
 
-    /// <summary>Type of the event that says that nobody knows any more which blocks the chain has left.</summary>
+    /// <summary>Type of the event for a reorg whose removed blocks can no longer be determined.</summary>
     public const string Lost = "lost";
 
-    /// <summary>Blocks that the chain may leave at once. Nobody has seen it leave a fifth of that.</summary>
+    /// <summary>Maximum supported reorg depth. The deepest observed reorg is less than a fifth of this.</summary>
     private const int ReorgDepthMax = 10_000;
 
-    /// <summary>Heads that are told of a slow chain after a long gap.</summary>
+    /// <summary>Minimum number of heads published after a long gap, which applies to slow chains.</summary>
     public const int ReplayHeadsMin = 256;
 
-    /// <summary>Of any chain: all that are kept have about 10 MB of headers.</summary>
+    /// <summary>Maximum number of heads published after a long gap. The full log then holds about 10 MB of headers.</summary>
     private const int ReplayHeadsMax = 2_500;
 
-    /// <summary>A subscriber to a faster chain may be away for as long.</summary>
+    /// <summary>How long a subscriber of a fast chain can lag without missing heads.</summary>
     private static readonly TimeSpan ReplayWindow = TimeSpan.FromMinutes(8);
 
     private const int PageCount = 32;
@@ -59,8 +62,9 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
     private BlockId? _lastPublished;
     private (long Sequence, BlockId? Block) _cursor;
 
-    /// <summary>Where a new reader begins: an event of the log, and the highest block of the chain by then, if that is
-    /// known.</summary>
+    /// <summary>
+    /// Starting position for a new reader: a log sequence number, and the chain's highest block at that point, if known.
+    /// </summary>
     public (long Sequence, BlockId? Block) Cursor
     {
         get
@@ -69,10 +73,10 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         }
     }
 
-    /// <summary>Ends when it is known which blocks are new, or fails if that cannot be found out.</summary>
+    /// <summary>Completes once the initial head is known, or faults if it cannot be read.</summary>
     public Task Ready => _ready.Task;
 
-    /// <summary>Heads that are told of a chain after a long gap.</summary>
+    /// <summary>Returns the number of heads published for a chain after a long gap.</summary>
     public static int ReplayLimitOf(ChainSpec chain) =>
         (int)Math.Clamp(chain.BlocksIn(ReplayWindow, ulong.MaxValue), ReplayHeadsMin, ReplayHeadsMax);
 
@@ -89,12 +93,13 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
                 _sequence = report.Sequence;
                 await PublishNewHeadsAsync(report);
                 if (report.Sequence == 0)
-                    await Task.Delay(RetryDelay, time, cancellationToken);   // no silo serves the chain, and none waits
+                    // No silo serves the chain, so the poll returned immediately.
+                    await Task.Delay(RetryDelay, time, cancellationToken);
                 hasFailed = false;
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
-                // A silo has gone, or the store. What is new by then is told when they are back.
+                // A silo or the store is unavailable. New heads are published after it recovers.
                 if (!hasFailed) RpcLog.HeadsFailed(log, chain.ChainId, e);
                 hasFailed = true;
                 await Task.Delay(RetryDelay, time, cancellationToken);
@@ -119,7 +124,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         }
     }
 
-    /// <summary>Tells the blocks between the one told last and the stored head.</summary>
+    /// <summary>Publishes the blocks between the last published block and the stored head.</summary>
     private async Task PublishNewHeadsAsync(HeadsReport report)
     {
         if (report.Stored is not { } stored || stored == _lastPublished) return;
@@ -136,9 +141,11 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         _lastPublished = stored;
     }
 
-    /// <summary>Finds the blocks that the chain has left, from one that was told down to where the two branches meet.</summary>
-    /// <returns>Their headers, to be told as <see cref="Reorged"/>, or none; and the highest block that has stayed. Null if that
-    /// cannot be found out.</returns>
+    /// <summary>Finds the reorged-out blocks, from a published block down to the common ancestor.</summary>
+    /// <returns>
+    /// Their headers for a <see cref="Reorged"/> event, possibly empty, and the common ancestor. Null if they cannot be
+    /// determined.
+    /// </returns>
     public static async Task<(byte[] Headers, BlockId? Stayed)?> FindReorgedAsync(
         ChainSpec chain, IBlockReaderGrain reader, BlockResolver blocks, BlockId? published)
     {
@@ -161,7 +168,7 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
         return (headers.WrittenSpan.ToArray(), published);
     }
 
-    /// <summary>Tells which blocks the chain has left since they were told.</summary>
+    /// <summary>Publishes the blocks that were reorged out since they were published.</summary>
     private async Task PublishReorgAsync(IBlockReaderGrain reader)
     {
         if (await FindReorgedAsync(chain.Spec, reader, blocks, _lastPublished) is var (headers, commonAncestor))
@@ -181,13 +188,14 @@ internal sealed class HeadFeed(GatewayChain chain, IGrainFactory grains, BlockRe
     {
         lock (_lock)
         {
-            Log.Set($"{Log.Last}", type, json);   // each is a thing of its own
+            Log.Set($"{Log.Last}", type, json);   // a unique key prevents compaction
             _cursor = (Log.Last, top);
         }
     }
 
-    /// <summary>The headers of these blocks; null if the chain changed since the report. Then the next one is on its
-    /// way.</summary>
+    /// <summary>
+    /// Reads the headers of a range. Returns null if the chain changed since the report, in which case another report follows.
+    /// </summary>
     private async Task<List<(BlockId Block, BlockId Below, byte[] Header)>?> ReadAsync(
         IBlockReaderGrain reader, ulong first, BlockId last)
     {

@@ -5,12 +5,12 @@ using OpSync.Gateway.Rpc;
 
 namespace OpSync.Gateway.Heads;
 
-/// <summary>The chains whose new heads anybody subscribes to.</summary>
+/// <summary>The head feeds of all chains that have subscribers.</summary>
 internal sealed class HeadFeeds(
     IGrainFactory grains, BlockResolver blocks, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<HeadFeeds> log)
     : Feeds<HeadFeed>(lifetime, log)
 {
-    /// <summary>Follows a chain; the caller gives it back with <see cref="Feed.Leave"/>, also if it cannot be followed.</summary>
+    /// <summary>Subscribes to a chain's feed. The caller must call <see cref="Feed.Leave"/>, unless this method throws.</summary>
     public async Task<HeadFeed> EnterAsync(GatewayChain chain)
     {
         HeadFeed feed = Enter(new LiveSubject(chain.ChainId, null), () => new HeadFeed(chain, grains, blocks, time, Logger));

@@ -2,22 +2,23 @@ using System.Globalization;
 
 namespace OpSync.Gateway.Hosting;
 
-/// <summary>How many files this process may open. Each connection is one: where they run out, nobody gets in any more, and not
-/// even a block can be stored.</summary>
+/// <summary>
+/// The process's open file limit. Each connection uses a descriptor; if they run out, no connection can be accepted and no block
+/// stored.
+/// </summary>
 internal static class FileLimit
 {
-    /// <summary>What a service needs besides its callers: peers, nodes, sources, databases, and files of its own.</summary>
+    /// <summary>Descriptors reserved for peers, nodes, trusted sources, databases and files.</summary>
     private const int ReservedFiles = 512;
 
-    /// <summary>The limit of this process; null where nobody tells.</summary>
+    /// <summary>Returns this process's limit, or null if it is unknown.</summary>
     public static int? Read()
     {
         const string limits = "/proc/self/limits";
         return File.Exists(limits) ? Parse(File.ReadAllText(limits)) : null;
     }
 
-    /// <summary>Finds the limit in a text such as <c>Max open files  1024  524288  files</c>. The first number is what
-    /// counts.</summary>
+    /// <summary>Parses the soft limit, the first number in a line such as <c>Max open files  1024  524288  files</c>.</summary>
     public static int? Parse(string limits)
     {
         const string name = "Max open files";
@@ -26,6 +27,6 @@ internal static class FileLimit
         return int.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out int count) ? count : null;
     }
 
-    /// <summary>Connections of callers that leave enough for everything else.</summary>
+    /// <summary>Returns the number of caller connections that leaves enough descriptors for other uses.</summary>
     public static int ConnectionsOf(int files) => Math.Max(files - ReservedFiles, files / 4);
 }

@@ -9,10 +9,10 @@ public sealed record GatewayCluster
 
     public required string ServiceId { get; init; }
 
-    /// <summary>Connection string of the PostgreSQL database with the members.</summary>
+    /// <summary>Connection string of the PostgreSQL database with the membership table.</summary>
     public required string ConnectionString { get; init; }
 
-    /// <summary>Whether a silent silo counts as dead within seconds. All of a cluster must agree.</summary>
+    /// <summary>Whether an unresponsive silo is declared dead within seconds. Must be the same across the cluster.</summary>
     public bool FastFailover { get; init; }
 
     /// <summary>Sets up TLS to the silos. Null: none.</summary>

@@ -31,17 +31,23 @@ namespace OpSync.Gateway.Hosting;
 /// <summary>The composition root of the gateway. It needs grains in the same host: of a silo, or of a client.</summary>
 public static class GatewayHosting
 {
-    /// <summary>Texts. Blocks in bytes are packed already, or are asked for by who wants them as they are; events must not wait.</summary>
+    /// <summary>
+    /// Only text is compressed. Binary blocks are already compressed or deliberately requested raw, and events must not be
+    /// delayed.
+    /// </summary>
     private static readonly string[] CompressedTypes =
     [
-        BlockFormats.Json, BlockFormats.Header, BlockFormats.Lines, Problem.ContentType, "text/plain", "text/html", "text/css", "text/javascript", "image/svg+xml",
+        BlockFormats.Json, BlockFormats.Header, BlockFormats.Lines, Problem.ContentType,
+        "text/plain", "text/html", "text/css", "text/javascript", "image/svg+xml",
     ];
 
-    /// <summary>An idle connection stays open for so long. Load balancers keep theirs for up to 10 minutes; if this side
-    /// closed it first, a request that is on its way would fail.</summary>
+    /// <summary>
+    /// Idle connection timeout. Exceeds the 10 minutes used by load balancers, because closing first could fail an in-flight
+    /// request.
+    /// </summary>
     private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(620);
 
-    /// <summary>How long a browser keeps to what it was allowed.</summary>
+    /// <summary>How long a browser may cache a CORS preflight response.</summary>
     private static readonly TimeSpan PreflightAge = TimeSpan.FromMinutes(10);
 
     /// <summary>Adds the gateway's services and its HTTP server to an empty web application builder.</summary>
@@ -50,7 +56,8 @@ public static class GatewayHosting
     {
         if (!settings.HasCredentials && settings.Listen.FirstOrDefault(e => !IPAddress.IsLoopback(e.Address)) is { } open)
         {
-            throw new ArgumentException($"Without a token the gateway listens on loopback only, not on {open}.", nameof(settings));
+            throw new ArgumentException(
+                $"Without a token the gateway listens on loopback only, not on {open}.", nameof(settings));
         }
 
         IServiceCollection services = builder.Services;
@@ -105,15 +112,15 @@ public static class GatewayHosting
             o.MimeTypes = CompressedTypes;
         });
 
-        // Thrown so that the answer can say what is wrong; otherwise it would be a bare 400.
+        // Throw so that the response can describe the error instead of being a bare 400.
         services.Configure<RouteHandlerOptions>(static o => o.ThrowOnBadRequest = true);
         services.AddOpenApi("v1", GatewayOpenApi.Configure);
 
-        // The core only: the rest would keep keys in the home directory, for cookies that there are none of.
+        // Register only the core: full authentication would store cookie keys in the home directory, and no cookies are used.
         services.AddAuthenticationCore(static o => o.DefaultScheme = BearerHandler.SchemeName);
         services.AddWebEncoders();
         new AuthenticationBuilder(services).AddScheme<AuthenticationSchemeOptions, BearerHandler>(BearerHandler.SchemeName, null);
-        builder.Logging.AddFilter(typeof(BearerHandler).FullName, LogLevel.Warning);   // its base logs each wrong token
+        builder.Logging.AddFilter(typeof(BearerHandler).FullName, LogLevel.Warning);   // its base class logs every invalid token
         services.AddAuthorizationBuilder()
             .AddPolicy(Policies.Read, p => p.RequireClaim(BearerHandler.ScopeClaim, Policies.Read))
             .AddPolicy(Policies.Sync, p => p.RequireClaim(BearerHandler.ScopeClaim, Policies.Sync))
@@ -127,22 +134,23 @@ public static class GatewayHosting
         return builder;
     }
 
-    /// <summary>Lays the pipeline and maps every route. Call it once, after the application is built.</summary>
+    /// <summary>Configures the pipeline and maps all routes. Call it once, after the application is built.</summary>
     public static WebApplication UseOpSyncGateway(this WebApplication app)
     {
         GatewaySettings settings = app.Services.GetRequiredService<GatewaySettings>();
 
-        // Made now, so that nothing measured from here on is missed.
+        // Create eagerly, so that no measurement is missed.
         _ = app.Services.GetRequiredService<GatewayClock>();
         _ = app.Services.GetRequiredService<PrometheusScrape>();
         _ = app.Services.GetRequiredService<RpcEndpoint>();
-        _ = ServerRefusals.Watch(app.Services.GetRequiredService<DiagnosticListener>(), app.Services.GetRequiredService<CallerMetrics>());
-        app.UseMiddleware<PathKeys>();   // before all that writes paths down
+        _ = ServerRefusals.Watch(
+            app.Services.GetRequiredService<DiagnosticListener>(), app.Services.GetRequiredService<CallerMetrics>());
+        app.UseMiddleware<PathKeys>();   // before anything that logs paths
         app.UseMiddleware<RequestSpans>();
         app.UseMiddleware<ProblemMiddleware>();
         app.UseMiddleware<SecurityHeaders>();
 
-        // Probes of load balancers speak HTTP/1.0, which knows no host. Pages, which are to be kept out, have browsers that do.
+        // Load balancer probes use HTTP/1.0 without a Host header. Browsers, which this guard is for, always send one.
         app.UseWhen(static c => c.Request.Headers.Host.Count > 0, static b => b.UseMiddleware<HostGuard>());
         app.UseOpSyncRpcSockets();
         app.UseRouting();
@@ -181,7 +189,7 @@ public static class GatewayHosting
         return app;
     }
 
-    /// <summary>Says where the gateway listens and who may use it.</summary>
+    /// <summary>Logs the listen addresses, and warns if no token is configured.</summary>
     private static void Announce(WebApplication app, GatewaySettings settings)
     {
         ILogger log = app.Services.GetRequiredService<ILogger<GatewaySettings>>();
@@ -193,8 +201,11 @@ public static class GatewayHosting
     {
         if (origins.Contains(GatewaySettings.EveryOrigin)) policy.AllowAnyOrigin();
         else policy.WithOrigins([.. origins]);
-        policy.WithMethods(HttpMethods.Get, HttpMethods.Head, HttpMethods.Post, HttpMethods.Delete).AllowAnyHeader().SetPreflightMaxAge(PreflightAge)
-            .WithExposedHeaders(HeaderNames.ETag, HeaderNames.Location, HeaderNames.RetryAfter, "OpSync-Block-Number", "OpSync-Block-Hash", "OpSync-First");
+        policy.WithMethods(HttpMethods.Get, HttpMethods.Head, HttpMethods.Post, HttpMethods.Delete)
+            .AllowAnyHeader().SetPreflightMaxAge(PreflightAge)
+            .WithExposedHeaders(
+                HeaderNames.ETag, HeaderNames.Location, HeaderNames.RetryAfter,
+                "OpSync-Block-Number", "OpSync-Block-Hash", "OpSync-First");
     }
 
     private static void Configure(KestrelServerOptions kestrel, GatewaySettings settings)

@@ -28,7 +28,7 @@ internal static class GatewayOpenApi
 {
     private const string SchemeId = "bearer";
 
-    /// <summary>Schemas of types that are shared with the grains: generated clients have classes of these names.</summary>
+    /// <summary>Schema names for types shared with the grains. Generated clients use them as class names.</summary>
     private static readonly Dictionary<Type, string> SharedNames = new()
     {
         [typeof(RangeReport)] = "RangeJson",
@@ -62,12 +62,14 @@ internal static class GatewayOpenApi
         options.OpenApiVersion = OpenApiSpecVersion.OpenApi3_1;
         options.CreateSchemaReferenceId = static info => IsText(TypeOf(info))
             ? null : SharedNames.GetValueOrDefault(TypeOf(info)) ?? OpenApiOptions.CreateDefaultSchemaReferenceId(info);
-        options.ShouldInclude = static description => description.HttpMethod != HttpMethods.Head;   // the same as GET, without its body
+        // the same as GET, without its body
+        options.ShouldInclude = static description => description.HttpMethod != HttpMethods.Head;
         options.AddDocumentTransformer(static (document, context, _) =>
         {
             document.Info.Title = "OpSync";
             document.Info.Version = context.ApplicationServices.GetRequiredService<GatewaySettings>().Version;
-            document.Info.Description = "Fills missing blocks of OP Stack nodes: verified by hash chain to an anchor, stored, and served on.";
+            document.Info.Description =
+                "Fills missing blocks of OP Stack nodes: verified by hash chain to an anchor, stored, and served on.";
             document.Servers = [];
             document.Components ??= new OpenApiComponents();
             document.Components.SecuritySchemes ??= new Dictionary<string, IOpenApiSecurityScheme>();
@@ -95,16 +97,17 @@ internal static class GatewayOpenApi
         });
         options.AddSchemaTransformer(static (schema, context, _) =>
         {
-            ICustomAttributeProvider? source = context.JsonPropertyInfo?.AttributeProvider ?? (context.ParameterDescription?.ParameterDescriptor as IParameterInfoParameterDescriptor)?.ParameterInfo;
-            if (source?.GetCustomAttributes(typeof(AllowedValuesAttribute), inherit: false) is [AllowedValuesAttribute allowed, ..])
+            ICustomAttributeProvider? source = context.JsonPropertyInfo?.AttributeProvider
+                ?? (context.ParameterDescription?.ParameterDescriptor as IParameterInfoParameterDescriptor)?.ParameterInfo;
+            if (source?.GetCustomAttributes(
+                typeof(AllowedValuesAttribute), inherit: false) is [AllowedValuesAttribute allowed, ..])
                 schema.Enum = [.. allowed.Values.Select(static v => (JsonNode)JsonValue.Create((string)v!))];
             Type type = TypeOf(context.JsonTypeInfo);
             if (IsText(type)) schema.Type = JsonSchemaType.String;
             if (!SharedNames.ContainsKey(type) || type.IsGenericType || schema.Required is { Count: > 0 })
                 return Task.CompletedTask;
 
-            // Of a type that says of no member that it is always there, all are. The library does not look into one that may be
-            // null.
+            // If a type marks no member as required, all are required. The library does not inspect nullable types.
             schema.Required = new HashSet<string>();
             foreach (JsonPropertyInfo member in context.JsonTypeInfo.Options.GetTypeInfo(type).Properties)
             {
@@ -119,15 +122,17 @@ internal static class GatewayOpenApi
 
     private static Type TypeOf(JsonTypeInfo info) => Nullable.GetUnderlyingType(info.Type) ?? info.Type;
 
-    /// <summary>Whether values of a type are texts in JSON, which the library cannot see.</summary>
+    /// <summary>True for types that serialize as JSON strings, which the library cannot detect.</summary>
     private static bool IsText(Type type) => type.IsEnum || type == typeof(Hash32) || type == typeof(PeerKey);
 
-    /// <summary>The library leaves out the media types of what is no JSON: blocks, streams and texts.</summary>
+    /// <summary>Adds the media types of non-JSON responses (blocks, streams and text), which the library omits.</summary>
     private static void AddMediaTypes(OpenApiOperation operation, IList<object> metadata)
     {
         foreach (IProducesResponseTypeMetadata produced in metadata.OfType<IProducesResponseTypeMetadata>())
         {
-            if (operation.Responses?.GetValueOrDefault($"{produced.StatusCode}") is not OpenApiResponse { Content: null or { Count: 0 } } response) continue;
+            if (operation.Responses?.GetValueOrDefault($"{produced.StatusCode}")
+                is not OpenApiResponse { Content: null or { Count: 0 } } response)
+                continue;
             response.Content = produced.ContentTypes.ToDictionary(static t => t, static _ => new OpenApiMediaType());
         }
     }

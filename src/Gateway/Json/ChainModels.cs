@@ -6,7 +6,7 @@ using OpSync.Contracts.Storing;
 
 namespace OpSync.Gateway.Json;
 
-/// <summary>A chain in short.</summary>
+/// <summary>Summary of a chain.</summary>
 internal sealed record ChainJson
 {
     public required ulong ChainId { get; init; }
@@ -16,14 +16,16 @@ internal sealed record ChainJson
     /// <summary>Highest stored block of a run, or null if nothing is stored.</summary>
     [JsonRequired] public BlockId? Stored { get; init; }
 
-    /// <summary>Safe head as a trusted source told it, or null.</summary>
+    /// <summary>Safe head as reported by a trusted source, or null.</summary>
     [JsonRequired] public BlockId? Safe { get; init; }
 
-    /// <summary>Newest block that the trusted source derived from L1, if it says so. With interop <c>safe</c> waits below it for
-    /// other chains.</summary>
+    /// <summary>
+    /// Latest block that the trusted source derived from L1, if reported. With interop, <c>safe</c> stays below it until other
+    /// chains catch up.
+    /// </summary>
     public BlockId? LocalSafe { get; init; }
 
-    /// <summary>Finalized head as a trusted source told it, or null.</summary>
+    /// <summary>Finalized head as reported by a trusted source, or null.</summary>
     [JsonRequired] public BlockId? Finalized { get; init; }
 
     [JsonRequired] public ulong Blocks { get; init; }
@@ -36,51 +38,50 @@ internal sealed record ChainJson
 
     [JsonRequired] public int UsablePeers { get; init; }
 
-    /// <summary>Why nothing else is known of it now, or null if it is.</summary>
+    /// <summary>Why the chain's status is unavailable, or null if it is available.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Where its blocks stand towards the tip; null where that cannot be asked now.</summary>
+    /// <summary>Sync status relative to the tip, or null if unavailable.</summary>
     [AllowedValues("off", "waiting", "behind", "caughtUp", "live")]
     public string? State { get; init; }
 
-    /// <summary>Why the state is as it is and what can be done, or null if there is nothing to say.</summary>
+    /// <summary>Explanation of the state and a suggested action, or null.</summary>
     public string? Note { get; init; }
 
-    /// <summary>Newest block that somebody vouches for, stored or not; or null.</summary>
+    /// <summary>Latest trusted block, whether stored or not, or null.</summary>
     public HeadJson? Unsafe { get; init; }
 
-    /// <summary>The chain is kept whole from this height on; or null.</summary>
+    /// <summary>Height from which the chain is kept contiguous, or null.</summary>
     public ulong? From { get; init; }
 
     /// <summary>Blocks missing between <c>from</c> and <c>unsafe</c>, as far as known.</summary>
     public ulong? Missing { get; init; }
 
-    /// <summary>Age of the block <c>unsafe</c> in seconds. Events leave it out.</summary>
+    /// <summary>Age of the <c>unsafe</c> block in seconds. Omitted from events.</summary>
     public long? Lag { get; init; }
 
-    /// <summary>When the newest block was due below which none is missing here; null if there is none, or if the chain is not
-    /// followed.</summary>
+    /// <summary>
+    /// Scheduled time of the highest contiguously stored block. Null if there is none or the chain is not followed.
+    /// </summary>
     public DateTimeOffset? StoredAt { get; init; }
 
-    /// <summary>Whether a trusted source answers; null if there is none.</summary>
+    /// <summary>Whether a trusted source is responding; null if none is configured.</summary>
     public bool? SourceAnswers { get; init; }
 
     /// <summary>Each trusted source; null if there is none.</summary>
     public SourceJson[]? Sources { get; init; }
 
-    /// <summary>Whose signature makes a new block one of the chain, or null if nobody's does.</summary>
+    /// <summary>The signer of the chain's new blocks, or null if there is none.</summary>
     public SignerJson? Signer { get; init; }
 
-    /// <summary>How much is stored, and how long the disk lasts; null where that cannot be asked now. Events
-    /// leave it out.</summary>
+    /// <summary>Storage usage and estimated time until the disk is full, or null if unavailable. Omitted from events.</summary>
     public StoreReport? Store { get; init; }
 
-    /// <summary>The state of a block that is being fetched, or else the one that ended last; null if there is none. The list
-    /// of states has all.</summary>
+    /// <summary>The state being downloaded, or else the one that ended last, or null. The states route lists all.</summary>
     public StateReport? StateSync { get; init; }
 }
 
-/// <summary>A chain in full.</summary>
+/// <summary>Details of a chain.</summary>
 internal sealed record ChainDetailJson
 {
     public required ChainJson Chain { get; init; }
@@ -93,14 +94,15 @@ internal sealed record ChainDetailJson
     /// <summary>Ascending, at most 1,000 runs, the highest ones.</summary>
     public required IslandJson[] Islands { get; init; }
 
-    /// <summary>Runs there are.</summary>
+    /// <summary>Total number of contiguous runs.</summary>
     public required int IslandCount { get; init; }
 
-    /// <summary>Who tells the safe and finalized heads; none if nobody is configured.</summary>
+    /// <summary>Trusted sources of the safe and finalized heads; empty if none are configured.</summary>
     public required SourceJson[] Sources { get; init; }
 
-    /// <summary>The latest reorganisations, oldest first, at most 16.</summary>
-    public ReorganisationJson[] Reorganisations { get; set; } = [];   // generated code gives an init property no default
+    /// <summary>The latest reorgs, oldest first, at most 16.</summary>
+    // The source generator ignores the default of an init property.
+    public ReorganisationJson[] Reorganisations { get; set; } = [];
 
     public required string[] OpenRanges { get; init; }
 
@@ -112,29 +114,29 @@ internal sealed record ChainDetailJson
 /// <summary>A trusted source of a chain.</summary>
 internal sealed record SourceJson
 {
-    /// <summary>What it is.</summary>
+    /// <summary>The type of this entry.</summary>
     [AllowedValues("opNode", "execution", "supernode")]
     public required string Kind { get; init; }
 
-    /// <summary>Host and port that are asked.</summary>
+    /// <summary>Host and port of the source.</summary>
     public required string Host { get; init; }
 
-    /// <summary>Why its word does not count now, or null if it does.</summary>
+    /// <summary>Why the source is excluded from the quorum, or null if it is included.</summary>
     public required string? Problem { get; init; }
 }
 
-/// <summary>The newest block that somebody vouches for.</summary>
+/// <summary>The latest trusted block.</summary>
 internal sealed record HeadJson
 {
     public required ulong Number { get; init; }
 
     public required string Hash { get; init; }
 
-    /// <summary>Seconds since 1970.</summary>
+    /// <summary>Unix time in seconds.</summary>
     public required ulong Timestamp { get; init; }
 }
 
-/// <summary>Whose signature makes a new block one of the chain.</summary>
+/// <summary>The signer of a chain's new blocks.</summary>
 internal sealed record SignerJson
 {
     public required string Address { get; init; }
@@ -147,28 +149,28 @@ internal sealed record SignerJson
     public required DateTimeOffset? ReadAt { get; init; }
 }
 
-/// <summary>The chain left some blocks for others of the same heights.</summary>
+/// <summary>A reorg: blocks were replaced by others at the same heights.</summary>
 internal sealed record ReorganisationJson
 {
     /// <summary>Name of the chain.</summary>
     public required string Chain { get; init; }
 
-    /// <summary>Rises with each reorganisation of the chain.</summary>
+    /// <summary>Increases with each reorg of the chain.</summary>
     public required long Sequence { get; init; }
 
-    /// <summary>Lowest height that has another block now.</summary>
+    /// <summary>Lowest height whose block was replaced.</summary>
     public required ulong First { get; init; }
 
-    /// <summary>The highest block that was left.</summary>
+    /// <summary>The old head.</summary>
     public required BlockId Left { get; init; }
 
-    /// <summary>The highest block that was taken instead.</summary>
+    /// <summary>The new head.</summary>
     public required BlockId Taken { get; init; }
 
     public required DateTimeOffset At { get; init; }
 }
 
-/// <summary>A line of a stream of blocks that says that some of them are told anew.</summary>
+/// <summary>A line in a block stream that announces a reorg, after which the affected heights are sent again.</summary>
 internal sealed record ReorganisationLineJson
 {
     public required ReorganisationJson Reorganisation { get; init; }

@@ -55,6 +55,6 @@ namespace OpSync.Gateway.Json;
 [JsonSerializable(typeof(ReorganisationLineJson))]
 internal sealed partial class GatewayJson : JsonSerializerContext
 {
-    /// <summary>Levels of a body; none of this interface has more than three.</summary>
+    /// <summary>Maximum JSON nesting depth. No request body of this API exceeds 3.</summary>
     public const int DepthMax = 16;
 }

@@ -6,19 +6,22 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Gateway.Json;
 
-/// <summary>Grain messages as the REST interface shows them.</summary>
+/// <summary>Maps grain messages to REST models.</summary>
 internal static class JsonMapper
 {
-    private static readonly TrustRank[] Ranks = [TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized];
+    private static readonly TrustRank[] Ranks =
+        [TrustRank.Caller, TrustRank.Signed, TrustRank.Configured, TrustRank.Safe, TrustRank.Finalized];
 
     public static string RankName(TrustRank rank) => Ranks.Contains(rank) ? EnumText<TrustRank>.Of(rank) : "unknown";
 
-    public static TrustRank? Rank(string name) => Array.Find(Ranks, r => RankName(r) == name) is not TrustRank.None and var rank ? rank : null;
+    public static TrustRank? Rank(string name) =>
+        Array.Find(Ranks, r => RankName(r) == name) is not TrustRank.None and var rank ? rank : null;
 
     public static AnchorJson Anchor(Anchor anchor) =>
         new() { Number = anchor.Block.Number, Hash = anchor.Block.Hash.ToString(), Rank = RankName(anchor.Rank) };
 
-    public static IslandJson Run(BlockRun run) => new() { First = run.Range.First, Last = run.Range.Last, LastHash = run.LastHash.ToString() };
+    public static IslandJson Run(BlockRun run) =>
+        new() { First = run.Range.First, Last = run.Range.Last, LastHash = run.LastHash.ToString() };
 
     public static TargetJson Target(ulong chainId, TargetReport report) => new()
     {
@@ -42,7 +45,7 @@ internal static class JsonMapper
         Addresses = entry.From,
     };
 
-    /// <summary>A chain in short with how it stands towards its tip.</summary>
+    /// <summary>Adds the heads and sync status to a chain summary.</summary>
     public static ChainJson WithHeads(
         this ChainJson chain, HeadsReport report, ChainSpec spec, DateTimeOffset now) => chain with
         {
@@ -63,7 +66,9 @@ internal static class JsonMapper
             : null,
         };
 
-    /// <summary>A silo of a former version has one source, and tells it as all of them.</summary>
+    /// <summary>
+    /// Lists the trusted sources. Older silos support a single one and report it in <c>Source</c> instead of <c>Sources</c>.
+    /// </summary>
     private static SourceJson[]? SourcesOf(HeadsReport report)
     {
         SourceReport[] all = report.Sources is [_, ..] ? report.Sources : report.Source is { } one ? [one] : [];

@@ -13,10 +13,10 @@ internal sealed record ProblemJson
 
     public required int Status { get; init; }
 
-    /// <summary>Stable name of the error, for programs.</summary>
+    /// <summary>Stable, machine-readable error code.</summary>
     public required string Code { get; init; }
 
-    /// <summary>What is wrong and what to do, for people.</summary>
+    /// <summary>Human-readable description of the error and its fix.</summary>
     public required string Detail { get; init; }
 }
 
@@ -33,16 +33,16 @@ internal sealed record BlockIdJson
 /// <param name="Next">Give it as <c>cursor</c> for the next page; null on the last.</param>
 internal sealed record PageJson<T>(T[] Items, string? Next);
 
-/// <summary>What is trusted, and how far.</summary>
+/// <summary>A trusted block and its trust rank.</summary>
 internal sealed record AnchorJson
 {
     public required ulong Number { get; init; }
 
     public required string Hash { get; init; }
 
-    /// <summary>How far it is trusted. A caller can claim every one but the first.</summary>
+    /// <summary>The trust rank. Any value except <c>caller</c> can be posted.</summary>
     [AllowedValues("caller", "signed", "configured", "safe", "finalized")]
-    public string Rank { get; set; } = "configured";   // generated code gives an init property no default
+    public string Rank { get; set; } = "configured";   // the source generator ignores the default of an init property
 }
 
 /// <summary>A run of stored, hash-linked blocks.</summary>
@@ -55,36 +55,36 @@ internal sealed record IslandJson
     public required string LastHash { get; init; }
 }
 
-/// <summary>A peer, an address or a subnet that every silo keeps out.</summary>
+/// <summary>A peer, address or subnet that is blocked on all silos.</summary>
 internal sealed record BlockedJson
 {
     /// <summary>Peer id, IP address or subnet.</summary>
     public required string Subject { get; init; }
 
-    /// <summary>What it is.</summary>
+    /// <summary>The type of this entry.</summary>
     [AllowedValues("peer", "address", "subnet")]
     public required string Kind { get; init; }
 
-    /// <summary>True if an operator blocked it, false if it is banned for what it did.</summary>
+    /// <summary>True if blocked by an operator, false if banned for misbehavior.</summary>
     public required bool ByOperator { get; init; }
 
-    /// <summary>When that ends; null for until it is unblocked.</summary>
+    /// <summary>When the block expires; null if it lasts until it is lifted.</summary>
     public required DateTimeOffset? Until { get; init; }
 
-    /// <summary>Addresses that are closed on account of a peer.</summary>
+    /// <summary>Addresses that are blocked because of this peer.</summary>
     public required string[] Addresses { get; init; }
 }
 
-/// <summary>Something that was told of live and is no more: a peer that was removed, a range that was forgotten.</summary>
+/// <summary>Event payload for an item that no longer exists, such as a removed peer or an expired range.</summary>
 internal sealed record GoneJson
 {
-    /// <summary>peer or range: the type of its events.</summary>
+    /// <summary>The item's event type, such as peer or range.</summary>
     public required string Kind { get; init; }
 
     /// <summary>Its id, as in its own JSON.</summary>
     public required string Id { get; init; }
 
-    /// <summary>From a key of the live log.</summary>
+    /// <summary>Creates the payload from a key of the event log.</summary>
     public static GoneJson Of(string key)
     {
         int slash = key.IndexOf('/', StringComparison.Ordinal);
@@ -92,7 +92,7 @@ internal sealed record GoneJson
     }
 }
 
-/// <summary>The service in short.</summary>
+/// <summary>The service's status summary.</summary>
 internal sealed record StatusJson
 {
     public required string Version { get; init; }
@@ -107,10 +107,10 @@ internal sealed record StatusJson
 
     public required ChainJson[] Chains { get; init; }
 
-    /// <summary>Nodes that are kept at the tip, by name; null from a service that does not tell them here.</summary>
+    /// <summary>Nodes that are kept at the tip, by name; null if the service does not include them in its status.</summary>
     public IReadOnlyList<NodeReport>? Nodes { get; init; }
 
-    /// <summary>Whether all is well; null where that cannot be asked now.</summary>
+    /// <summary>The health status, or null if unavailable.</summary>
     public HealthSummary? Verdict { get; init; }
 }
 
@@ -119,11 +119,11 @@ internal sealed record HealthJson
 {
     public required bool Ok { get; init; }
 
-    /// <summary>What is not well, in words.</summary>
+    /// <summary>Human-readable descriptions of the failures.</summary>
     public required string[] Problems { get; init; }
 }
 
-/// <summary>The header fields of a block and where it stands.</summary>
+/// <summary>A block's header fields and metadata.</summary>
 internal sealed record HeaderJson
 {
     public required ulong Number { get; init; }
@@ -132,7 +132,7 @@ internal sealed record HeaderJson
 
     public required string ParentHash { get; init; }
 
-    /// <summary>Seconds since 1970.</summary>
+    /// <summary>Unix time in seconds.</summary>
     public required ulong Timestamp { get; init; }
 
     public required string StateRoot { get; init; }
@@ -165,26 +165,26 @@ internal sealed record HeaderJson
     public required string? Signature { get; init; }
 }
 
-/// <summary>A block to which a chain is to be complete.</summary>
+/// <summary>A request to sync a chain up to a target block.</summary>
 internal sealed record TargetPostJson
 {
     /// <summary>A hash, or one of the heads: <c>safe</c>, <c>finalized</c> or <c>unsafe</c>.</summary>
     public required string To { get; init; }
 
-    /// <summary>Height of the block of a hash, if it is known. With it, peers that know blocks by number only can help.</summary>
+    /// <summary>Height of the block given by hash, if known. Allows using peers that serve blocks only by number.</summary>
     public ulong? Number { get; init; }
 
-    /// <summary>Lowest block that must be there. Left out, the chain is completed down to a stored block.</summary>
+    /// <summary>Lowest required block. If omitted, the chain is backfilled down to a stored block.</summary>
     public ulong? First { get; init; }
 
-    /// <summary>Id of the peer or name of the endpoint to ask first.</summary>
+    /// <summary>Peer ID or RPC endpoint name to try first.</summary>
     public string? Source { get; init; }
 
     /// <summary>When to give up; never if left out.</summary>
     public DateTimeOffset? Deadline { get; init; }
 }
 
-/// <summary>How the sync to a block stands.</summary>
+/// <summary>Status of a sync to a target block.</summary>
 internal sealed record TargetJson
 {
     public required string Hash { get; init; }
@@ -195,10 +195,10 @@ internal sealed record TargetJson
     [AllowedValues("running", "complete", "sourcesFailed", "deadlinePassed", "contradicted")]
     public required string State { get; init; }
 
-    /// <summary>Peers and endpoints that were asked, in this order.</summary>
+    /// <summary>Peers and RPC endpoints that were queried, in order.</summary>
     public required string[] Asked { get; init; }
 
-    /// <summary>The range that fetches its ancestors, if they are many; or null.</summary>
+    /// <summary>The range that backfills its ancestors if there are many; or null.</summary>
     public required string? Range { get; init; }
 
     public required DateTimeOffset Began { get; init; }
@@ -207,6 +207,6 @@ internal sealed record TargetJson
 
     public required DateTimeOffset? Deadline { get; init; }
 
-    /// <summary>Why it ended so, if the state does not say it; or null.</summary>
+    /// <summary>Additional explanation of the outcome, or null.</summary>
     public string? Note { get; init; }
 }

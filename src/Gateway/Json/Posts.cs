@@ -3,10 +3,10 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Gateway.Json;
 
-/// <summary>A wish for blocks.</summary>
+/// <summary>A request to fetch a range of blocks.</summary>
 internal sealed record RangePostJson
 {
-    /// <summary>Greatest priority, and the least below 0.</summary>
+    /// <summary>Maximum priority. The minimum is its negative.</summary>
     public const int PriorityMax = 100;
 
     /// <summary>Chain id or name.</summary>
@@ -15,41 +15,42 @@ internal sealed record RangePostJson
     /// <summary>Lowest height, included; at least that of the genesis block, which peers serve as any other.</summary>
     public required ulong First { get; init; }
 
-    /// <summary>Highest height, included. Left out, it is that of the newest block of the chain that somebody vouches
-    /// for.</summary>
+    /// <summary>Highest height, inclusive. Defaults to the chain's latest trusted block.</summary>
     public ulong? Last { get; init; }
 
     /// <summary>Trusted block at <c>last</c> or up to 8,192 above. Without it the chain's own anchors or its newest known block
     /// must cover the range.</summary>
     public BlockIdJson? Anchor { get; init; }
 
-    /// <summary>The block that the lowest one must name as its parent, at <c>first - 1</c>.</summary>
+    /// <summary>The required parent of the lowest block, at <c>first - 1</c>.</summary>
     public BlockIdJson? LowerLink { get; init; }
 
-    /// <summary>Greater is more urgent; 0 is normal, from -100 to 100. An open range that is posted again takes it; left out, it
-    /// keeps its own.</summary>
+    /// <summary>
+    /// Priority from -100 to 100, default 0; higher is more urgent. Posting an open range again updates it, unless omitted.
+    /// </summary>
     [Range(-PriorityMax, PriorityMax)]
     public int? Priority { get; init; }
 
-    /// <summary>Id of the peer to ask first. An open range that is posted again takes it; left out, it keeps its own.</summary>
+    /// <summary>ID of the peer to try first. Posting an open range again updates it, unless omitted.</summary>
     public string? PreferredPeer { get; init; }
 
-    /// <summary>When the range ends by itself, done or not. With another one a range is another range, which shares the
-    /// downloads.</summary>
+    /// <summary>
+    /// When the range ends, whether complete or not. Ranges with different deadlines are distinct but share downloads.
+    /// </summary>
     public DateTimeOffset? Deadline { get; init; }
 }
 
-/// <summary>An address or a subnet to keep out.</summary>
+/// <summary>A request to block an address or subnet.</summary>
 internal sealed record BlockPostJson
 {
     /// <summary>IP address or subnet: 192.0.2.7, 192.0.2.0/24.</summary>
     public required string Network { get; init; }
 
-    /// <summary>For how long; null for until it is unblocked.</summary>
+    /// <summary>Duration of the block; null to block until it is lifted.</summary>
     public int? Seconds { get; init; }
 }
 
-/// <summary>A peer to ask.</summary>
+/// <summary>A request to add a peer.</summary>
 internal sealed record PeerPostJson
 {
     /// <summary>Chain id or name.</summary>
@@ -74,48 +75,50 @@ internal sealed record NodePostJson
     /// <summary>Secret of that Engine API: 64 hex digits.</summary>
     public string? JwtSecret { get; init; }
 
-    /// <summary>URL of the ordinary RPC of that client, which tells the upgrades that it knows.</summary>
+    /// <summary>URL of the client's regular JSON-RPC endpoint, used to check which hardforks it supports.</summary>
     public string? Rpc { get; init; }
 
     /// <summary>URL of the RPC of an op-node.</summary>
     public string? OpNode { get; init; }
 
-    /// <summary>Where an execution client is kept: <c>newest</c>, <c>safe</c>, <c>finalized</c>, or a time behind the newest
-    /// block, such as <c>1h</c>.</summary>
+    /// <summary>
+    /// The head that an execution client follows: <c>newest</c>, <c>safe</c>, <c>finalized</c>, or a delay behind the latest
+    /// block, such as <c>1h</c>.
+    /// </summary>
     public string? Head { get; init; }
 
-    /// <summary>Who drives an execution client, if that one bears no second driver: OpSync only looks on then.</summary>
+    /// <summary>An external driver that must be the client's only driver. If set, OpSync only monitors the client.</summary>
     [AllowedValues(null, NodeSetup.Supernode)]
     public string? Driver { get; init; }
 
-    /// <summary>Who fetches the blocks of an execution client that is far behind.</summary>
+    /// <summary>Whether OpSync or the execution client itself fetches blocks when the client is far behind.</summary>
     [AllowedValues(null, "consensus-layer", "execution-layer")]
     public string? SyncMode { get; init; }
 
-    /// <summary>True to go straight to the safe head when L1 is asked which heads it supports.</summary>
+    /// <summary>True to skip to the safe head when checking the client's heads against L1 at sync start.</summary>
     public bool SkipSyncStartCheck { get; init; }
 }
 
-/// <summary>Asks for the state of a block.</summary>
+/// <summary>A request to download the state of a block.</summary>
 internal sealed record StatePostJson
 {
     /// <summary><c>safe</c> for the newest safe block, or a stored block as <c>NUMBER:HASH</c>.</summary>
     public required string Block { get; init; }
 }
 
-/// <summary>An order to delete old blocks.</summary>
+/// <summary>A request to prune old blocks.</summary>
 internal sealed record PrunePostJson
 {
-    /// <summary>Blocks below this height go.</summary>
+    /// <summary>Blocks below this height are deleted.</summary>
     public required ulong Below { get; init; }
 
     /// <summary>True to delete also what a node, a range or a state still needs.</summary>
     public bool Force { get; init; }
 }
 
-/// <summary>What an order to delete begins.</summary>
+/// <summary>The response to a prune request.</summary>
 internal sealed record PruneJson
 {
-    /// <summary>Heights that go.</summary>
+    /// <summary>Number of blocks to be deleted.</summary>
     public required ulong Blocks { get; init; }
 }

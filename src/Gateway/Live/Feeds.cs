@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Gateway.Live;
 
-/// <summary>The feeds that anybody subscribes to, one for each subject.</summary>
+/// <summary>The active feeds, one per subject.</summary>
 internal abstract class Feeds<TFeed>(IHostApplicationLifetime lifetime, ILogger log)
     where TFeed : Feed
 {
@@ -20,7 +20,7 @@ internal abstract class Feeds<TFeed>(IHostApplicationLifetime lifetime, ILogger 
         }
     }
 
-    /// <summary>Subscribes to a feed, which begins if nobody did; <see cref="Feed.Leave"/> ends that.</summary>
+    /// <summary>Subscribes to a feed, starting it if necessary. Call <see cref="Feed.Leave"/> to unsubscribe.</summary>
     protected TFeed Enter(LiveSubject subject, Func<TFeed> make)
     {
         lock (_lock)
@@ -58,7 +58,7 @@ internal abstract class Feeds<TFeed>(IHostApplicationLifetime lifetime, ILogger 
         }
         catch (Exception e)
         {
-            // Its subscribers come again, and begin anew.
+            // Subscribers reconnect and start from the beginning.
             Log.FeedFailed(log, subject.ToString(), e);
             lock (_lock) _feeds.Remove(subject);
             feed.Fail();

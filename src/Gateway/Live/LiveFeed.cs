@@ -3,17 +3,17 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Live;
 
-/// <summary>Watches one subject: asks the grains at a fixed pace.</summary>
+/// <summary>Publishes one subject's state by polling the grains at a fixed interval.</summary>
 internal sealed class LiveFeed(LiveSubject subject, string epoch, LiveSource source, TimeProvider time, ILogger log)
     : Feed(new LiveLog(epoch, KeysMax))
 {
-    /// <summary>States of one subject: the open ranges of a few chains and the peers shown.</summary>
+    /// <summary>Maximum items per subject, enough for the open ranges and listed peers of several chains.</summary>
     private const int KeysMax = 2_048;
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PulsePeriod = TimeSpan.FromSeconds(15);
 
-    /// <summary>Without subscribers it goes on for this long, so that who comes back misses nothing.</summary>
+    /// <summary>How long the feed survives without subscribers, so that a reconnecting subscriber misses nothing.</summary>
     private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(30);
 
     public override async Task RunAsync(CancellationToken cancellationToken)

@@ -6,12 +6,12 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Live;
 
-/// <summary>The feeds of live events, and the places of those who watch.</summary>
+/// <summary>The live event feeds and the subscriber limits.</summary>
 internal sealed class LiveFeeds(
     GatewaySettings settings, LiveSource source, TimeProvider time, IHostApplicationLifetime lifetime, CallerMetrics metrics,
     ILogger<LiveFeeds> log) : Feeds<LiveFeed>(lifetime, log)
 {
-    /// <summary>Names this life of the process in event ids; the number behind it names the life of a feed.</summary>
+    /// <summary>Identifies this process instance in event IDs. The number appended to it identifies the feed instance.</summary>
     private readonly string _epoch = time.GetUtcNow().ToUnixTimeMilliseconds().ToString("x", CultureInfo.InvariantCulture);
 
     private long _feedNumber;
@@ -21,5 +21,7 @@ internal sealed class LiveFeeds(
         () => (settings.Limits.SubscribersMax, settings.Limits.CallerSubscribersMax), metrics);
 
     public LiveFeed Enter(LiveSubject subject) => Enter(
-        subject, () => new LiveFeed(subject, string.Create(CultureInfo.InvariantCulture, $"{_epoch}.{++_feedNumber}"), source, time, Logger));
+        subject,
+        () => new LiveFeed(
+            subject, string.Create(CultureInfo.InvariantCulture, $"{_epoch}.{++_feedNumber}"), source, time, Logger));
 }

@@ -4,11 +4,14 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Gateway.Live;
 
-/// <summary>The events of one subject, compacted: of each thing only the latest state is kept. A subscriber is nothing but a
-/// place in it, so a slow one costs no memory and skips states that are not true any more, and one that comes back after a break
-/// gets exactly what changed.</summary>
-/// <remarks>Thread-safe. Bounded by the number of things, of which one that is no more is dropped first, then the one changed
-/// longest ago. Who asks for a place from before such a drop is told everything anew.</remarks>
+/// <summary>
+/// A compacted event log that keeps only the latest event per key. Subscribers are just cursors, so a slow one uses no memory and
+/// skips stale states, and a reconnecting one receives exactly what changed.
+/// </summary>
+/// <remarks>
+/// Thread-safe. Bounded by the number of keys: removed items are evicted first, then the least recently changed. A subscriber
+/// whose cursor predates an eviction receives the full state again.
+/// </remarks>
 internal sealed class LiveLog(string epoch, int keysMax)
 {
     private readonly Lock _lock = new();
@@ -21,12 +24,12 @@ internal sealed class LiveLog(string epoch, int keysMax)
     /// <summary>A task that ends with the next change, or the next pulse.</summary>
     public Task Changed => Volatile.Read(ref _changed).Task;
 
-    /// <summary>The place of the latest event: who begins there hears only of new ones.</summary>
+    /// <summary>Sequence number of the latest event. A subscriber that starts here receives only new events.</summary>
     public long Last => Interlocked.Read(ref _sequence);
 
     public int KeysMax => keysMax;
 
-    /// <summary>Sets the state of a thing; nothing happens if it is the same as before.</summary>
+    /// <summary>Sets an item's state. Does nothing if the state is unchanged.</summary>
     public void Set(string key, string type, byte[] json)
     {
         lock (_lock)
@@ -37,7 +40,7 @@ internal sealed class LiveLog(string epoch, int keysMax)
         Pulse();
     }
 
-    /// <summary>Says of every thing known and not named here that it is no more.</summary>
+    /// <summary>Publishes a removal event for every known item that is not in the set.</summary>
     public void Retain(IReadOnlySet<string> keys)
     {
         bool changed = false;
@@ -46,18 +49,20 @@ internal sealed class LiveLog(string epoch, int keysMax)
             foreach (string key in _latest.Values.Where(
                 e => !e.IsGone && e.Type != LiveEvent.Reorg && !keys.Contains(e.Key)).Select(e => e.Key).ToArray())
             {
-                changed |= Put(key, LiveEvent.Gone, JsonSerializer.SerializeToUtf8Bytes(GoneJson.Of(key), GatewayJson.Default.GoneJson));
+                changed |= Put(
+                    key, LiveEvent.Gone, JsonSerializer.SerializeToUtf8Bytes(GoneJson.Of(key), GatewayJson.Default.GoneJson));
             }
         }
 
         if (changed) Pulse();
     }
 
-    /// <summary>Wakes every subscriber, so that it can show that it lives.</summary>
+    /// <summary>Wakes all subscribers, so that they can send new events or a keep-alive.</summary>
     public void Pulse()
     {
         TaskCompletionSource changed;
-        lock (_lock) (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        lock (_lock)
+            (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         changed.TrySetResult();
     }
 
@@ -70,17 +75,21 @@ internal sealed class LiveLog(string epoch, int keysMax)
         }
     }
 
-    /// <summary>Whether nothing that came after a place was dropped.</summary>
+    /// <summary>True if no event after the cursor was evicted.</summary>
     public bool HasAllAfter(long sequence)
     {
         lock (_lock) return sequence >= _dropped;
     }
 
-    /// <summary>The place that a last event id names; the start if it is of another life, too long ago, or none at all.</summary>
+    /// <summary>
+    /// Converts a Last-Event-ID to a cursor. Returns the start if the ID is missing, too old or from another feed instance.
+    /// </summary>
     public long CursorOf(string? lastEventId)
     {
         if (lastEventId is null || !lastEventId.StartsWith(epoch + "-", StringComparison.Ordinal)) return 0;
-        if (!long.TryParse(lastEventId.AsSpan(epoch.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out long sequence)) return 0;
+        if (!long.TryParse(
+            lastEventId.AsSpan(epoch.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out long sequence))
+            return 0;
         lock (_lock) return sequence < _dropped || sequence > _sequence ? 0 : sequence;
     }
 

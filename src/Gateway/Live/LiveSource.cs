@@ -8,18 +8,21 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Live;
 
-/// <summary>Reads the state of a subject from the grains. Events: <c>chain</c>, <c>range</c>, <c>peer</c> and <c>node</c>, each
-/// with the JSON that the REST interface has for it, <c>reorganisation</c> for each one of a chain, and <c>gone</c> for a
-/// range, peer or node that no chain lists any more. Who watches everything also hears the <c>verdict</c>.</summary>
-internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, HealthSummaryCache healthCache, GrainReportReader reports, IGrainFactory grains)
+/// <summary>
+/// Reads a subject's state from the grains. Publishes <c>chain</c>, <c>range</c>, <c>peer</c> and <c>node</c> events with the
+/// same JSON as the REST API, <c>reorganisation</c> for each reorg, and <c>gone</c> for a range, peer or node that is no longer
+/// listed. The service-wide feed also includes the health status as <c>verdict</c>.
+/// </summary>
+internal sealed class LiveSource(
+    GatewayChains chains, ChainViewCache views, HealthSummaryCache healthCache, GrainReportReader reports, IGrainFactory grains)
 {
-    /// <summary>Peers of a chain that are shown live, those that can be asked first; the list of peers has all.</summary>
+    /// <summary>Maximum peers per chain in live events, usable ones first. The peers route lists all.</summary>
     private const int PeersShown = 128;
 
-    /// <summary>Ranges that ended and are shown live; the list of ranges has more.</summary>
+    /// <summary>Maximum ended ranges in live events. The ranges route lists more.</summary>
     private const int EndedShown = 8;
 
-    /// <summary>Whoever begins to watch hears of the latest reorganisation, and of those shortly before it.</summary>
+    /// <summary>A new subscriber receives the latest reorg and those within this time before it.</summary>
     private static readonly TimeSpan ReorgReplayWindow = TimeSpan.FromSeconds(10);
 
     public async Task ReadAsync(LiveSubject subject, LiveLog log)
@@ -32,7 +35,7 @@ internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, Hea
         }
         else
         {
-            // A chain that cannot be read keeps no other from being told of; but then nothing counts as gone.
+            // An unreadable chain does not block events for the others, but no removals are published in that pass.
             ExceptionDispatchInfo? failure = null;
             foreach (GatewayChain chain in chains.All.Where(c => subject.ChainId is null || subject.ChainId == c.ChainId))
             {
@@ -51,7 +54,7 @@ internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, Hea
 
         if (subject.RangeId is null)
         {
-            // A node that does not answer still exists: it stays in the list.
+            // An unresponsive node still exists, so keep it in the list.
             foreach (NodeReport node in await reports.OfNodesAsync(null))
             {
                 if (node.ChainId == 0) known.Add(NodeKey(node.Name));
@@ -76,7 +79,7 @@ internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, Hea
         ChainReport report = view.Report;
         string key = $"chain/{chain.ChainId}";
 
-        // The age of a head and the free room are others at each look, and that alone is no news.
+        // Head age and free space change on every poll and should not trigger an event.
         ChainJson chainJson = view.Chain with { Lag = null, Store = null };
         log.Set(key, "chain", JsonSerializer.SerializeToUtf8Bytes(chainJson, GatewayJson.Default.ChainJson));
         known.Add(key);
@@ -89,11 +92,13 @@ internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, Hea
                 JsonSerializer.SerializeToUtf8Bytes(json, GatewayJson.Default.ReorganisationJson));
         }
 
-        // What is too much to be shown live is still there.
+        // Items beyond the live limits still exist and must not be reported as removed.
         known.UnionWith(report.EndedRangeIds.Concat(report.RangeIds).Select(id => RangeKey(chain.ChainId, id)));
         known.UnionWith(report.PeerIds.Select(PeerKey));
-        foreach (string id in report.EndedRangeIds.TakeLast(EndedShown).Concat(report.RangeIds)) Set(log, await reports.OfRangeAsync(chain.ChainId, id));
-        foreach (string id in report.UsablePeerIds.Union(report.PeerIds).Take(PeersShown)) Set(log, await reports.OfPeerAsync(id));
+        foreach (string id in report.EndedRangeIds.TakeLast(EndedShown).Concat(report.RangeIds))
+            Set(log, await reports.OfRangeAsync(chain.ChainId, id));
+        foreach (string id in report.UsablePeerIds.Union(report.PeerIds).Take(PeersShown))
+            Set(log, await reports.OfPeerAsync(id));
     }
 
     private static string RangeKey(ulong chainId, string id) => "range/" + RangeName.Format(chainId, id);
@@ -112,7 +117,8 @@ internal sealed class LiveSource(GatewayChains chains, ChainViewCache views, Hea
     private static string Set(LiveLog log, NodeReport report)
     {
         string key = NodeKey(report.Name);
-        NodeReport update = report.HeadAt is null ? report : report with { LagSeconds = null };   // that it grows is none
+        // Growing lag alone is not a change.
+        NodeReport update = report.HeadAt is null ? report : report with { LagSeconds = null };
         log.Set(key, "node", JsonSerializer.SerializeToUtf8Bytes(update, GatewayJson.Default.NodeReport));
         return key;
     }

@@ -6,13 +6,13 @@ using OpSync.Gateway.Endpoints;
 
 namespace OpSync.Gateway.Problems;
 
-/// <summary>What is wrong with a request, in the caller's terms: the library's texts speak of types that callers do not see.</summary>
+/// <summary>Describes invalid requests in API terms, because ASP.NET Core's messages mention internal types.</summary>
 internal static partial class BadRequestText
 {
     private const int LengthMax = 200;
     private const string Height = "a height: a whole number, 0 or more";
 
-    /// <summary>What parameters of queries can be, as far as the library reads them. A test holds that none is missing.</summary>
+    /// <summary>Valid values of the query parameters that ASP.NET Core parses. A test checks that the list is complete.</summary>
     private static readonly (string Name, string Allowed, Func<string, bool> Takes)[] s_parameters =
     [
         ("limit", Paging.LimitAllowed, static t => int.TryParse(t, CultureInfo.InvariantCulture, out _)),
@@ -32,16 +32,19 @@ internal static partial class BadRequestText
     [GeneratedRegex("^Failed to bind parameter \"[^\"]*?(\\w+)\" from \"(.*)\"", RegexOptions.Singleline)]
     private static partial Regex Unreadable();
 
-    /// <summary>One sentence; nothing of the inside is in it.</summary>
+    /// <summary>Returns a one-sentence error without internal details.</summary>
     public static string Of(HttpRequest request, BadHttpRequestException e) =>
         Short(e.InnerException is JsonException json ? OfBody(json) : OfQuery(request) ?? OfParameter(e.Message));
 
-    /// <summary>What is wrong with the query, where something is: of optional parameters the library does not say it.</summary>
+    /// <summary>
+    /// Describes an invalid query parameter, or returns null. ASP.NET Core gives no details for optional parameters.
+    /// </summary>
     public static string? OfQuery(HttpRequest request)
     {
         foreach ((string name, string allowed, Func<string, bool> takes) in s_parameters)
         {
-            if (request.Query[name].ToString() is { Length: > 0 } text && !takes(text)) return Short($"{name} is {allowed}, not '{CallerText.Short(text)}'.");
+            if (request.Query[name].ToString() is { Length: > 0 } text && !takes(text))
+                return Short($"{name} is {allowed}, not '{CallerText.Short(text)}'.");
         }
 
         return null;
@@ -50,12 +53,17 @@ internal static partial class BadRequestText
     private static string OfBody(JsonException e)
     {
         string text = e.Message, location = e.Path is { Length: > 1 } path ? $" at {path}" : "";
-        if (text.Contains("could not be mapped", StringComparison.Ordinal)) return $"The body has a member that this does not take{location}{Quoted(text)}.";
+        if (text.Contains("could not be mapped", StringComparison.Ordinal))
+            return $"The body has a member that this does not take{location}{Quoted(text)}.";
         int missing = text.IndexOf("including: ", StringComparison.Ordinal);
-        if (missing >= 0) return $"The body lacks{location}: {text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
-        if (text.Contains("could not be converted", StringComparison.Ordinal)) return $"The body has a value of another kind, or out of bounds{location}.";
-        if (text.StartsWith("Duplicate", StringComparison.Ordinal)) return $"The body has a member twice{location}{Quoted(text)}.";
-        if (text.Contains("allow null values", StringComparison.Ordinal)) return $"The body has null{location}, which must have a value.";
+        if (missing >= 0)
+            return $"The body lacks{location}: {text[(missing + "including: ".Length)..].Split(". ")[0].TrimEnd('.')}.";
+        if (text.Contains("could not be converted", StringComparison.Ordinal))
+            return $"The body has a value of another kind, or out of bounds{location}.";
+        if (text.StartsWith("Duplicate", StringComparison.Ordinal))
+            return $"The body has a member twice{location}{Quoted(text)}.";
+        if (text.Contains("allow null values", StringComparison.Ordinal))
+            return $"The body has null{location}, which must have a value.";
         int end = text.IndexOf(" Path: ", StringComparison.Ordinal);
         return $"The body is not what this takes{location}: {(end < 0 ? text : text[..end])}";
     }
@@ -65,8 +73,13 @@ internal static partial class BadRequestText
     private static string OfParameter(string text)
     {
         if (text.StartsWith("Implicit body", StringComparison.Ordinal)) return "The body is missing.";
-        if (Missing().Match(text) is { Success: true } missing) return missing.Groups[1].Value == "body" ? "The body is missing." : $"The parameter '{missing.Groups[1].Value}' is missing.";
-        return Unreadable().Match(text) is { Success: true } unreadable ? $"The parameter '{unreadable.Groups[1].Value}' cannot be '{unreadable.Groups[2].Value}'." : text;
+        if (Missing().Match(text) is { Success: true } missing)
+            return missing.Groups[1].Value == "body"
+                ? "The body is missing."
+                : $"The parameter '{missing.Groups[1].Value}' is missing.";
+        return Unreadable().Match(text) is { Success: true } unreadable
+            ? $"The parameter '{unreadable.Groups[1].Value}' cannot be '{unreadable.Groups[2].Value}'."
+            : text;
     }
 
     private static string Short(string text)

@@ -4,14 +4,17 @@ using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Problems;
 
-/// <summary>Asks the cluster every other second for a block, and notes what is missing.</summary>
+/// <summary>Probes the cluster with a block read every 2 s and records which component is unavailable.</summary>
 internal sealed class OutageMonitor(
-    Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log) : BackgroundService
+    Outages outages, GatewayChains chains, IGrainFactory grains, TimeProvider time, ILogger<OutageMonitor> log)
+    : BackgroundService
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
 
-    /// <summary>Far longer than an answer takes. A silo that has just died costs its callers more than this once, and is no outage if
-    /// others answer the next look.</summary>
+    /// <summary>
+    /// Probe timeout, far above the normal response time. A silo that just died exceeds it once, which is not an outage if
+    /// another silo responds to the next probe.
+    /// </summary>
     private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(3);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Loop.RunPeriodicAsync(

@@ -1,7 +1,8 @@
 namespace OpSync.Gateway.Problems;
 
-/// <summary>What of the cluster does not answer now, and since when. Callers are told so at once, instead of after their time is
-/// over.</summary>
+/// <summary>
+/// Tracks which cluster component is unavailable and since when, so that requests fail fast instead of timing out.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class Outages(TimeProvider time)
 {
@@ -9,7 +10,7 @@ internal sealed class Outages(TimeProvider time)
 
     public Outage? Current => _current;
 
-    /// <summary>Notes what a look found. The same twice in a row is certain, and keeps its beginning.</summary>
+    /// <summary>Records a probe result. The same result twice in a row confirms the outage and keeps its start time.</summary>
     public void Record(UnavailableComponent missing) => _current =
         missing == UnavailableComponent.Nothing ? null
         : _current is { } known && known.What == missing ? known with { IsConfirmed = true }
@@ -20,20 +21,20 @@ internal enum UnavailableComponent
 {
     Nothing,
 
-    /// <summary>Silos answer, but cannot read blocks.</summary>
+    /// <summary>Silos respond but cannot read blocks.</summary>
     Database,
 
     Silos,
 }
 
-/// <param name="Since">When it was first found so.</param>
-/// <param name="IsConfirmed">False after a single look, which may only have met a busy machine: calls are still tried.</param>
+/// <param name="Since">When the outage was first detected.</param>
+/// <param name="IsConfirmed">False after a single failed probe, which may be due to load. Calls are still attempted.</param>
 internal sealed record Outage(UnavailableComponent What, DateTimeOffset Since, bool IsConfirmed = false)
 {
-    /// <summary>The same for people, who may be anybody.</summary>
-    public string Text => FormattableString.Invariant(
-        $"{(What == UnavailableComponent.Silos ? "No silo answers" : "The database does not answer")} since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. This goes on by itself when it does.");
+    /// <summary>A description that is safe to show to any caller.</summary>
+    public string Text => (What == UnavailableComponent.Silos ? "No silo answers" : "The database does not answer")
+        + FormattableString.Invariant($" since {Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z. This goes on by itself when it does.");
 }
 
-/// <summary>A call that was not made, since it could not be answered now.</summary>
+/// <summary>A grain call was rejected without being sent because of an outage.</summary>
 internal sealed class OutageException(Outage outage) : IOException(outage.Text);

@@ -5,24 +5,28 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Gateway.Problems;
 
-/// <summary>Errors as RFC 9457 problem documents: a stable code, a title, and a sentence for a person.</summary>
+/// <summary>Errors as RFC 9457 problem documents: a stable code, a title and a human-readable detail.</summary>
 internal static class Problem
 {
     public const string ContentType = "application/problem+json";
 
-    /// <summary>Quotes stay quotes, for whoever reads it in a terminal; no browser takes the type for a page.</summary>
-    private static readonly GatewayJson Readable = new(new JsonSerializerOptions(GatewayJson.Default.Options) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+    /// <summary>
+    /// Leaves quotes unescaped for readability in a terminal. This is safe because browsers do not render the content type as
+    /// HTML.
+    /// </summary>
+    private static readonly GatewayJson Readable = new(
+        new JsonSerializerOptions(GatewayJson.Default.Options) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
 
-    /// <summary>What is not there.</summary>
+    /// <summary>404: the resource does not exist.</summary>
     public static IResult NotFound(string code, string detail) => Of(StatusCodes.Status404NotFound, code, detail);
 
-    /// <summary>What cannot be understood.</summary>
+    /// <summary>400: the request is malformed.</summary>
     public static IResult Bad(string code, string detail) => Of(StatusCodes.Status400BadRequest, code, detail);
 
-    /// <summary>What does not fit to how things stand.</summary>
+    /// <summary>409: the request conflicts with the current state.</summary>
     public static IResult Conflict(string code, string detail) => Of(StatusCodes.Status409Conflict, code, detail);
 
-    /// <summary>What was understood and is not done.</summary>
+    /// <summary>422: the request is well formed but rejected.</summary>
     public static IResult Refused(string code, string detail) => Of(StatusCodes.Status422UnprocessableEntity, code, detail);
 
     public static IResult Of(int status, string code, string detail) => new ProblemResult(status, code, detail);
@@ -34,14 +38,17 @@ internal static class Problem
         if (response.HasStarted) return Task.CompletedTask;
         response.StatusCode = status;
         response.ContentType = ContentType;
-        response.Headers.ContentEncoding = default;   // of an answer that broke off before it began
-        ProblemJson body = new() { Type = $"urn:opsync:problem:{code}", Title = TitleOf(status), Status = status, Code = code, Detail = detail };
+        response.Headers.ContentEncoding = default;   // may be left over from a response that failed before starting
+        ProblemJson body =
+            new() { Type = $"urn:opsync:problem:{code}", Title = TitleOf(status), Status = status, Code = code, Detail = detail };
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(body, Readable.ProblemJson);
         response.ContentLength = bytes.Length;
-        return HttpMethods.IsHead(context.Request.Method) ? Task.CompletedTask : response.Body.WriteAsync(bytes, context.RequestAborted).AsTask();
+        return HttpMethods.IsHead(context.Request.Method)
+            ? Task.CompletedTask
+            : response.Body.WriteAsync(bytes, context.RequestAborted).AsTask();
     }
 
-    /// <summary>The code of an error that the server itself answered with.</summary>
+    /// <summary>Returns the problem code for a status produced by the HTTP server itself.</summary>
     public static string CodeOf(int status) => status switch
     {
         400 => "bad-request",

@@ -4,8 +4,9 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Problems;
 
-/// <summary>Turns what goes wrong into problem documents: exceptions, and errors that the server answered without a body.</summary>
-internal sealed class ProblemMiddleware(RequestDelegate next, CallerMetrics metrics, Outages outages, ILogger<ProblemMiddleware> log)
+/// <summary>Converts exceptions, and error responses without a body, to problem documents.</summary>
+internal sealed class ProblemMiddleware(
+    RequestDelegate next, CallerMetrics metrics, Outages outages, ILogger<ProblemMiddleware> log)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -15,7 +16,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, CallerMetrics metr
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // Nobody is there to answer to.
+            // The client has disconnected.
             return;
         }
         catch (BadHttpRequestException e)
@@ -27,13 +28,16 @@ internal sealed class ProblemMiddleware(RequestDelegate next, CallerMetrics metr
         catch (Exception e) when (UnavailableErrors.Is(e))
         {
             if (e is not OutageException) Log.Unavailable(log, context.Request.Path, e);
-            await FailAsync(context, StatusCodes.Status503ServiceUnavailable, "unavailable", outages.Current?.Text ?? "The service could not answer in time; try again.");
+            await FailAsync(
+                context, StatusCodes.Status503ServiceUnavailable, "unavailable",
+                outages.Current?.Text ?? "The service could not answer in time; try again.");
             return;
         }
         catch (Exception e)
         {
             Log.Failed(log, context.Request.Path, e);
-            await FailAsync(context, StatusCodes.Status500InternalServerError, "internal", "An error of the service; its log has more.");
+            await FailAsync(
+                context, StatusCodes.Status500InternalServerError, "internal", "An error of the service; its log has more.");
             return;
         }
 
@@ -41,11 +45,13 @@ internal sealed class ProblemMiddleware(RequestDelegate next, CallerMetrics metr
         if (response.StatusCode == StatusCodes.Status504GatewayTimeout) metrics.Refused(nameof(GatewayLimits.RequestTimeout));
         if (response.StatusCode >= 400 && !response.HasStarted && response.ContentType is null && response.ContentLength is null)
         {
-            await Problem.WriteAsync(context, response.StatusCode, Problem.CodeOf(response.StatusCode), DetailOf(context.Request, response.StatusCode));
+            await Problem.WriteAsync(
+                context, response.StatusCode, Problem.CodeOf(response.StatusCode),
+                DetailOf(context.Request, response.StatusCode));
         }
     }
 
-    /// <summary>A stream that broke off must not look like one that ended.</summary>
+    /// <summary>Writes a problem, or aborts a started response so that a failed stream does not appear complete.</summary>
     private static Task FailAsync(HttpContext context, int status, string code, string detail)
     {
         if (!context.Response.HasStarted) return Problem.WriteAsync(context, status, code, detail);
@@ -55,7 +61,8 @@ internal sealed class ProblemMiddleware(RequestDelegate next, CallerMetrics metr
 
     private static string DetailOf(HttpRequest request, int status) => status switch
     {
-        400 => BadRequestText.OfQuery(request) ?? "A part of the request has a value that this does not take; see /openapi/v1.json.",
+        400 =>
+            BadRequestText.OfQuery(request) ?? "A part of the request has a value that this does not take; see /openapi/v1.json.",
         404 => "There is nothing here; see /openapi/v1.json.",
         405 => "This takes another method; see /openapi/v1.json.",
         415 => "Send a body of type application/json.",

@@ -2,7 +2,7 @@ using System.Data.Common;
 
 namespace OpSync.Gateway.Problems;
 
-/// <summary>What a call to the grains fails with while a silo or a store is away: the same call may succeed in a moment.</summary>
+/// <summary>Identifies transient grain call failures caused by an unavailable silo or store.</summary>
 internal static class UnavailableErrors
 {
     /// <summary>True for timeouts, Orleans' own exceptions, and those of disks and databases.</summary>

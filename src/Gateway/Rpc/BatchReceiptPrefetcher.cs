@@ -5,39 +5,43 @@ using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Reads the receipts that the next calls of a batch need: those of many blocks in one call. One after the other, a long
-/// batch about old blocks would take longer than anybody waits.</summary>
+/// <summary>
+/// Prefetches in bulk the receipts that the next calls of a batch need. Fetching them one by one would make a long batch on old
+/// blocks time out.
+/// </summary>
 internal sealed class BatchReceiptPrefetcher(RecentTransactions transactions, BlockResolver blocks, BlockLogs logs)
 {
-    /// <summary>Calls that are looked at ahead.</summary>
+    /// <summary>Number of calls to prefetch for.</summary>
     public const int CallsMax = 64;
 
-    /// <summary>Transactions that are looked for at a time: a provider needs a moment for each.</summary>
+    /// <summary>Maximum concurrent transaction lookups, each of which may wait for a provider.</summary>
     private const int ConcurrencyMax = 16;
 
-    /// <param name="first">Place of the next call in the batch.</param>
+    /// <param name="first">Index of the next call in the batch.</param>
     public async Task ReadAsync(GatewayChain chain, JsonElement batch, int first, RpcCaller caller)
     {
         await using Utf8JsonWriter nullWriter = new(Stream.Null);
         RpcCall[] calls =
         [
             .. batch.EnumerateArray().Skip(first).Take(CallsMax).Where(NeedsReceipts).Select(
-                c => new RpcCall(chain, c.GetProperty("method"u8).GetString()!, c.GetProperty("params"u8), nullWriter, 0, caller)),
+                c =>
+                    new RpcCall(chain, c.GetProperty("method"u8).GetString()!, c.GetProperty("params"u8), nullWriter, 0, caller)),
         ];
         if (calls.Length < 2) return;
         try
         {
-            // Where the first one has the newest blocks read, the others find them in memory.
+            // Run the first lookup alone, so that the others find the recent blocks in the cache.
             ReceiptsBlockRef?[] blockRefs = new ReceiptsBlockRef?[calls.Length];
             blockRefs[0] = await FindAsync(calls[0]);
             await Parallel.ForAsync(
-                1, calls.Length, new ParallelOptions { MaxDegreeOfParallelism = ConcurrencyMax, CancellationToken = caller.Aborted },
+                1, calls.Length,
+                new ParallelOptions { MaxDegreeOfParallelism = ConcurrencyMax, CancellationToken = caller.Aborted },
                 async (i, _) => blockRefs[i] = await FindAsync(calls[i]));
             await logs.ReadAheadAsync(chain, blockRefs.OfType<ReceiptsBlockRef>().Distinct());
         }
         catch (Exception e) when (!caller.Aborted.IsCancellationRequested && e is not OutOfMemoryException)
         {
-            // Each call hears by itself what is wrong.
+            // Each call reports its own error when it runs.
         }
     }
 
@@ -70,14 +74,14 @@ internal sealed class BatchReceiptPrefetcher(RecentTransactions transactions, Bl
         bool isHash = call.TryGetHash(0, out Hash32 hash);
         if (call.Method.StartsWith("eth_getTransaction", StringComparison.Ordinal))
         {
-            // Of a transaction itself, few need more than its place.
+            // Few transactions need their receipt to be returned, so only locate them.
             ReceiptsBlockRef? found = isHash ? (await transactions.FindAsync(call, hash))?.Block : null;
             return call.Method == "eth_getTransactionReceipt" ? found : null;
         }
 
         BlockSelector? name = isHash ? BlockSelector.Of(hash)
             : call.TryGetQuantity(0, out ulong number) ? new BlockSelector(number) : null;
-        if (name is not { } block) return null;   // a tag: only one of them
+        if (name is not { } block) return null;   // a tag refers to a single block; nothing to batch
         (bool isFound, ReceiptsBlockRef blockRef) = await blocks.InspectAsync(call, block, BlockLogs.RefOf);
         return isFound ? blockRef : null;
     }

@@ -13,17 +13,21 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Finds the blocks that calls name, and unpacks them. Each is read and looked at in one turn of its caller, so that
-/// there are never more of them in memory than places, besides some that are kept packed.</summary>
+/// <summary>
+/// Resolves and decodes the blocks that calls select. Each block is read and processed while holding a concurrency slot, which
+/// bounds the number of blocks in memory, apart from a cache of compressed blocks.
+/// </summary>
 internal sealed class BlockResolver(
-    IGrainFactory grains, HeadsReportCache heads, GenesisBlocks genesis, LatestBlocks latest, GatewaySettings settings, TimeProvider time,
+    IGrainFactory grains, HeadsReportCache heads, GenesisBlocks genesis,
+    LatestBlocks latest, GatewaySettings settings, TimeProvider time,
     CallerMetrics metrics) : IDisposable
 {
-    /// <summary>Bytes of blocks that stay in memory as they are stored: many calls look at one twice, and a batch may ask for
-    /// many things of one.</summary>
+    /// <summary>
+    /// Size of the cache of compressed blocks. Many calls read a block twice, and a batch may query one block repeatedly.
+    /// </summary>
     private const long CacheBytes = 16L << 20;
 
-    /// <summary>A smaller block is unpacked in less time than another thread takes to begin.</summary>
+    /// <summary>Smaller blocks are decoded inline, which is faster than switching threads.</summary>
     private const int SmallBytes = 64 << 10;
 
     private readonly BlockThreads _threads = new(() => settings.RpcLimits.BlocksMax);
@@ -32,12 +36,12 @@ internal sealed class BlockResolver(
 
     public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
 
-    /// <summary>The height that a parameter names. Null where the chain has no such block here.</summary>
+    /// <summary>Resolves a parameter to a height, which is null if no such block is stored.</summary>
     public Task<(ulong? Number, Hash32? Hash)> ResolveAsync(RpcCall call, int index) =>
         ResolveAsync(call, call[index], $"parameter {index}");
 
-    /// <summary>The same for a value that stands elsewhere.</summary>
-    /// <param name="name">What it is called in an error.</param>
+    /// <summary>Resolves a JSON value to a height, which is null if no such block is stored.</summary>
+    /// <param name="name">The value's name in error messages.</param>
     public async Task<(ulong? Number, Hash32? Hash)> ResolveAsync(RpcCall call, JsonElement value, string name)
     {
         (ulong number, string? tag) = RpcCall.ReadHeight(value, name);
@@ -59,7 +63,9 @@ internal sealed class BlockResolver(
         }
     }
 
-    /// <summary>The canonical block that a parameter names by its height or a tag. Null where it is not here.</summary>
+    /// <summary>
+    /// Resolves a height or tag parameter to a canonical block selector. Returns null if there is no such block.
+    /// </summary>
     public async Task<BlockSelector?> SelectAsync(RpcCall call, int index)
     {
         (ulong? number, Hash32? hash) = await ResolveAsync(call, index);
@@ -68,9 +74,9 @@ internal sealed class BlockResolver(
         return tag is "safe" or "finalized" ? new BlockSelector(number, hash, tag) : new BlockSelector(number);
     }
 
-    /// <summary>Reads a canonical block and looks at it, in one turn of the caller.</summary>
-    /// <param name="isQuick">Whether this takes about as long as to unpack it.</param>
-    /// <returns>What was seen; false where the block is not here.</returns>
+    /// <summary>Reads a canonical block and applies a function to it, while holding one of the caller's slots.</summary>
+    /// <param name="isQuick">True if the function takes about as long as decoding the block.</param>
+    /// <returns>Whether the block was found, and the function's result.</returns>
     public async Task<(bool IsFound, T? Seen)> InspectAsync<T>(
         RpcCall call, BlockSelector name, StoredPayloads.Inspector<T> inspect, bool isQuick = false)
     {
@@ -100,7 +106,7 @@ internal sealed class BlockResolver(
                 ? throw Missing(name.Tag!, new BlockId(number, expected), only) : only;
         }
 
-        // What lost its height, or has only some caller's word for it, is not served.
+        // Do not serve non-canonical blocks or blocks trusted only by a caller.
         Hash32 hash = name.Hash!.Value;
         if ((_cache.Find(hash) ?? await reader.GetByHash(hash)) is not { } block) return null;
         _cache.Add(hash, block);
@@ -110,8 +116,10 @@ internal sealed class BlockResolver(
     public Task<T> InspectAsync<T>(ChainSpec chain, StoredPayload block, StoredPayloads.Inspector<T> inspect) =>
         _threads.RunAsync(() => StoredPayloads.Read(chain, block, inspect));
 
-    /// <summary>The highest stored block as op-node names it; null where there is none, it belongs to another chain, or the
-    /// caller's turn did not come.</summary>
+    /// <summary>
+    /// Returns the highest stored block as an op-node block reference. Null if there is none, it belongs to another chain, or no
+    /// slot became available.
+    /// </summary>
     public async Task<L2BlockRef?> ReadHeadAsync(RpcCall call)
     {
         IBlockReaderGrain reader = grains.GetReader(call.Chain.ChainId);
@@ -123,12 +131,12 @@ internal sealed class BlockResolver(
         }
         catch (RpcException)
         {
-            return null;   // a status is worth having without it
+            return null;   // the status is still useful without it
         }
     }
 
-    /// <summary>The hashes of a canonical block's transactions. Null where the block is not here.</summary>
-    /// <param name="known">Keeps them. If another call has read them meanwhile, they are there.</param>
+    /// <summary>Returns the transaction hashes of a canonical block, or null if the block is not stored.</summary>
+    /// <param name="known">Caches the result. Another call may have filled it meanwhile.</param>
     public async Task<BlockTransactions?> ReadTransactionsAsync(RpcCall call, BlockId id, BlockTransactionsCache known)
     {
         await genesis.FetchAsync(call.Chain.Spec, id.Number);
@@ -154,8 +162,8 @@ internal sealed class BlockResolver(
 
     public void Dispose() => _threads.Dispose();
 
-    /// <summary>Waits for a place among the calls that read blocks or states, to be given back.</summary>
-    /// <param name="what">What the error calls the work, if no place comes free in time.</param>
+    /// <summary>Acquires a slot for reading blocks or states. Dispose the result to release it.</summary>
+    /// <param name="what">Describes the work in the timeout error.</param>
     public async ValueTask<IDisposable> EnterAsync(RpcCall call, string what = "blocks are read")
     {
         IDisposable? slot = await _slots.TakeAsync(
@@ -164,15 +172,19 @@ internal sealed class BlockResolver(
         return slot ?? throw new RpcException(RpcError.Busy(what));
     }
 
-    /// <summary>The source knows a block that is not here. Null would say that there is none; and op-node takes every text with "block
-    /// not found", "header not found" or "unknown block" in it for the same (op-service/eth), so that it would begin anew at genesis
-    /// or at its own finalized block.</summary>
+    /// <summary>
+    /// Creates the error for a block that the trusted source reports but that is not stored. A null result would mean that the
+    /// block does not exist. op-node interprets errors containing "block not found", "header not found" or "unknown block" the
+    /// same way (op-service/eth), and would reset to genesis or to its own finalized block.
+    /// </summary>
     private static RpcException Missing(string tag, BlockId expected, StoredPayload? stored) => RpcException.Server(stored is null
-        ? $"the {tag} block {expected.Number} {expected.Hash} is named by the trusted source of this chain but is not stored here yet: post a range that covers it"
-        : $"block {expected.Number} is stored here as {stored.Block.Hash}, but the trusted source of this chain names {expected.Hash} as {tag}");
+        ? $"the {tag} block {expected.Number} {expected.Hash} is named by the trusted source of this chain but "
+            + $"is not stored here yet: post a range that covers it"
+        : $"block {expected.Number} is stored here as {stored.Block.Hash}, "
+            + $"but the trusted source of this chain names {expected.Hash} as {tag}");
 
-    /// <summary>Writes a block, or null where there is none.</summary>
-    /// <param name="isQuick">Whether this takes about as long as to unpack it.</param>
+    /// <summary>Writes a block, or null if it does not exist.</summary>
+    /// <param name="isQuick">True if writing takes about as long as decoding the block.</param>
     public async Task WriteAsync(RpcCall call, BlockSelector? name, Writer write, bool isQuick = false)
     {
         bool isWritten = name is { } block && (await InspectAsync(call, block, Write, isQuick)).IsFound;

@@ -2,15 +2,18 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>A block that a call means. Calls wait with its name only: <see cref="BlockResolver"/> reads it when it is looked
-/// at.</summary>
-/// <param name="Number">Its height; null where the hash alone tells.</param>
-/// <param name="Hash">Its hash; with a height, the only one that counts there.</param>
-/// <param name="Tag">What led to both.</param>
+/// <summary>
+/// Selects the block of a call. Waiting calls hold only this selector; <see cref="BlockResolver"/> loads the block when it is
+/// needed.
+/// </summary>
+/// <param name="Number">The height, or null if selected by hash only.</param>
+/// <param name="Hash">The hash. With a height, the block at that height must have this hash.</param>
+/// <param name="Tag">The tag that the height and hash were resolved from.</param>
 internal readonly record struct BlockSelector(ulong? Number, Hash32? Hash = null, string? Tag = null)
 {
-    /// <summary>True if this call has seen that it is canonical. Then it has the block, also if the chain has just left
-    /// it.</summary>
+    /// <summary>
+    /// True if this call has already seen the block as canonical. It is then returned even if it was just reorged out.
+    /// </summary>
     public bool IsKnown { get; private init; }
 
     public static BlockSelector Of(Hash32 hash) => new(null, hash);

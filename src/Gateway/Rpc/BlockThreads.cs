@@ -2,16 +2,17 @@ using System.Collections.Concurrent;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Threads for work that keeps a core busy: on the pool's own few threads each step of every other request would wait for it,
-/// here the system shares the cores out.</summary>
-/// <remarks>Thread-safe. Threads start with the first piece of work and end with this.</remarks>
-/// <param name="count">Threads that there are to be now, 1 or more.</param>
+/// <summary>
+/// Dedicated threads for CPU-bound work, scheduled by the OS. On the thread pool such work would delay all other requests.
+/// </summary>
+/// <remarks>Thread-safe. Threads start on demand and end on disposal.</remarks>
+/// <param name="count">Returns the current target thread count, at least 1.</param>
 internal sealed class BlockThreads(Func<int> count) : TaskScheduler, IDisposable
 {
-    /// <summary>Pieces of work that run or wait for a thread: twice as many as there can be threads.</summary>
+    /// <summary>Maximum running and queued work items: twice the maximum thread count.</summary>
     private const int WorkMax = 2_048;
 
-    // Whoever finds no room waits for it without a thread: to put work in never blocks.
+    // Callers wait asynchronously for a slot, so adding to the queue never blocks.
     private readonly SemaphoreSlim _slots = new(WorkMax);
     private readonly BlockingCollection<Task> _work = new(WorkMax);
     private readonly Lock _lock = new();

@@ -4,25 +4,28 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Rented memory that grows. The first <see cref="UnbudgetedBytes"/> are every request's own, so that a small one is answered
-/// however much others hold; what is more is charged to the caller.</summary>
+/// <summary>
+/// A growable pooled buffer. The first <see cref="UnbudgetedBytes"/> are exempt from the budget, so that small requests always
+/// succeed. Larger sizes are reserved from the caller's budget.
+/// </summary>
 internal sealed class BudgetedBuffer(CallerBudget budget, Caller caller) : IDisposable
 {
-    /// <summary>Bytes that are not charged: bounded by the connections there may be.</summary>
+    /// <summary>Bytes exempt from the budget. Their total is bounded by the connection limit.</summary>
     public const int UnbudgetedBytes = 8 << 10;
 
     private byte[] _bytes = ArrayPool<byte>.Shared.Rent(UnbudgetedBytes);
 
     private long _reserved;
 
-    /// <summary>The memory. Growth replaces it.</summary>
+    /// <summary>The current array, which is replaced on growth.</summary>
     public byte[] Bytes => _bytes;
 
-    /// <summary>Bytes that memory of a size is charged with.</summary>
-    public static long ReservationFor(long size) => size <= UnbudgetedBytes ? 0 : (long)BitOperations.RoundUpToPowerOf2((ulong)size);
+    /// <summary>Returns the budget required for a buffer size.</summary>
+    public static long ReservationFor(long size) =>
+        size <= UnbudgetedBytes ? 0 : (long)BitOperations.RoundUpToPowerOf2((ulong)size);
 
-    /// <summary>Charges for something that belongs to these bytes.</summary>
-    /// <returns>False where the caller has no room; nothing is changed then.</returns>
+    /// <summary>Reserves additional budget for data associated with this buffer.</summary>
+    /// <returns>False, with no change, if the caller's budget is exhausted.</returns>
     public bool TryReserve(long bytes)
     {
         if (!budget.TryTake(caller, bytes)) return false;
@@ -30,8 +33,8 @@ internal sealed class BudgetedBuffer(CallerBudget budget, Caller caller) : IDisp
         return true;
     }
 
-    /// <param name="kept">How many of them keep their content.</param>
-    /// <returns>False where the caller has no room; nothing is changed then.</returns>
+    /// <param name="kept">Number of bytes to preserve.</param>
+    /// <returns>False, with no change, if the caller's budget is exhausted.</returns>
     public bool TryGrow(int size, int kept)
     {
         if (size <= _bytes.Length) return true;
@@ -40,21 +43,21 @@ internal sealed class BudgetedBuffer(CallerBudget budget, Caller caller) : IDisp
         return true;
     }
 
-    /// <summary>Makes room, and waits for it.</summary>
-    /// <param name="kept">How many of them keep their content.</param>
-    /// <returns>False if there was none in time.</returns>
+    /// <summary>Grows the buffer, waiting for budget if necessary.</summary>
+    /// <param name="kept">Number of bytes to preserve.</param>
+    /// <returns>False on timeout.</returns>
     public async ValueTask<bool> GrowAsync(
         int size, int kept, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         if (size <= _bytes.Length) return true;
         long more = Math.Max(0, ReservationFor(size) - _reserved);
         if (await budget.TakeAsync(caller, more, timeout, time, cancellationToken) is not { } lease) return false;
-        _reserved += lease.Amount;   // given back by this from now on
+        _reserved += lease.Amount;   // this buffer releases it, not the lease
         Replace(size, kept);
         return true;
     }
 
-    /// <summary>Gives back all but the own bytes.</summary>
+    /// <summary>Shrinks to the exempt size and releases the reserved budget.</summary>
     public void Shrink()
     {
         if (_bytes.Length > UnbudgetedBytes) Replace(UnbudgetedBytes, 0);

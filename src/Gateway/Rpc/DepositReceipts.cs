@@ -8,34 +8,35 @@ using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Writes transactions with the receipts of their block: only these have the nonces of deposits.</summary>
+/// <summary>Writes transactions together with their block's receipts, which are the only source of deposit nonces.</summary>
 /// <remarks>
 /// <code>
-/// block ──► a deposit in it? ──► receipts in memory, in the store, or from a client in time? ──► nonce
-///                   └── no: as it is                              ├── the request had no time left: try again
-///                                                                 └── nobody gives them: nonce 0
+/// block ──► has a deposit? ──► receipts from cache, store or a client in time? ──► nonce
+///                 └── no: write as is             ├── request out of time: retryable error
+///                                                 └── unavailable: nonce 0
 /// </code>
-/// A block is worth having while all clients are away, or have pruned it. A read that took too long goes on, for the next caller.
+/// A block is still served if all clients are unavailable or have pruned it. A read that times out continues, for the next
+/// caller.
 /// </remarks>
 internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, TimeProvider time)
 {
-    /// <summary>Time for all calls of a request together to wait for clients.</summary>
+    /// <summary>Total time that the calls of one request may wait for execution clients.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>Time for a store to give what it has.</summary>
+    /// <summary>Time allowed for reading stored receipts.</summary>
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>For so long nobody waits for a client again where it took too long.</summary>
+    /// <summary>Cooldown after a timeout, during which calls do not wait for the chain's clients.</summary>
     private static readonly TimeSpan SlowClientCooldown = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<ulong, long> _slow = [];   // chain -> when it took too long
+    private readonly ConcurrentDictionary<ulong, long> _slow = [];   // chain ID -> time of the last timeout
 
-    /// <summary>How something of a block is written.</summary>
-    /// <param name="receipts">Null where they are not known.</param>
+    /// <summary>Writes a block or part of it.</summary>
+    /// <param name="receipts">The block's receipts, or null if unavailable.</param>
     public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload, Receipt[]? receipts);
 
-    /// <summary>Writes something of a block, or null where there is none.</summary>
-    /// <param name="only">Place of the only transaction that is written; null for all.</param>
+    /// <summary>Writes a block or one of its transactions, or null if the block does not exist.</summary>
+    /// <param name="only">Index of the single transaction to write; null for all.</param>
     public async Task WriteAsync(RpcCall call, BlockSelector? name, int? only, Writer write)
     {
         bool hasTime = call.Caller.Waited < 2 * WaitMax, isLeftOut = !hasTime && IsSlow(call.Chain.ChainId);
@@ -49,7 +50,7 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
         if (missing is not { } blockRef) return;
         if (!hasTime) throw NoTimeLeft();
 
-        // Nobody holds the block while a client is asked.
+        // The block is not held in memory while waiting for a client.
         Receipt[]? receipts = await FetchAsync(call, blockRef);
         await blocks.WriteAsync(call, BlockSelector.Known(blockRef.Block), (result, payload) => write(result, payload, receipts));
     }
@@ -101,7 +102,7 @@ internal sealed class DepositReceipts(BlockResolver blocks, BlockLogs logs, Time
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return null;   // whoever asks for the receipts themselves hears why
+            return null;   // the receipt methods report the error
         }
     }
 }

@@ -4,17 +4,17 @@ using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>The newest block of each chain, as callers see it.</summary>
+/// <summary>Determines the latest block of each chain as reported to callers.</summary>
 /// <remarks>
 /// <code>
-/// stored:   1 2 3 4 5 . . 8      latest: 5, and 8 once 6 and 7 are there and link
+/// stored:   1 2 3 4 5 . . 8      latest: 5, then 8 once 6 and 7 are stored and linked
 /// </code>
-/// New blocks can be stored from above to below. Whoever follows a chain by polling asks for each one up to the latest, and does
-/// not get over one that is missing. Thread-safe.
+/// New blocks can be stored in descending order. Polling clients request every block up to the latest and get stuck on a missing
+/// one. Thread-safe.
 /// </remarks>
 internal sealed class LatestBlocks(IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>A gap that lasts longer is no matter of moments, and the newest block counts again.</summary>
+    /// <summary>If a gap lasts longer than this, the highest stored block is reported regardless.</summary>
     private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<ulong, Told> _reported = [];

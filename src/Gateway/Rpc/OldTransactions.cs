@@ -6,43 +6,43 @@ using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Finds transactions that are too old to be looked for in the newest blocks.</summary>
+/// <summary>Finds transactions that are older than the recent blocks searched directly.</summary>
 /// <remarks>
 /// <code>
-/// found lately ──► blocks whose receipts are stored ──► the newest blocks ──► a client says in which block it is
-///                                                       RecentTransactions
+/// cache ──► blocks with stored receipts ──► recent blocks ──► block reported by an execution client
 /// </code>
-/// The stored block proves it. Thread-safe. Wallets ask again and again for a transaction that no block has yet, so clients are
-/// not asked for the same one within <see cref="RetryAfter"/>. Somebody who makes hashes up costs an operator's quota no more
-/// than <see cref="LookupsPerSecond"/>.
+/// The result is verified against the stored block. Thread-safe. Wallets poll for pending transactions, so clients are not
+/// queried for the same hash again within <see cref="RetryAfter"/>. Requests for random hashes consume at most
+/// <see cref="LookupsPerSecond"/> of the operator's quota.
 /// </remarks>
 internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks, TimeProvider time)
 {
     private const int KnownMax = 4_096;
 
-    /// <summary>Transactions that clients are asked for in a second, for all callers together.</summary>
+    /// <summary>Rate limit for transaction lookups at execution clients, across all callers.</summary>
     private const double LookupsPerSecond = 5;
 
-    /// <summary>As many at once: a long batch of old ones.</summary>
+    /// <summary>Burst size of the rate limit, enough for a long batch of old transactions.</summary>
     private const int LookupBurst = 1_000;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
 
-    /// <summary>The stored receipts are only the quickest way to find it.</summary>
+    /// <summary>Timeout for searching stored receipts, which are only the fast path.</summary>
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>A block that was canonical so lately is not looked at again: a batch looks for each transaction twice.</summary>
+    /// <summary>How long a block is assumed to remain canonical, since a batch looks up each transaction twice.</summary>
     private static readonly TimeSpan CanonicalCacheDuration = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private double _tokens = LookupBurst;
     private long _refilledAt = time.GetTimestamp();
 
-    // Null for one that nobody knew.
+    // The location is null for a transaction that was not found.
     private readonly Dictionary<(ulong ChainId, Hash32 Transaction), (long At, TransactionLocation? Place)> _known = [];
 
-    /// <summary>The block that has a transaction, and its place there, where it was found lately or the receipts of that block
-    /// are stored; else null.</summary>
+    /// <summary>
+    /// Finds a transaction's block and index in the cache or the stored receipts. Returns null if it is in neither.
+    /// </summary>
     public async Task<TransactionLocation?> FindStoredAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
@@ -58,19 +58,22 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
             ? await FindInBlockAsync(call, BlockSelector.Known(hash), transaction) : null;
     }
 
-    /// <summary>The same, as clients say. Null where nobody knows it, or its block is not stored.</summary>
+    /// <summary>
+    /// Finds a transaction by querying execution clients. Returns null if none knows it or its block is not stored.
+    /// </summary>
     public async Task<TransactionLocation?> FindRemoteAsync(RpcCall call, Hash32 transaction)
     {
         ulong chainId = call.Chain.ChainId;
         if (FindCached(chainId, transaction) is { Place: null }) return null;
         if (!TryTake()) throw new RpcException(RpcError.Busy("transactions are looked for that are not stored here"));
         Hash32? reported = await grains.GetReceipts(chainId).Locate(transaction);
-        TransactionLocation? found = reported is { } hash ? await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) : null;
+        TransactionLocation? found =
+            reported is { } hash ? await FindInBlockAsync(call, BlockSelector.Of(hash), transaction) : null;
         if (found is null) Cache(chainId, transaction, null);
         return found;
     }
 
-    /// <summary>Looks for a transaction in the block that is said to have it.</summary>
+    /// <summary>Searches for a transaction in the block that is reported to contain it.</summary>
     private async Task<TransactionLocation?> FindInBlockAsync(RpcCall call, BlockSelector name, Hash32 transaction)
     {
         (_, TransactionLocation? location) = await blocks.InspectAsync(call, name, payload =>
@@ -121,7 +124,7 @@ internal sealed class OldTransactions(IGrainFactory grains, BlockResolver blocks
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            return null;   // a silo of an older version keeps none, and a slow store must not hold up new transactions
+            return null;   // older silos store no receipts, and a slow store must not delay lookups of new transactions
         }
     }
 }

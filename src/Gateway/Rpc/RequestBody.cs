@@ -6,7 +6,7 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>The body of a request, read into memory that is charged as it arrives: who sends slowly holds what came, and nothing else.</summary>
+/// <summary>A request body in memory. Budget is reserved as bytes arrive, so a slow sender holds only what it has sent.</summary>
 internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesMax) : IDisposable
 {
     private readonly BudgetedBuffer _bytes = new(budget, caller);
@@ -16,23 +16,23 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
     {
         Read,
 
-        /// <summary>It is longer than it may be.</summary>
+        /// <summary>The body exceeds the size limit.</summary>
         TooLong,
 
-        /// <summary>The caller's bodies, or all together, hold as much as they may.</summary>
+        /// <summary>The per-caller or total memory budget is exhausted.</summary>
         NoRoom,
 
-        /// <summary>It did not come in time.</summary>
+        /// <summary>Receiving the body timed out.</summary>
         TooSlow,
     }
 
     public ReadOnlyMemory<byte> Content => _bytes.Bytes.AsMemory(0, _length);
 
-    /// <summary>Reads it to its end, or for as long as it may take.</summary>
+    /// <summary>Reads the body until it ends or the timeout expires.</summary>
     public async Task<Outcome> ReadAsync(PipeReader source, TimeSpan timeout, TimeProvider time)
     {
-        // By its own means, since the server takes a reader that was left by a token's cancellation for one that still reads. A lost
-        // connection ends the read as well.
+        // Use CancelPendingRead, because Kestrel treats a reader canceled by token as still reading. A lost connection also ends
+        // the read.
         using CancellationTokenSource deadline = new(timeout, time);
         await using CancellationTokenRegistration registration = deadline.Token.Register(source.CancelPendingRead);
         while (true)
@@ -44,8 +44,8 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
         }
     }
 
-    /// <summary>Counts a body that is not here, and says what to answer.</summary>
-    /// <param name="isPost">Whether it had the limits of an administrator who posts payloads.</param>
+    /// <summary>Records a rejected body in the metrics and returns the error response.</summary>
+    /// <param name="isPost">True if the limits for administrators posting payloads applied.</param>
     public static (int Status, string Text) Refuse(
         HttpContext context, Outcome outcome, int bytesMax, CallerMetrics metrics, bool isPost = false)
     {
@@ -61,17 +61,17 @@ internal sealed class RequestBody(CallerBudget budget, Caller caller, int bytesM
                 return (StatusCodes.Status503ServiceUnavailable, "More bodies come in than are held at a time; try again.");
             default:
                 metrics.Refused(prefix + nameof(RpcLimits.BodyTimeout));
-                context.Response.Headers.Connection = "close";   // else the server would wait for the rest
+                context.Response.Headers.Connection = "close";   // otherwise the server waits for the rest of the body
                 return (StatusCodes.Status408RequestTimeout, "The body did not come in time.");
         }
     }
 
-    /// <summary>Charges the caller for what is made of the body and lives as long as it.</summary>
+    /// <summary>Reserves budget for data derived from the body that has the same lifetime.</summary>
     public bool TryReserve(long bytes) => _bytes.TryReserve(bytes);
 
     public void Dispose() => _bytes.Dispose();
 
-    /// <summary>Takes the next bytes of it, wherever they come from.</summary>
+    /// <summary>Appends the next bytes, from any transport.</summary>
     public Outcome Append(ReadOnlySequence<byte> more)
     {
         if (_length + more.Length > bytesMax) return Outcome.TooLong;

@@ -3,20 +3,25 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>An answer on its way: gathered in charged memory, sent piece by piece, and cut back where a call failed.</summary>
-/// <remarks>Where the caller has no room, the rest of a result is counted and thrown away (<see cref="RequiredBytes"/>), so that room for
-/// exactly that much can be waited for and the result be written again.</remarks>
-/// <param name="bytesMax">Longest answer in bytes, all its pieces together.</param>
-internal sealed class ResponseBuffer(CallerBudget budget, Caller caller, int bytesMax, Stream target) : IBufferWriter<byte>, IDisposable
+/// <summary>Buffers a response in budgeted memory, sends it in chunks, and truncates it when a call fails.</summary>
+/// <remarks>
+/// If the caller's budget is exhausted, the rest of a result is counted and discarded (<see cref="RequiredBytes"/>), so that
+/// exactly that much can be reserved before the result is written again.
+/// </remarks>
+/// <param name="bytesMax">Maximum total response size in bytes.</param>
+internal sealed class ResponseBuffer(CallerBudget budget, Caller caller, int bytesMax, Stream target)
+    : IBufferWriter<byte>, IDisposable
 {
-    /// <summary>Beyond this an answer is sent before the next call is made: an error, which has up to 2 KiB, and the 4 KiB that a JSON
-    /// writer asks for ahead fit behind it whatever others hold.</summary>
+    /// <summary>
+    /// Buffer size above which the response is flushed before the next call. This leaves unbudgeted space for an error (up to 2
+    /// KiB) and the 4 KiB that a JSON writer requests in advance.
+    /// </summary>
     public const int SendAt = BudgetedBuffer.UnbudgetedBytes / 4;
 
-    /// <summary>What writers ask for and do not use.</summary>
+    /// <summary>Allowance for space that writers request but do not use.</summary>
     private const int Slack = 64 << 10;
 
-    /// <summary>The connection's own buffer holds no more than this of what its caller has not taken.</summary>
+    /// <summary>Maximum bytes per write, which bounds the unread data in the connection's own buffer.</summary>
     public const int SliceBytes = 64 << 10;
 
     private readonly BudgetedBuffer _bytes = new(budget, caller);
@@ -26,13 +31,15 @@ internal sealed class ResponseBuffer(CallerBudget budget, Caller caller, int byt
 
     public int Length { get; private set; }
 
-    /// <summary>Whether a part of the answer is on its way. The response may not have begun all the same: compression holds some back.</summary>
+    /// <summary>
+    /// True if part of the response was written. The HTTP response may still not have started, because compression buffers data.
+    /// </summary>
     public bool HasSent => _sent > 0;
 
-    /// <summary>What is left for results; not below 0.</summary>
+    /// <summary>Bytes remaining for results, at least 0.</summary>
     public int RemainingBytes => (int)Math.Max(0, bytesMax - _sent - Length - _discarded);
 
-    /// <summary>Bytes that all of the text would take, where there was no room for it; else 0.</summary>
+    /// <summary>The buffer size required if output was discarded for lack of budget, otherwise 0.</summary>
     public int RequiredBytes => _discarded == 0 ? 0 : (int)(Length + _discarded);
 
     public ReadOnlyMemory<byte> Written => _bytes.Bytes.AsMemory(0, Length);
@@ -50,7 +57,7 @@ internal sealed class ResponseBuffer(CallerBudget budget, Caller caller, int byt
         else Length += count;
     }
 
-    /// <exception cref="ResponseTooLargeException">The answer passes its limit.</exception>
+    /// <exception cref="ResponseTooLargeException">The response exceeds its size limit.</exception>
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
         int size = Math.Max(sizeHint, 256);
@@ -68,16 +75,17 @@ internal sealed class ResponseBuffer(CallerBudget budget, Caller caller, int byt
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
-    /// <summary>Waits for room for a text that was cut back.</summary>
-    /// <param name="size">Its <see cref="RequiredBytes"/>.</param>
-    /// <returns>False if there was none in time.</returns>
+    /// <summary>Waits to reserve memory for a truncated result.</summary>
+    /// <param name="size">The value of <see cref="RequiredBytes"/> before truncation.</param>
+    /// <returns>False on timeout.</returns>
     public ValueTask<bool> ReserveAsync(int size, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
         _bytes.GrowAsync(size + Slack, Length, timeout, time, cancellationToken);
 
-    /// <summary>Sends what is gathered, as fast as the caller takes it, and gives the memory back.</summary>
+    /// <summary>Sends the buffered data at the caller's read rate and releases the memory.</summary>
     public async Task SendAsync(CancellationToken cancellationToken)
     {
-        for (int at = 0; at < Length; at += SliceBytes) await target.WriteAsync(Written.Slice(at, Math.Min(SliceBytes, Length - at)), cancellationToken);
+        for (int at = 0; at < Length; at += SliceBytes)
+            await target.WriteAsync(Written.Slice(at, Math.Min(SliceBytes, Length - at)), cancellationToken);
         _sent += Length;
         Length = 0;
         _bytes.Shrink();
@@ -96,5 +104,5 @@ internal sealed class ResponseBuffer(CallerBudget budget, Caller caller, int byt
     }
 }
 
-/// <summary>The answer would have passed its limit.</summary>
+/// <summary>The response would exceed its size limit.</summary>
 internal sealed class ResponseTooLargeException : Exception;

@@ -3,8 +3,9 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Memory for requests that come in and for answers that go out, over HTTP and WebSockets together; and places for
-/// the latter.</summary>
+/// <summary>
+/// Memory budgets for requests and responses, shared by HTTP and WebSockets, and the WebSocket connection slots.
+/// </summary>
 internal sealed class RpcBudgets
 {
     public RpcBudgets(GatewaySettings settings, CallerMetrics metrics)

@@ -6,14 +6,17 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>A call on its way to its method.</summary>
+/// <summary>One JSON-RPC call being dispatched to its method.</summary>
 /// <param name="Parameters">Positional parameters, or undefined.</param>
 /// <param name="Result">Where the method writes its result, one JSON value.</param>
-/// <param name="BytesMax">Bytes that the result may have.</param>
-internal sealed record RpcCall(GatewayChain Chain, string Method, JsonElement Parameters, Utf8JsonWriter Result, long BytesMax, RpcCaller Caller)
+/// <param name="BytesMax">Maximum result size in bytes.</param>
+internal sealed record RpcCall(
+    GatewayChain Chain, string Method, JsonElement Parameters, Utf8JsonWriter Result, long BytesMax, RpcCaller Caller)
 {
-    /// <summary>Called once all of the result has found room. Without room the call is made again, and has to give the
-    /// same.</summary>
+    /// <summary>
+    /// Invoked once the entire result is buffered. If the budget runs out first, the call is repeated and must return the same
+    /// result.
+    /// </summary>
     public Action? OnBuffered { get; set; }
 
     public JsonElement this[int index] =>
@@ -40,8 +43,8 @@ internal sealed record RpcCall(GatewayChain Chain, string Method, JsonElement Pa
             && ulong.TryParse(text.AsSpan(2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);
     }
 
-    /// <summary>Reads what names a height by number or tag.</summary>
-    /// <param name="name">What it is called in an error.</param>
+    /// <summary>Parses a block number or tag.</summary>
+    /// <param name="name">The value's name in error messages.</param>
     public static (ulong Number, string? Tag) ReadHeight(JsonElement value, string name)
     {
         string? text = value.ValueKind == JsonValueKind.String ? value.GetString() : null;
@@ -53,24 +56,23 @@ internal sealed record RpcCall(GatewayChain Chain, string Method, JsonElement Pa
     }
 }
 
-/// <summary>Who makes a request, and what it may do.</summary>
-/// <param name="MayChange">Whether it may administer; asked with the name of a method that changes something.</param>
-/// <param name="TakeToken">Counts one more call against its rate, and waits for it; false where that would take too long.</param>
-/// <param name="Rate">Calls per second that it may make.</param>
-/// <param name="Aborted">Cancelled when it went away.</param>
+/// <summary>The caller of a request and its permissions.</summary>
+/// <param name="MayChange">Returns whether the caller may invoke the given mutating method.</param>
+/// <param name="TakeToken">Waits for a rate limit token for one more call; returns false on timeout.</param>
+/// <param name="Rate">The caller's limit in calls per second.</param>
+/// <param name="Aborted">Canceled when the caller disconnects.</param>
 internal sealed record RpcCaller(
     Caller Id, Func<string, ValueTask<bool>> MayChange, Func<ValueTask<bool>> TakeToken, int Rate, CancellationToken Aborted)
 {
-    /// <summary>Whether the first call of the request was counted before it came here, as the server counts each request over
-    /// HTTP.</summary>
+    /// <summary>True if the request's first call was already counted against the rate limit, as for every HTTP request.</summary>
     public bool IsCounted { get; init; } = true;
 
-    /// <summary>How long the calls of this request have waited for receipts that they can do without.</summary>
+    /// <summary>Total time that this request's calls have waited for optional receipts.</summary>
     public TimeSpan Waited { get; set; }
 
-    /// <summary>What it subscribes to; null where nothing can be told later, over HTTP.</summary>
+    /// <summary>The connection's subscriptions; null over HTTP, which has no notifications.</summary>
     public Subscriptions? Subscriptions { get; init; }
 
-    /// <summary>Ids of subscriptions that this request has opened. They begin once it is answered.</summary>
+    /// <summary>IDs of the subscriptions created by this request. They start after the response is sent.</summary>
     public List<string> Subscribed { get; } = [];
 }

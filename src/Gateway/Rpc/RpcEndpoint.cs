@@ -8,26 +8,34 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>JSON-RPC over HTTP: reads the body within its limits, has it answered, and keeps what all requests hold in memory bounded.</summary>
+/// <summary>
+/// JSON-RPC over HTTP: reads the body within its limits, dispatches it, and bounds the memory used by all requests.
+/// </summary>
 internal sealed class RpcEndpoint(
-    RpcServer server, SocketServer sockets, GatewayChains chains, GatewaySettings settings, RpcBudgets budgets, CallerRateLimiter rates,
+    RpcServer server, SocketServer sockets, GatewayChains chains,
+    GatewaySettings settings, RpcBudgets budgets, CallerRateLimiter rates,
     TimeProvider time, CallerMetrics metrics)
 {
-    /// <summary>Chains that a refusal names.</summary>
+    /// <summary>Maximum number of chains listed in an error.</summary>
     private const int NamesMax = 8;
 
-    /// <summary>Names for one thing, as execution clients take them: JSON-RPC over HTTP had the latter two in its drafts.</summary>
+    /// <summary>
+    /// Equivalent content types, as accepted by execution clients. The last two come from drafts of JSON-RPC over HTTP.
+    /// </summary>
     public static readonly string[] JsonTypes = ["application/json", "application/json-rpc", "application/jsonrequest"];
 
-    /// <summary>Handles a post, or a WebSocket that is to be opened.</summary>
-    /// <param name="name">Id or name of the chain; null for the only one there is.</param>
+    /// <summary>Handles a POST or a WebSocket upgrade.</summary>
+    /// <param name="name">Chain ID or name; null for the only chain.</param>
     public async Task HandleAsync(HttpContext context, string? name)
     {
         GatewayChain? chain = name is not null ? chains.Find(name) : chains.All is [var only] ? only : null;
         if (chain is null)
         {
             string[] names = [.. chains.All.Take(NamesMax).Select(static c => $"/rpc/{c.Name}")];
-            await RefuseAsync(context, StatusCodes.Status404NotFound, $"{(name is null ? "the path names no chain" : "this chain is not served here")}: post to {string.Join(", ", names)}");
+            await RefuseAsync(
+                context, StatusCodes.Status404NotFound,
+                $"{(name is null ? "the path names no chain" : "this chain is not served here")}: "
+                    + $"post to {string.Join(", ", names)}");
             return;
         }
 
@@ -37,7 +45,7 @@ internal sealed class RpcEndpoint(
             return;
         }
 
-        // A web page of another origin cannot send this type without asking first.
+        // A cross-origin page cannot send this content type without a CORS preflight.
         if (!IsJson(context.Request.ContentType))
         {
             await RefuseAsync(context, StatusCodes.Status415UnsupportedMediaType, $"the content type is {JsonTypes[0]}");
@@ -80,21 +88,22 @@ internal sealed class RpcEndpoint(
         }
         catch (OperationCanceledException) when (buffer.HasSent)
         {
-            // It took too long, or its caller went. What was begun must not look complete.
+            // The request timed out or the caller disconnected. Abort, so that the partial response does not appear complete.
             if (context.Features.Get<IHttpRequestTimeoutFeature>()?.RequestTimeoutToken.IsCancellationRequested == true)
                 metrics.Refused(nameof(GatewayLimits.RequestTimeout));
             context.Abort();
         }
     }
 
-    /// <summary>Reads the body, or answers what is wrong with it.</summary>
+    /// <summary>Reads the body, or sends an error response.</summary>
     private async Task<bool> ReadAsync(HttpContext context, RequestBody body, bool isLong)
     {
         RpcLimits limits = settings.RpcLimits;
         int bytesMax = isLong ? limits.PostBodyBytesMax : limits.BodyBytesMax;
 
-        // The server counts the framing of chunks too, up to five bytes for each byte; the exact limit is kept here.
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } feature) feature.MaxRequestBodySize = 8L * bytesMax;
+        // Kestrel also counts chunk framing, up to 5 bytes per byte, so raise its limit and enforce the exact one here.
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } feature)
+            feature.MaxRequestBodySize = 8L * bytesMax;
         RequestBody.Outcome outcome = context.Request.ContentLength > bytesMax
             ? RequestBody.Outcome.TooLong
             : await body.ReadAsync(context.Request.BodyReader, isLong ? limits.PostBodyTimeout : limits.BodyTimeout, time);
@@ -105,13 +114,15 @@ internal sealed class RpcEndpoint(
     }
 
     private static bool IsJson(string? contentType) =>
-        MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type) && JsonTypes.Contains(type.MediaType.ToString(), StringComparer.OrdinalIgnoreCase);
+        MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type)
+        && JsonTypes.Contains(type.MediaType.ToString(), StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Answers a request that comes to no call.</summary>
+    /// <summary>Rejects a request before any call is dispatched.</summary>
     public static Task RefuseAsync(HttpContext context, int status, string why)
     {
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/json";
-        return context.Response.WriteAsync($"{{\"jsonrpc\":\"2.0\",\"id\":null,\"error\":{{\"code\":-32600,\"message\":\"{why}\"}}}}");
+        return context.Response.WriteAsync(
+            $"{{\"jsonrpc\":\"2.0\",\"id\":null,\"error\":{{\"code\":-32600,\"message\":\"{why}\"}}}}");
     }
 }

@@ -19,13 +19,13 @@ namespace OpSync.Gateway.Rpc;
 /// <see cref="GatewaySettings"/>.</summary>
 public static class RpcHosting
 {
-    /// <summary>Bytes of receipts that stay in memory.</summary>
+    /// <summary>Size of the receipt cache in bytes.</summary>
     private const long ReceiptBytes = 16L << 20;
 
     public static IServiceCollection AddOpSyncRpc(this IServiceCollection services)
     {
         services.TryAddSingleton(TimeProvider.System);
-        services.TryAddSingleton(new ReceiptCache(ReceiptBytes));   // or that of a silo in this process
+        services.TryAddSingleton(new ReceiptCache(ReceiptBytes));   // an in-process silo may have registered one
         services.TryAddSingleton<CallerMetrics>();
         services.TryAddSingleton<CallerRateLimiter>();
         services.TryAddSingleton<GatewayChains>();
@@ -61,7 +61,7 @@ public static class RpcHosting
         return services;
     }
 
-    /// <summary>Has the paths of <see cref="MapOpSyncRpc"/> take WebSockets too. It stands before routing.</summary>
+    /// <summary>Enables WebSockets on the paths of <see cref="MapOpSyncRpc"/>. Must be called before routing.</summary>
     public static IApplicationBuilder UseOpSyncRpcSockets(this IApplicationBuilder app)
     {
         TimeSpan period = app.ApplicationServices.GetRequiredService<GatewaySettings>().RpcLimits.SocketPingPeriod;
@@ -69,17 +69,22 @@ public static class RpcHosting
         return app.UseMiddleware<SocketRouting>();
     }
 
-    /// <summary>Maps <c>POST /rpc/{chain}</c>, and for the only chain <c>/rpc</c> and <c>/</c>, where wallets and scripts expect a node. Who
-    /// may call at all is for the caller to add; methods that change something ask for <see cref="Policies.Admin"/>
-    /// themselves.</summary>
+    /// <summary>
+    /// Maps <c>POST /rpc/{chain}</c>, and for a single chain also <c>/rpc</c> and <c>/</c>, where wallets and scripts expect a
+    /// node. The caller adds the authorization policy; mutating methods check <see cref="Policies.Admin"/> themselves.
+    /// </summary>
     public static IEndpointConventionBuilder MapOpSyncRpc(this IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder group = routes.MapGroup("");
         group.WithMetadata(new RpcReadsByPost()).WithTags("rpc");
-        group.MapPost("/rpc/{chain}", static (string chain, HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, chain))
-            .WithName("callRpc").WithSummary("Ethereum JSON-RPC: a call or a batch. /rpc and / take it too where one chain is served.");
+        group.MapPost(
+            "/rpc/{chain}",
+            static (string chain, HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, chain))
+            .WithName("callRpc")
+            .WithSummary("Ethereum JSON-RPC: a call or a batch. /rpc and / take it too where one chain is served.");
         foreach (string path in (string[])["/rpc", "/"])
-            group.MapPost(path, static (HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, null)).ExcludeFromDescription();
+            group.MapPost(path, static (HttpContext context, RpcEndpoint endpoint) => endpoint.HandleAsync(context, null))
+                .ExcludeFromDescription();
         return group;
     }
 }

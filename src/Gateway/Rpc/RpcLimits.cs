@@ -1,109 +1,123 @@
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Limits of JSON-RPC towards its callers.</summary>
+/// <summary>Limits for JSON-RPC callers.</summary>
 public sealed record RpcLimits
 {
-    /// <summary>Calls in one batch, as many as viem sends; a longer one is refused as a whole. Each of them counts against the caller's
-    /// rate.</summary>
+    /// <summary>
+    /// Maximum calls per batch, matching viem's batch size. A longer batch is rejected entirely. Each call counts against the
+    /// caller's rate limit.
+    /// </summary>
     public int BatchMax { get; init; } = 1_000;
 
-    /// <summary>Time that the calls of a batch wait for their caller's rate, all together; then each further one is refused.</summary>
+    /// <summary>Total time that a batch may wait for the rate limiter. After that, calls over the limit are rejected.</summary>
     public TimeSpan BatchWaitMax { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>Bytes of a request's body: a thousand calls with a hash fit.</summary>
+    /// <summary>Maximum request body size in bytes, enough for 1,000 calls with a hash.</summary>
     public int BodyBytesMax { get; init; } = 256 << 10;
 
-    /// <summary>Time for a request's body. It takes no place from others while it comes in.</summary>
+    /// <summary>Timeout for receiving a request body. The request holds no slot meanwhile.</summary>
     public TimeSpan BodyTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Bytes of the body of an administrator, who posts payloads: twice the largest payload in hex, and the other fields.</summary>
+    /// <summary>
+    /// Maximum body size for administrators, who post payloads: the largest payload doubled for hex encoding, plus the other
+    /// fields.
+    /// </summary>
     public int PostBodyBytesMax { get; init; } = 24 << 20;
 
-    /// <summary>Time for the body of an administrator, if it is longer than those of others.</summary>
+    /// <summary>Timeout for an administrator's body that exceeds the regular size limit.</summary>
     public TimeSpan PostBodyTimeout { get; init; } = TimeSpan.FromSeconds(25);
 
-    /// <summary>Bytes of bodies in memory, as far as they have come, and of what is made of them; one that finds no room is refused.
-    /// The first 8 KiB of each and of what is made of it are not counted.</summary>
+    /// <summary>
+    /// Memory budget for request bodies, counted as they arrive, and their parsed form. A request that exceeds it is rejected.
+    /// The first 8 KiB of each body and of its parsed form are exempt.
+    /// </summary>
     public long BodiesBytesMax { get; init; } = 72L << 20;
 
-    /// <summary>The part of <see cref="BodiesBytesMax"/> that one caller can hold: the longest body of an administrator fits.</summary>
+    /// <summary>
+    /// The part of <see cref="BodiesBytesMax"/> that one caller can hold: the longest body of an administrator fits.
+    /// </summary>
     public long CallerBodiesBytesMax { get; init; } = 36L << 20;
 
-    /// <summary>Values, names and brackets in a request: each costs 12 bytes once it is parsed.</summary>
+    /// <summary>Maximum JSON tokens per request. Each uses 12 bytes when parsed.</summary>
     public int TokensMax { get; init; } = 128 << 10;
 
-    /// <summary>Nesting of a request: an access list within a block stands at depth 9.</summary>
+    /// <summary>Maximum JSON nesting depth. An access list within a block is at depth 9.</summary>
     public int DepthMax { get; init; } = 16;
 
-    /// <summary>Bytes of an answer, that of a whole batch included. Calls beyond it are answered with an error.</summary>
+    /// <summary>Maximum response size in bytes, also for an entire batch. Calls beyond it return an error.</summary>
     public int ResponseBytesMax { get; init; } = 32 << 20;
 
-    /// <summary>Bytes of answers that are written and not yet taken by their callers. A result that finds no room waits up to
-    /// <see cref="TurnTimeout"/>. The first 8 KiB of each are not counted.</summary>
+    /// <summary>
+    /// Memory budget for responses that callers have not read yet. When it is exhausted, a result waits up to
+    /// <see cref="TurnTimeout"/>. The first 8 KiB of each response are exempt.
+    /// </summary>
     public long AnswersBytesMax { get; init; } = 96L << 20;
 
-    /// <summary>The part of <see cref="AnswersBytesMax"/> that one caller can hold: the longest answer fits.</summary>
+    /// <summary>Per-caller share of <see cref="AnswersBytesMax"/>, enough for the largest response.</summary>
     public long CallerAnswersBytesMax { get; init; } = 40L << 20;
 
-    /// <summary>Blocks unpacked at a time, 1 or more: each keeps a core busy. Callers take turns, so that many calls of one do not delay
-    /// those of another.</summary>
+    /// <summary>
+    /// Maximum blocks decoded concurrently, at least 1. Each occupies a core. Scheduling is fair, so one caller's backlog does
+    /// not delay others.
+    /// </summary>
     public int BlocksMax { get; init; } = 4;
 
-    /// <summary>Blocks unpacked at a time for one caller.</summary>
+    /// <summary>Maximum blocks decoded concurrently per caller.</summary>
     public int CallerBlocksMax { get; init; } = 2;
 
-    /// <summary>Newest blocks that <c>eth_getTransactionByHash</c> looks through.</summary>
+    /// <summary>Maximum recent blocks that <c>eth_getTransactionByHash</c> scans.</summary>
     public int RecentBlocksMax { get; init; } = 512;
 
-    /// <summary>Transactions after which it stops looking, even if those were fewer blocks.</summary>
+    /// <summary>Maximum transactions in that scan, which may end it before the block limit.</summary>
     public int RecentTransactionsMax { get; init; } = 64 << 10;
 
-    /// <summary>Blocks that one <c>eth_getLogs</c> may look through, as many as providers allow.</summary>
+    /// <summary>Maximum block range of <c>eth_getLogs</c>, matching common RPC providers.</summary>
     public int LogBlocksMax { get; init; } = 10_000;
 
-    /// <summary>Logs of one answer; a single block may have more.</summary>
+    /// <summary>Maximum logs per response. A single block may exceed it.</summary>
     public int LogsMax { get; init; } = 10_000;
 
-    /// <summary>Calls that hold receipts at a time, up to 8 MB each: they wait for clients, and for a place to write what they
-    /// have.</summary>
+    /// <summary>
+    /// Maximum concurrent calls that hold receipts, up to 8 MB each, while waiting for clients or for a slot to write them.
+    /// </summary>
     public int ReceiptReadsMax { get; init; } = 32;
 
-    /// <summary>Those of one caller.</summary>
+    /// <summary>Maximum concurrent calls that hold receipts, per caller.</summary>
     public int CallerReceiptReadsMax { get; init; } = 8;
 
-    /// <summary>Payloads read in at a time.</summary>
+    /// <summary>Maximum posted payloads processed concurrently.</summary>
     public int PostsMax { get; init; } = 2;
 
-    /// <summary>Time that a call waits for its turn or for room; then it is refused.</summary>
+    /// <summary>Timeout for acquiring a slot or memory budget, after which the call is rejected.</summary>
     public TimeSpan TurnTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Time that a posted block gets to become durable.</summary>
+    /// <summary>Timeout for a posted block to become durable.</summary>
     public TimeSpan PostTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Time that <c>opp2p_connectPeer</c> waits for the connection.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>WebSockets in all; one more is answered 503.</summary>
+    /// <summary>Maximum WebSockets in total. Further requests get 503.</summary>
     public int SocketsMax { get; init; } = 1_024;
 
-    /// <summary>WebSockets of one caller; one more is answered 429.</summary>
+    /// <summary>Maximum WebSockets per caller. Further requests get 429.</summary>
     public int CallerSocketsMax { get; init; } = 128;
 
     /// <summary>Subscriptions on one WebSocket.</summary>
     public int SubscriptionsMax { get; init; } = 128;
 
-    /// <summary>Filters in all, such as <c>eth_newBlockFilter</c> opens; one more is refused.</summary>
+    /// <summary>Maximum filters in total, as created by <c>eth_newBlockFilter</c> and similar methods.</summary>
     public int FiltersMax { get; init; } = 4_096;
 
     /// <summary>Filters of one caller.</summary>
     public int CallerFiltersMax { get; init; } = 256;
 
-    /// <summary>Time in which a caller takes 64 KiB of what is sent over a WebSocket; then it is cut off.</summary>
+    /// <summary>Time in which a WebSocket client must read 64 KiB before it is disconnected.</summary>
     public TimeSpan SocketSendTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Pause after which a silent WebSocket is pinged. An answer must come within half of that again.</summary>
+    /// <summary>Ping interval for an idle WebSocket. The pong must arrive within half of this time.</summary>
     public TimeSpan SocketPingPeriod { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Ranges that <c>eth_syncing</c>, and peers that <c>opp2p_peers</c>, ask where they stand, at most.</summary>
+    /// <summary>Maximum ranges queried by <c>eth_syncing</c>, and peers queried by <c>opp2p_peers</c>.</summary>
     public int ReportsMax { get; init; } = 256;
 }

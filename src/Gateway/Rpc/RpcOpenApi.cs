@@ -8,7 +8,11 @@ internal static class RpcOpenApi
 {
     public static void Describe(OpenApiOperation operation)
     {
-        OpenApiSchema id = new() { Type = JsonSchemaType.String | JsonSchemaType.Number | JsonSchemaType.Null, Description = "Comes back with the answer. A call without one gets none." };
+        OpenApiSchema id = new()
+        {
+            Type = JsonSchemaType.String | JsonSchemaType.Number | JsonSchemaType.Null,
+            Description = "Comes back with the answer. A call without one gets none."
+        };
         OpenApiSchema call = Object(["jsonrpc", "method"], new Dictionary<string, IOpenApiSchema>
         {
             ["jsonrpc"] = Version(),
@@ -25,20 +29,36 @@ internal static class RpcOpenApi
         {
             ["jsonrpc"] = Version(),
             ["id"] = id,
-            ["result"] = new OpenApiSchema { Description = "Of a call that succeeded, and then without error; null for what is not there." },
+            ["result"] = new OpenApiSchema
+            {
+                Description = "Of a call that succeeded, and then without error; null for what is not there."
+            },
             ["error"] = error,
         });
-        operation.RequestBody = new OpenApiRequestBody { Required = true, Content = RpcEndpoint.JsonTypes.ToDictionary(static t => t, _ => OneOrMany(call)) };
+        operation.RequestBody = new OpenApiRequestBody
+        {
+            Required = true,
+            Content = RpcEndpoint.JsonTypes.ToDictionary(static t => t, _ => OneOrMany(call))
+        };
         operation.Responses = new OpenApiResponses
         {
-            ["200"] = new OpenApiResponse { Description = "The answer, or of a batch an array of them. Errors of calls come with this status too.", Content = Json(OneOrMany(answer)) },
+            ["200"] = new OpenApiResponse
+            {
+                Description = "The answer, or of a batch an array of them. Errors of calls come with this status too.",
+                Content = Json(OneOrMany(answer))
+            },
             ["204"] = new OpenApiResponse { Description = "No call had an id." },
         };
-        foreach ((string status, string description) in ((string, string)[])[("404", "No such chain."), ("408", "The body came too slowly."), ("413", "The body is too long."), ("415", "The body is no JSON by its type."), ("503", "Too many bodies at a time.")])
-            operation.Responses[status] = new OpenApiResponse { Description = description, Content = Json(new OpenApiMediaType { Schema = answer }) };
+        foreach ((string status, string description) in ((string, string)[])[
+            ("404", "No such chain."), ("408", "The body came too slowly."), ("413", "The body is too long."),
+            ("415", "The body is no JSON by its type."), ("503", "Too many bodies at a time.")
+        ])
+            operation.Responses[status] =
+                new OpenApiResponse { Description = description, Content = Json(new OpenApiMediaType { Schema = answer }) };
     }
 
-    private static Dictionary<string, OpenApiMediaType> Json(OpenApiMediaType type) => new() { [RpcEndpoint.JsonTypes[0]] = type };
+    private static Dictionary<string, OpenApiMediaType> Json(OpenApiMediaType type) =>
+        new() { [RpcEndpoint.JsonTypes[0]] = type };
 
     private static OpenApiSchema Version() => new() { Type = JsonSchemaType.String, Enum = [JsonValue.Create("2.0")] };
 

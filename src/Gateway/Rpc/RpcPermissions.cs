@@ -5,11 +5,11 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>What the caller behind a connection may do, and which administrator's methods it called.</summary>
-/// <param name="context">The request; of a WebSocket the one that opened it.</param>
+/// <summary>Checks a caller's permissions and records the admin methods that it calls.</summary>
+/// <param name="context">The request; for a WebSocket, the upgrade request.</param>
 internal sealed class RpcPermissions(HttpContext context)
 {
-    private readonly Lock _lock = new();   // messages of a WebSocket are answered side by side
+    private readonly Lock _lock = new();   // WebSocket messages are handled concurrently
     private readonly List<string> _changes = [];
     private bool? _isAdmin;
 
@@ -17,7 +17,9 @@ internal sealed class RpcPermissions(HttpContext context)
         context.RequestServices.GetService<IAuthorizationService>() is { } authorization
         && (await authorization.AuthorizeAsync(context.User, context, Policies.Admin)).Succeeded;
 
-    /// <summary>Whether it may call a method that changes something. If it may, the method is remembered for the log.</summary>
+    /// <summary>
+    /// Returns whether the caller may invoke a mutating method, and if so records the method for the audit log.
+    /// </summary>
     public async ValueTask<bool> MayChangeAsync(string method)
     {
         if (!await IsAdminAsync()) return false;
@@ -30,7 +32,7 @@ internal sealed class RpcPermissions(HttpContext context)
         return true;
     }
 
-    /// <summary>Has the log told of the methods that were called so far, if there are any, and forgets them.</summary>
+    /// <summary>Writes the recorded methods, if any, to the audit log and clears them.</summary>
     public void FlushAudit(Action write)
     {
         lock (_lock)

@@ -6,7 +6,7 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>JSON-RPC 2.0: takes a request apart, calls the methods one after the other and puts the answers together.</summary>
+/// <summary>JSON-RPC 2.0 dispatcher: parses a request, runs its calls in sequence and assembles the response.</summary>
 internal sealed class RpcServer(
     EthMethods eth, OptimismMethods optimism, PeerMethods peers, AdminMethods admin, SubscriptionMethods subscriptions,
     BatchReceiptPrefetcher prefetcher,
@@ -17,11 +17,12 @@ internal sealed class RpcServer(
     private const int IdLengthMax = 256;
     private const string ResponsesBusyText = "answers are under way";
 
-    /// <summary>Times that a call is made whose blocks the chain leaves meanwhile.</summary>
+    /// <summary>Maximum attempts for a call that is interrupted by reorgs.</summary>
     private const int TriesMax = 3;
 
-    /// <summary>Part of a request's time after which no further call of a batch is made: what is answered has to
-    /// arrive.</summary>
+    /// <summary>
+    /// Fraction of the request timeout after which no further calls of a batch are run, leaving time to send the response.
+    /// </summary>
     private const double TimeShare = 0.6;
 
     private static readonly RpcError Late = RpcError.TryAgain("the calls before this one took all the time of the request");
@@ -29,8 +30,7 @@ internal sealed class RpcServer(
     /// <summary>Bytes of a row in the parser's table.</summary>
     private const int TokenBytes = 12;
 
-    /// <param name="response">Where the answer goes; of a long batch the beginning is sent before the end is made. Nothing where there is
-    /// no answer to give.</param>
+    /// <param name="response">Receives the response, or nothing if none is due. A long batch is sent incrementally.</param>
     public async Task HandleAsync(GatewayChain chain, RequestBody body, ResponseBuffer response, RpcCaller caller)
     {
         RpcError? fault = RpcText.FindFault(body.Content.Span, settings.RpcLimits.DepthMax, out int tokens);
@@ -52,8 +52,9 @@ internal sealed class RpcServer(
             return;
         }
 
-        // It was read through once; there is nothing left to throw for.
-        using JsonDocument document = JsonDocument.Parse(body.Content, new JsonDocumentOptions { MaxDepth = settings.RpcLimits.DepthMax });
+        // The body is already validated, so parsing cannot throw.
+        using JsonDocument document = JsonDocument.Parse(
+            body.Content, new JsonDocumentOptions { MaxDepth = settings.RpcLimits.DepthMax });
         JsonElement request = document.RootElement;
         if (request.ValueKind != JsonValueKind.Array) await HandleOneAsync(chain, request, response, caller, caller.IsCounted);
         else await HandleBatchAsync(chain, request, response, caller);
@@ -65,7 +66,8 @@ internal sealed class RpcServer(
         if (count == 0 || count > settings.RpcLimits.BatchMax)
         {
             if (count > 0) metrics.Refused(nameof(RpcLimits.BatchMax));
-            WriteError(response, default, RpcError.InvalidRequest(count == 0 ? "empty batch" : $"{count} calls in a batch are more than {settings.RpcLimits.BatchMax}"));
+            WriteError(response, default, RpcError.InvalidRequest(
+                count == 0 ? "empty batch" : $"{count} calls in a batch are more than {settings.RpcLimits.BatchMax}"));
             return;
         }
 
@@ -77,9 +79,10 @@ internal sealed class RpcServer(
             caller.Aborted.ThrowIfCancellationRequested();
             bool isLate = caller.Subscriptions is null
                 && time.GetElapsedTime(started) > settings.Limits.RequestTimeout * TimeShare;
-            if (index++ % BatchReceiptPrefetcher.CallsMax == 0 && !isLate) await prefetcher.ReadAsync(chain, batch, index - 1, caller);
+            if (index++ % BatchReceiptPrefetcher.CallsMax == 0 && !isLate)
+                await prefetcher.ReadAsync(chain, batch, index - 1, caller);
 
-            // What waits for its caller takes no room that the next result may wait for, and leaves room for an error.
+            // Flush, so that buffered output does not hold budget that the next result needs, and so that an error always fits.
             if (response.Length > ResponseBuffer.SendAt) await response.SendAsync(caller.Aborted);
             int before = response.Length;
             Append(response, hasResponse ? ","u8 : "["u8);
@@ -126,7 +129,7 @@ internal sealed class RpcServer(
 
             if (error == RpcError.TooLarge) metrics.Refused(nameof(RpcLimits.ResponseBytesMax));
 
-            // Without an id nobody waits for the answer.
+            // A call without an ID is a notification and gets no response.
             if (error is not null || id.ValueKind == JsonValueKind.Undefined) response.Truncate(start);
             if (id.ValueKind == JsonValueKind.Undefined) return;
         }
@@ -134,8 +137,9 @@ internal sealed class RpcServer(
         if (error is not null) WriteError(response, id, error);
     }
 
-    /// <summary>Calls the method and writes the answer, if there is no error.</summary>
-    private async Task<RpcError?> WriteResultAsync(GatewayChain chain, JsonElement request, JsonElement id, ResponseBuffer response, RpcCaller caller)
+    /// <summary>Calls the method and writes its result, or returns the error.</summary>
+    private async Task<RpcError?> WriteResultAsync(
+        GatewayChain chain, JsonElement request, JsonElement id, ResponseBuffer response, RpcCaller caller)
     {
         string method = request.GetProperty("method"u8).GetString()!;
         request.TryGetProperty("params"u8, out JsonElement parameters);
@@ -149,7 +153,7 @@ internal sealed class RpcServer(
             RpcCall call = new(chain, method, parameters, writer, response.RemainingBytes, caller);
             if (await CallAsync(call) is { } error)
             {
-                writer.Reset();   // else disposal would write it out
+                writer.Reset();   // otherwise disposal would flush the partial output
                 return error;
             }
 
@@ -180,9 +184,10 @@ internal sealed class RpcServer(
         {
             return e.Error;
         }
-        catch (Exception e) when (e is not (OperationCanceledException or ResponseTooLargeException) || (e is OperationCanceledException && !call.Caller.Aborted.IsCancellationRequested))
+        catch (Exception e) when (e is not (OperationCanceledException or ResponseTooLargeException)
+            || (e is OperationCanceledException && !call.Caller.Aborted.IsCancellationRequested))
         {
-            // Whatever failed behind a method fails this call and no other.
+            // A failure in a method fails only this call.
             RpcLog.CallFailed(log, call.Method, call.Chain.ChainId, e);
             return RpcError.Internal;
         }
@@ -194,21 +199,25 @@ internal sealed class RpcServer(
         if (request.ValueKind != JsonValueKind.Object) return RpcError.InvalidRequest("a call is an object");
         if (request.TryGetProperty("id"u8, out JsonElement given))
         {
-            if (given.ValueKind is not (JsonValueKind.String or JsonValueKind.Number or JsonValueKind.Null) || given.GetRawText().Length > IdLengthMax)
+            if (given.ValueKind is not (JsonValueKind.String or JsonValueKind.Number or JsonValueKind.Null)
+                || given.GetRawText().Length > IdLengthMax)
                 return RpcError.InvalidRequest($"the id is no string, number or null of up to {IdLengthMax} bytes");
             id = given;
         }
 
-        if (!request.TryGetProperty("jsonrpc"u8, out JsonElement version) || version.ValueKind != JsonValueKind.String || !version.ValueEquals("2.0"u8))
+        if (!request.TryGetProperty("jsonrpc"u8, out JsonElement version)
+            || version.ValueKind != JsonValueKind.String || !version.ValueEquals("2.0"u8))
             return RpcError.InvalidRequest("jsonrpc is not \"2.0\"");
-        return request.TryGetProperty("method"u8, out JsonElement method) && method.ValueKind == JsonValueKind.String && method.GetString() is { Length: > 0 and <= MethodLengthMax }
+        return request.TryGetProperty("method"u8, out JsonElement method) && method.ValueKind == JsonValueKind.String
+            && method.GetString() is { Length: > 0 and <= MethodLengthMax }
             ? null
             : RpcError.InvalidRequest($"the method is no string of 1 to {MethodLengthMax} characters");
     }
 
     private static void WriteError(ResponseBuffer response, JsonElement id, RpcError error)
     {
-        using Utf8JsonWriter writer = new(response, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        using Utf8JsonWriter writer = new(
+            response, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
         writer.WriteStartObject();
         writer.WriteString("jsonrpc"u8, "2.0"u8);
         WriteId(writer, id);

@@ -4,13 +4,15 @@ using System.Text.Unicode;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>What is looked at in a request before anything is made of it.</summary>
+/// <summary>Validates a request's JSON before it is parsed.</summary>
 internal static class RpcText
 {
-    /// <summary>Finds bytes that are no JSON, and what the parser leaves unchecked and then throws for where a text is read: bytes
-    /// that are not UTF-8, and half a surrogate pair among the escapes.</summary>
-    /// <param name="tokens">Values, names and brackets in it: what its parsed form costs.</param>
-    /// <returns>What is wrong, or null.</returns>
+    /// <summary>
+    /// Detects invalid JSON, and input that the parser accepts but throws on when strings are read: invalid UTF-8 and unpaired
+    /// surrogate escapes.
+    /// </summary>
+    /// <param name="tokens">The number of JSON tokens, which determines the size of the parsed form.</param>
+    /// <returns>The error, or null.</returns>
     public static RpcError? FindFault(ReadOnlySpan<byte> json, int depthMax, out int tokens)
     {
         tokens = 0;
@@ -21,7 +23,8 @@ internal static class RpcText
             Utf8JsonReader reader = new(json, new JsonReaderOptions { MaxDepth = depthMax });
             for (; reader.Read(); tokens++)
             {
-                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped) reader.CopyString(text);
+                if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped)
+                    reader.CopyString(text);
             }
 
             return null;

@@ -2,12 +2,14 @@ using System.Security.Cryptography;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Ids of filters and subscriptions, which nobody can guess.</summary>
+/// <summary>Generates unguessable IDs for filters and subscriptions.</summary>
 internal static class SecretId
 {
     private const int Size = 16;
 
-    /// <summary>The first digit is no zero: some clients read an id as a number, and ask by it without its zeros.</summary>
+    /// <summary>
+    /// Returns a new ID. Its first digit is never zero, because some clients parse IDs as numbers and drop leading zeros.
+    /// </summary>
     public static string New()
     {
         byte[] id = RandomNumberGenerator.GetBytes(Size);

@@ -6,14 +6,13 @@ using OpSync.Contracts.StateSync;
 
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Finds the state of the block that a call names: by number, tag or hash, or by an object with one of them
-/// (EIP-1898).</summary>
+/// <summary>Resolves the state of a block given by number, tag or hash, or by an EIP-1898 object.</summary>
 internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
 {
-    /// <summary>Heights that an error lists.</summary>
+    /// <summary>Maximum number of heights listed in an error.</summary>
     private const int ListedMax = 8;
 
-    /// <summary>The state of a block, stored or to be had from an RPC endpoint.</summary>
+    /// <summary>Returns a block's state, either stored or available from an RPC endpoint.</summary>
     public async Task<StoredState> FindAsync(RpcCall call, int index)
     {
         (ulong? number, Hash32? hash, bool isCanonical) = await ReadAsync(call, index);
@@ -24,7 +23,7 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
             if (!isCanonical || await IsCanonicalAsync(call.Chain.ChainId, state.Block)) return state;
         }
 
-        // What the chain has here, an RPC endpoint may prove.
+        // If the block is stored, an RPC endpoint may supply proofs for its state.
         if (named.Length == 0 && (number is not null || hash is not null)
             && await grains.GetStateReader(call.Chain.ChainId).Locate(hash is null ? number : null, hash) is { } elsewhere)
             return elsewhere;
@@ -40,7 +39,7 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
         if (call.TryGetHash(index, out Hash32 named)) return (null, named, false);
         (ulong? number, Hash32? hash) = await blocks.ResolveAsync(call, index);
 
-        // A tag has led to a hash that the chain has just named.
+        // A hash just resolved from a tag needs no canonical check.
         return (number, hash, hash is null);
     }
 
@@ -57,8 +56,10 @@ internal sealed class StateResolver(IGrainFactory grains, BlockResolver blocks)
             $"parameter {index} has neither a blockNumber in hex (0x...) nor a blockHash of 32 bytes, or both");
     }
 
-    /// <summary>True unless the chain has another block at the height. Where its blocks were pruned, nobody contradicts the
-    /// operator who named the block of the state.</summary>
+    /// <summary>
+    /// True unless a different block is canonical at that height. If the blocks were pruned, the block that the operator
+    /// specified for the state is accepted.
+    /// </summary>
     private async Task<bool> IsCanonicalAsync(ulong chainId, BlockId block)
     {
         IBlockReaderGrain reader = grains.GetReader(chainId);

@@ -1,14 +1,15 @@
 namespace OpSync.Gateway.Rpc;
 
-/// <summary>Who tells a chain's safe and finalized blocks and its L1 references.</summary>
-/// <param name="Url">HTTP endpoint of JSON-RPC. What it says is believed. A user and password in it are sent as such.</param>
-/// <param name="Kind">What answers there; null if that has to be found out.</param>
+/// <summary>A trusted source of a chain's safe and finalized blocks and L1 references.</summary>
+/// <param name="Url">
+/// HTTP JSON-RPC endpoint, whose responses are trusted. A user and password in the URL are sent as credentials.
+/// </param>
+/// <param name="Kind">The kind of node; null to detect it.</param>
 public sealed record TrustedSourceSettings(Uri Url, SourceKind? Kind)
 {
-    /// <summary>Headers that each request carries, for endpoints that want a key there.</summary>
+    /// <summary>Headers sent with each request, for endpoints that require an API key.</summary>
     public IReadOnlyList<(string Name, string Value)> Headers { get; init; } = [];
 
-    /// <summary>URL of an earlier source that speaks with the same voice: they have one vote together. Null if there is
-    /// none.</summary>
+    /// <summary>URL of an earlier source that this one duplicates and shares a vote with, or null.</summary>
     public string? Voice { get; init; }
 }

@@ -10,10 +10,13 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Reads <c>Authorization: Bearer</c>, or the key that <see cref="PathKeys"/> found. What a caller without either may do
-/// depends on the settings: on a gateway without credentials everything, but only directly from this machine.</summary>
+/// <summary>
+/// Authenticates by <c>Authorization: Bearer</c>, or by the key that <see cref="PathKeys"/> extracted. Anonymous permissions
+/// depend on the settings: if no credentials are configured, direct local callers have full access.
+/// </summary>
 internal sealed class BearerHandler(
-    IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs, UrlEncoder encoder, GatewaySettings settings, TokenRegistry tokens)
+    IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs,
+    UrlEncoder encoder, GatewaySettings settings, TokenRegistry tokens)
     : AuthenticationHandler<AuthenticationSchemeOptions>(options, logs, encoder)
 {
     public const string SchemeName = "Bearer";
@@ -57,19 +60,27 @@ internal sealed class BearerHandler(
         Response.Headers.WWWAuthenticate = wrong ? "Bearer error=\"invalid_token\"" : "Bearer";
         return Problem.WriteAsync(
             Context, StatusCodes.Status401Unauthorized, "unauthorized",
-            wrong ? IsBearer(Request.Headers.Authorization) ? "The token is not known here, or has expired." : "The header Authorization is not 'Bearer TOKEN'." : LocalGuard.Refusal(Context, settings) ?? "This needs a token: send 'Authorization: Bearer TOKEN'.");
+            wrong
+                ? IsBearer(Request.Headers.Authorization)
+                    ? "The token is not known here, or has expired."
+                    : "The header Authorization is not 'Bearer TOKEN'."
+                : LocalGuard.Refusal(Context, settings) ?? "This needs a token: send 'Authorization: Bearer TOKEN'.");
     }
 
     protected override Task HandleForbiddenAsync(AuthenticationProperties properties)
     {
-        // Who came without a token is asked for one; only a known token can lack a scope.
+        // Challenge an anonymous caller with 401. Only a valid token that lacks a scope gets 403.
         if (Context.User.FindFirst(NameClaim) is null) return HandleChallengeAsync(properties);
-        string needed = Context.GetEndpoint()?.Metadata.GetOrderedMetadata<IAuthorizeData>().LastOrDefault()?.Policy ?? Policies.Admin;
+        string needed = Context.GetEndpoint()?.Metadata.GetOrderedMetadata<IAuthorizeData>().LastOrDefault()?.Policy
+            ?? Policies.Admin;
         Response.Headers.WWWAuthenticate = $"Bearer error=\"insufficient_scope\", scope=\"{needed}\"";   // RFC 6750, section 3
-        return Problem.WriteAsync(Context, StatusCodes.Status403Forbidden, "forbidden", $"This needs a token with the scope {needed}, which this one lacks.");
+        return Problem.WriteAsync(
+            Context, StatusCodes.Status403Forbidden, "forbidden",
+            $"This needs a token with the scope {needed}, which this one lacks.");
     }
 
-    private static bool IsBearer(StringValues header) => header.Count == 1 && header.ToString().StartsWith(Start, StringComparison.OrdinalIgnoreCase);
+    private static bool IsBearer(StringValues header) =>
+        header.Count == 1 && header.ToString().StartsWith(Start, StringComparison.OrdinalIgnoreCase);
 
     private AuthenticateResult Anonymous()
     {

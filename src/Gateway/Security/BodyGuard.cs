@@ -6,8 +6,10 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Has the body of a request here before anything is done with it, or ends the request: the server's own limit on slow
-/// senders forgives one who sent much at first. JSON-RPC reads its bodies itself.</summary>
+/// <summary>
+/// Buffers the request body within a timeout before the request is processed, because Kestrel's minimum data rate tolerates a
+/// slow sender that started fast. JSON-RPC reads its own bodies.
+/// </summary>
 internal sealed class BodyGuard(RequestDelegate next, GatewaySettings settings, TimeProvider time, CallerMetrics metrics)
 {
     private readonly CallerBudget _bodies = new(settings.Limits.BodiesBytesMax, settings.Limits.CallerBodiesBytesMax);
@@ -16,13 +18,14 @@ internal sealed class BodyGuard(RequestDelegate next, GatewaySettings settings, 
     {
         HttpRequest request = context.Request;
         bool hasBody = request.ContentLength > 0 || request.Headers.TransferEncoding.Count > 0;
-        if (!hasBody || !RoutedAuthorization.IsRouted(context) || context.GetEndpoint()?.Metadata.GetMetadata<RpcReadsByPost>() is not null)
+        if (!hasBody || !RoutedAuthorization.IsRouted(context)
+            || context.GetEndpoint()?.Metadata.GetMetadata<RpcReadsByPost>() is not null)
         {
             await next(context);
             return;
         }
 
-        // The server's own limit is that of the start.
+        // Kestrel's limit was fixed at startup, so apply the current one.
         GatewayLimits limits = settings.Limits;
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)
             server.MaxRequestBodySize = limits.BodyBytesMax;

@@ -5,25 +5,28 @@ using Microsoft.AspNetCore.Http;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Whom limits count: a token, or else an address. One of a fixed number of places, so that no flood of addresses grows a
-/// table; who shares a place by chance shares its limits.</summary>
-/// <param name="Bucket">Below <see cref="BucketsMax"/> without a token, at or above it with one.</param>
+/// <summary>
+/// Identifies a caller for limits, by token or else by IP address. Callers are hashed into a fixed number of buckets, so that an
+/// address flood cannot grow any table. Callers that collide share their limits.
+/// </summary>
+/// <param name="Bucket">The bucket: below <see cref="BucketsMax"/> without a token, at or above it with one.</param>
 internal readonly record struct Caller(int Bucket)
 {
-    /// <summary>Places of callers without a token, and again of those with one.</summary>
+    /// <summary>Number of buckets for anonymous callers, and also for callers with a token.</summary>
     public const int BucketsMax = 4_096;
 
-    /// <summary>True if the caller proved a token.</summary>
+    /// <summary>True if the caller presented a valid token.</summary>
     public bool HasToken => Bucket >= BucketsMax;
 
     /// <summary>The caller of a request, once authentication has run.</summary>
     public static Caller Of(HttpContext context)
     {
-        if (context.User.FindFirst(BearerHandler.NameClaim) is { } name) return new Caller(BucketsMax + (name.Value.GetHashCode(StringComparison.Ordinal) & (BucketsMax - 1)));
+        if (context.User.FindFirst(BearerHandler.NameClaim) is { } name)
+            return new Caller(BucketsMax + (name.Value.GetHashCode(StringComparison.Ordinal) & (BucketsMax - 1)));
         return new Caller(Hash(context.Connection.RemoteIpAddress) & (BucketsMax - 1));
     }
 
-    /// <summary>True if the caller may do what the policy asks for.</summary>
+    /// <summary>True if the caller satisfies the policy.</summary>
     public static bool May(ClaimsPrincipal user, string policy) => user.HasClaim(BearerHandler.ScopeClaim, policy);
 
     private static int Hash(IPAddress? address)
@@ -33,7 +36,7 @@ internal readonly record struct Caller(int Bucket)
         Span<byte> bytes = stackalloc byte[16];
         address.TryWriteBytes(bytes, out int length);
 
-        // Whoever has one IPv6 address has its whole /64.
+        // A host with one IPv6 address controls its entire /64.
         HashCode hash = default;
         hash.AddBytes(address.AddressFamily == AddressFamily.InterNetworkV6 ? bytes[..8] : bytes[..length]);
         return hash.ToHashCode();

@@ -1,21 +1,25 @@
 namespace OpSync.Gateway.Security;
 
-/// <summary>What callers share: bytes that are held for them, or places for their work. One that is slow holds its own part only.
-/// Callers take turns: however much one of them waits for, another's next wish is met once there is room for it.</summary>
-/// <remarks>Thread-safe. Who waits is a request under way, so that waiters are bounded by the connections there may be.</remarks>
-/// <param name="limits">All there is, and the part of one caller: where that is less, some is kept for the others. They may
-/// change: whoever waits then is looked at when the next one gives something back.</param>
+/// <summary>
+/// A budget of bytes or concurrency slots shared among callers. A slow caller holds at most its own share. Waiting callers are
+/// served round-robin, so one caller's backlog does not delay another's next request.
+/// </summary>
+/// <remarks>Thread-safe. Each waiter is an in-flight request, so the connection limit bounds their number.</remarks>
+/// <param name="limits">
+/// Returns the total and the per-caller limit. If the latter is smaller, a reserve is kept for other callers. The limits may
+/// change; waiters are reevaluated at the next release.
+/// </param>
 internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
 {
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<Caller, Share> _shares = [];   // of those who hold something, or wait
+    private readonly Dictionary<Caller, Share> _shares = [];   // only callers that hold or are waiting
     private readonly List<Waiter> _waiters = [];
     private long _used;
     private long _lastTicket;
 
-    /// <param name="total">All there is.</param>
-    /// <param name="perCaller">The part of one caller.</param>
+    /// <param name="total">The total budget.</param>
+    /// <param name="perCaller">The limit per caller.</param>
     public CallerBudget(long total, long perCaller)
         : this(() => (total, perCaller))
     {
@@ -23,7 +27,7 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
 
     public long Used => Interlocked.Read(ref _used);
 
-    /// <summary>The most that was held at a time so far.</summary>
+    /// <summary>Peak usage so far.</summary>
     public long Peak { get; private set; }
 
     public long HeldBy(Caller caller)
@@ -31,8 +35,8 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         lock (_lock) return _shares.GetValueOrDefault(caller)?.Held ?? 0;
     }
 
-    /// <summary>Takes room if there is some now.</summary>
-    /// <returns>Whether it did; then it is for <see cref="Return"/> to give back.</returns>
+    /// <summary>Reserves an amount if it is available immediately.</summary>
+    /// <returns>True on success. The caller must then call <see cref="Return"/>.</returns>
     public bool TryTake(Caller caller, long amount)
     {
         if (amount == 0) return true;
@@ -50,12 +54,12 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         }
     }
 
-    /// <summary>Waits for room. More than a caller may hold is cut down to that.</summary>
+    /// <summary>Waits to reserve an amount, capped at the per-caller limit.</summary>
     public async ValueTask<Lease> TakeAsync(Caller caller, long amount, CancellationToken cancellationToken) =>
         (await TakeAsync(caller, amount, Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken))!;
 
-    /// <summary>Waits for room for some time.</summary>
-    /// <returns>The room, to be disposed of; null where there was none in time.</returns>
+    /// <summary>Waits to reserve an amount, with a timeout.</summary>
+    /// <returns>A lease to dispose, or null on timeout.</returns>
     public async ValueTask<Lease?> TakeAsync(
         Caller caller, long amount, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -103,7 +107,8 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
             Share share = _shares[caller];
             _used -= amount;
             share.Held -= amount;
-            while (_waiters.Count > 0 && _waiters.Where(w => Fits(w.Share, w.Amount)).MinBy(static w => w.Share.Ticket) is { } next)
+            while (_waiters.Count > 0
+                && _waiters.Where(w => Fits(w.Share, w.Amount)).MinBy(static w => w.Share.Ticket) is { } next)
             {
                 _waiters.Remove(next);
                 Take(next.Share, next.Amount);
@@ -116,11 +121,15 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
 
     private Share ShareOf(Caller caller)
     {
-        if (!_shares.TryGetValue(caller, out Share? share)) _shares[caller] = share = new Share(caller) { Ticket = ++_lastTicket };
+        if (!_shares.TryGetValue(caller, out Share? share))
+            _shares[caller] = share = new Share(caller) { Ticket = ++_lastTicket };
         return share;
     }
 
-    /// <remarks>Nobody gets the last part but for little: a few callers who give nothing back leave it to the others.</remarks>
+    /// <remarks>
+    /// The last part of the budget is reserved for callers that hold little, so that a few callers that never release cannot
+    /// starve the others.
+    /// </remarks>
     private bool Fits(Share share, long amount)
     {
         (long total, long perCaller) = limits();
@@ -141,14 +150,14 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
         if (share.Held == 0 && !_waiters.Exists(w => w.Share == share)) _shares.Remove(share.Caller);
     }
 
-    /// <summary>Room that is held until disposal.</summary>
+    /// <summary>A reservation that is held until disposal.</summary>
     internal sealed class Lease(CallerBudget budget, Caller caller, long amount) : IDisposable
     {
         private int _isOver;
 
         public long Amount => amount;
 
-        /// <summary>Gives the room back, once.</summary>
+        /// <summary>Releases the reservation. Idempotent.</summary>
         public void Dispose()
         {
             if (Interlocked.Exchange(ref _isOver, 1) == 0) budget.Return(caller, amount);
@@ -161,11 +170,12 @@ internal sealed class CallerBudget(Func<(long Total, long PerCaller)> limits)
 
         public long Held { get; set; }
 
-        /// <summary>When the caller last came or got something: of those who wait, the lowest is next.</summary>
+        /// <summary>Sequence number of the caller's arrival or last grant. The waiter with the lowest is served next.</summary>
         public long Ticket { get; set; }
     }
 
-    private sealed class Waiter(Share share, long amount) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Waiter(Share share, long amount)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public Share Share => share;
 

@@ -6,11 +6,13 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Requests per second of each caller; of a JSON-RPC batch each call is one. Refused requests are counted too, so that
-/// guessing tokens is slow.</summary>
+/// <summary>
+/// Per-caller rate limiter. Each call in a JSON-RPC batch counts as a request. Unauthorized requests count too, which slows token
+/// guessing.
+/// </summary>
 internal sealed class CallerRateLimiter : IDisposable
 {
-    /// <summary>Half of the time after which a caller may make more.</summary>
+    /// <summary>Half of the bucket's refill period.</summary>
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(50);
 
     private readonly GatewaySettings _settings;
@@ -24,7 +26,7 @@ internal sealed class CallerRateLimiter : IDisposable
         _settings = settings;
         _metrics = metrics;
 
-        // With another rate a caller begins a new bucket.
+        // The rate is part of the key, so a changed rate starts a new bucket.
         _limiter = PartitionedRateLimiter.Create<HttpContext, (Caller Caller, int Rate)>(context =>
         {
             Caller caller = Caller.Of(context);
@@ -33,8 +35,10 @@ internal sealed class CallerRateLimiter : IDisposable
         });
     }
 
-    /// <summary>The bucket of a rate per second. It is refilled by whole tokens about ten times a second, or one by
-    /// one.</summary>
+    /// <summary>
+    /// Returns the token bucket options for a rate per second. The bucket refills about 10 times per second, or one token at a
+    /// time for low rates.
+    /// </summary>
     public static TokenBucketRateLimiterOptions BucketOf(int rate)
     {
         int tokens = Math.Max(1, rate / 10);
@@ -47,7 +51,7 @@ internal sealed class CallerRateLimiter : IDisposable
         };
     }
 
-    /// <summary>Counts a new request. Answers it, and gives true, if the caller may not make it yet.</summary>
+    /// <summary>Counts a new request. If the caller is over its limit, responds with 429 and returns true.</summary>
     public async ValueTask<bool> TryRefuseAsync(HttpContext context)
     {
         using RateLimitLease lease = _limiter.AttemptAcquire(context);
@@ -64,10 +68,12 @@ internal sealed class CallerRateLimiter : IDisposable
 
     public int RateOf(Caller caller) => HasTokenRate(caller) ? _settings.Limits.TokenRate : _settings.Limits.AnonymousRate;
 
-    /// <summary>Counts one more call of a request that is under way, and waits until the caller may make it.</summary>
-    /// <remarks>It does not stand in a queue of the limiter's: there it would be let in before new requests of the same caller, which wait
-    /// for nothing.</remarks>
-    /// <returns>False where it may still not make it then.</returns>
+    /// <summary>Waits for a token for one more call of an in-flight request.</summary>
+    /// <remarks>
+    /// Polls instead of using the limiter's queue, where it would take precedence over the same caller's new requests, which do
+    /// not wait.
+    /// </remarks>
+    /// <returns>False on timeout.</returns>
     public async ValueTask<bool> TakeAsync(HttpContext context, TimeSpan timeout)
     {
         for (long start = _time.GetTimestamp(); ;)
@@ -89,7 +95,7 @@ internal sealed class CallerRateLimiter : IDisposable
 
     public void Dispose() => _limiter.Dispose();
 
-    /// <summary>Local callers are as good as those with a token while no token is configured.</summary>
+    /// <summary>If no token is configured, local callers get the token rate.</summary>
     private bool HasTokenRate(Caller caller) => caller.HasToken || !_settings.HasCredentials;
 
     private void Refused(HttpContext context)

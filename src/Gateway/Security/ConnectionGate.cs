@@ -4,8 +4,10 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Closes connections beyond a limit, over all addresses that are listened on, counts them, and says so now and then. The
-/// server's own limit is one of each address.</summary>
+/// <summary>
+/// Enforces the connection limit across all listen addresses, since Kestrel's own limit is per address. Excess connections are
+/// closed, counted and periodically logged.
+/// </summary>
 internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan s_logInterval = TimeSpan.FromMinutes(1);
@@ -14,7 +16,7 @@ internal sealed class ConnectionGate(Func<int> max, CallerMetrics metrics, TimeP
     private int _open;
     private long? _loggedAt;
 
-    /// <summary>Has a connection served, or closed.</summary>
+    /// <summary>Connection middleware that serves or closes each connection.</summary>
     public ConnectionDelegate Before(ConnectionDelegate next) => connection => RunAsync(next, connection);
 
     private async Task RunAsync(ConnectionDelegate next, ConnectionContext connection)

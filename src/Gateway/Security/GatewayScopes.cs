@@ -1,6 +1,6 @@
 namespace OpSync.Gateway.Security;
 
-/// <summary>What a caller may do. A greater scope does not contain a smaller one by itself: tokens name each.</summary>
+/// <summary>Permission scopes. No scope implies another, so a token must list each one.</summary>
 [Flags]
 public enum GatewayScopes
 {

@@ -4,12 +4,15 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Refuses requests that were meant for another service, and those that were sent to another name than those of the
-/// settings. An address as name is always taken: what makes
-/// a name resolve to this machine cannot send one.</summary>
+/// <summary>
+/// Rejects requests intended for another OpSync instance or sent to a host name that is not allowed. IP addresses are always
+/// allowed, because DNS rebinding requires a name.
+/// </summary>
 internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
 {
-    /// <summary>Names the peer id of the service that a command means. Another one may hold its port.</summary>
+    /// <summary>
+    /// Header with the peer ID of the instance that a command targets, in case another instance holds its port.
+    /// </summary>
     public const string IdentityHeader = "OpSync-Service";
 
     public Task InvokeAsync(HttpContext context)
@@ -25,8 +28,11 @@ internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
 
         if (settings.Hosts.Count == 0 || IsAllowed(context.Request.Host.Host)) return next(context);
         return Problem.WriteAsync(
-            context, StatusCodes.Status421MisdirectedRequest, "wrong-host", "This gateway does not answer to that host name; the setting http.hosts has those it does.");
+            context, StatusCodes.Status421MisdirectedRequest, "wrong-host",
+            "This gateway does not answer to that host name; the setting http.hosts has those it does.");
     }
 
-    private bool IsAllowed(string host) => IPAddress.TryParse(host, out _) || LocalGuard.IsLoopback(host) || settings.Hosts.Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase);
+    private bool IsAllowed(string host) =>
+        IPAddress.TryParse(host, out _) || LocalGuard.IsLoopback(host)
+        || settings.Hosts.Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase);
 }

@@ -4,40 +4,50 @@ using Microsoft.Extensions.Primitives;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Who may use a gateway without credentials: programs of this machine, and pages that it served itself.</summary>
-/// <remarks>It listens on loopback only, but a web page from elsewhere runs on this machine too. Such a page cannot avoid to send
-/// its own origin, and a name of its own that resolves to this machine shows in the host header.</remarks>
+/// <summary>Restricts a gateway without credentials to local programs and its own dashboard.</summary>
+/// <remarks>
+/// The gateway listens only on loopback, but third-party web pages also run on this machine. They are identified by the Origin
+/// header, and DNS rebinding by the Host header.
+/// </remarks>
 internal static class LocalGuard
 {
-    /// <summary>What proxies add, each some of them. One that adds none cannot be told from a program of this machine.</summary>
-    private static readonly string[] ProxyHeaders = ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];
+    /// <summary>Headers that proxies add. A proxy that adds none is indistinguishable from a local program.</summary>
+    private static readonly string[] ProxyHeaders =
+        ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];
 
-    /// <summary>Why this request is not taken without a token, or null if it is.</summary>
+    /// <summary>Returns why a request without a token is rejected, or null if it is allowed.</summary>
     public static string? Refusal(HttpContext context, GatewaySettings settings)
     {
         if (settings.HasCredentials) return null;
         HttpRequest request = context.Request;
-        if (context.Connection.RemoteIpAddress is { } remote && !IPAddress.IsLoopback(remote)) return "Without a configured token only this machine is answered.";
-        if (!IsLoopback(request.Host.Host)) return "Without a configured token only requests to 127.0.0.1, ::1 or localhost are answered.";
-        if (Array.Exists(ProxyHeaders, request.Headers.ContainsKey)) return "Without a configured token no forwarded request is answered.";
+        if (context.Connection.RemoteIpAddress is { } remote && !IPAddress.IsLoopback(remote))
+            return "Without a configured token only this machine is answered.";
+        if (!IsLoopback(request.Host.Host))
+            return "Without a configured token only requests to 127.0.0.1, ::1 or localhost are answered.";
+        if (Array.Exists(ProxyHeaders, request.Headers.ContainsKey))
+            return "Without a configured token no forwarded request is answered.";
         if (IsForeignPage(request))
         {
-            // Such a page says who it is, and was let in by name.
+            // A cross-origin page is allowed only if its origin is configured.
             return IsNamedOrigin(request, settings) ? null
                 : "Without a configured token no request of another site or of a browser's extension is answered, unless the "
                     + $"setting http.corsOrigins has its origin{OriginOf(request)}.";
         }
 
         StringValues site = request.Headers["Sec-Fetch-Site"];
-        return site.Count > 0 && site[0] is not ("same-origin" or "none") ? "Without a configured token no request of another site is answered." : null;
+        return site.Count > 0 && site[0] is not ("same-origin" or "none")
+            ? "Without a configured token no request of another site is answered."
+            : null;
     }
 
-    /// <summary>True for a request of a page that the gateway did not serve. The scheme says nothing: behind a proxy with TLS our
-    /// own page has https, and its requests arrive by http.</summary>
+    /// <summary>
+    /// True for a cross-origin request. The scheme is ignored: behind a TLS proxy, the dashboard's origin is https while its
+    /// requests arrive over http.
+    /// </summary>
     public static bool IsForeignPage(HttpRequest request) =>
         request.Headers.Origin is { Count: > 0 } origin && !IsOwn(origin.ToString(), request.Host);
 
-    /// <summary>The origin as it has to be written into the settings; nothing where it is no URL.</summary>
+    /// <summary>Formats the origin as it would be configured, for an error message. Empty if it is not a URL.</summary>
     private static string OriginOf(HttpRequest request) =>
         Uri.TryCreate(request.Headers.Origin.ToString(), UriKind.Absolute, out Uri? page) && page.Host.Length is > 0 and <= 253
             ? $", {page.GetLeftPart(UriPartial.Authority)}" : "";
@@ -47,7 +57,7 @@ internal static class LocalGuard
             && page.Host.Equals(host.Host, StringComparison.OrdinalIgnoreCase)
             && (host.Port is { } port ? port == page.Port : page.IsDefaultPort);
 
-    /// <summary>True for a request of a page whose origin the settings name.</summary>
+    /// <summary>True if the request's origin is allowed in the settings.</summary>
     public static bool IsNamedOrigin(HttpRequest request, GatewaySettings settings)
     {
         string origin = request.Headers.Origin.ToString();
@@ -55,7 +65,8 @@ internal static class LocalGuard
             o => o == GatewaySettings.EveryOrigin || o.Equals(origin, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>A host as it stands in a URL.</summary>
+    /// <summary>True if a URL's host is localhost or a loopback address.</summary>
     public static bool IsLoopback(string host) =>
-        host.TrimEnd('.').Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+        host.TrimEnd('.').Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 }

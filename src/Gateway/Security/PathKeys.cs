@@ -4,21 +4,23 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Takes the key out of paths that end in one, for callers that can set nothing but a URL: wallets and indexers below
-/// <c>/rpc</c>, load balancers and probes below <c>/health</c> and <c>/alive</c>.</summary>
+/// <summary>
+/// Extracts an access token from the end of the path, for callers that can configure only a URL: wallets and indexers under
+/// <c>/rpc</c>, load balancers and probes under <c>/health</c> and <c>/alive</c>.
+/// </summary>
 /// <remarks>
 /// <code>
 /// /rpc/CHAIN/KEY              ──► /rpc/CHAIN
 /// /v1/nodes/NODE/health/KEY   ──► /v1/nodes/NODE/health
 /// </code>
-/// Whatever comes after this, logs and measures included, sees the path without it. Proxies do write paths down, so such a key
-/// may only read: see <see cref="BearerHandler"/>.
+/// Later middleware, logs and metrics see the path without the token. Proxies do log paths, so only read-only tokens are
+/// accepted: see <see cref="BearerHandler"/>.
 /// </remarks>
 internal sealed class PathKeys(RequestDelegate next)
 {
     private static readonly object s_key = new();
 
-    /// <summary>The key that the path of a request had, or null.</summary>
+    /// <summary>Returns the token extracted from a request's path, or null.</summary>
     public static string? Of(HttpContext context) => context.Items[s_key] as string;
 
     public Task InvokeAsync(HttpContext context)
@@ -36,7 +38,7 @@ internal sealed class PathKeys(RequestDelegate next)
         return next(context);
     }
 
-    /// <summary>Where the key of a path begins; null for a path that has none.</summary>
+    /// <summary>Returns the offset of the token in a path, or null if there is none.</summary>
     private static int? FindKey(string path)
     {
         string[] parts = path.Split('/');

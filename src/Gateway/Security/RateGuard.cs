@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.RateLimiting;
 
 namespace OpSync.Gateway.Security;
 
-/// <remarks>The platform's own middleware keeps a timer after the gateway has ended, and with it the whole gateway.</remarks>
+/// <remarks>Replaces ASP.NET Core's rate limiting middleware, whose timer outlives the gateway and keeps it in memory.</remarks>
 internal sealed class RateGuard(RequestDelegate next, CallerRateLimiter rates)
 {
     public async Task InvokeAsync(HttpContext context)

@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Headers that keep browsers from doing more with an answer than it is for. A page sets a content policy of its own.</summary>
+/// <summary>
+/// Adds headers that restrict what browsers may do with a response. The dashboard sets its own content security policy.
+/// </summary>
 internal sealed class SecurityHeaders(RequestDelegate next)
 {
     public Task InvokeAsync(HttpContext context)
@@ -11,7 +13,7 @@ internal sealed class SecurityHeaders(RequestDelegate next)
         headers.XContentTypeOptions = "nosniff";
         headers.XFrameOptions = "DENY";
         headers.ContentSecurityPolicy = "default-src 'none'; frame-ancestors 'none'";
-        headers.CacheControl = "no-store";   // states of a moment; blocks and the page's files say otherwise
+        headers.CacheControl = "no-store";   // responses are point-in-time; blocks and dashboard files override this
         headers["Referrer-Policy"] = "no-referrer";
         headers["Cross-Origin-Resource-Policy"] = "same-origin";
         return next(context);

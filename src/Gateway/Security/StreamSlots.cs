@@ -3,10 +3,10 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>Places for answers that last, such as streams: so many in all, so many for one caller.</summary>
-/// <param name="what">What has the places, in words.</param>
-/// <param name="limit">Name of the limit on all of them; that of one caller has <c>Caller</c> before it.</param>
-/// <param name="limits">How many in all, and for one caller. They may change.</param>
+/// <summary>Limits long-lived responses such as streams, in total and per caller.</summary>
+/// <param name="what">Name of the limited resource, for error messages.</param>
+/// <param name="limit">Name of the total limit. The per-caller limit has the prefix <c>Caller</c>.</param>
+/// <param name="limits">Returns the total and per-caller limits, which may change.</param>
 internal sealed class StreamSlots(string what, string limit, Func<(long Total, long PerCaller)> limits, CallerMetrics metrics)
 {
     private readonly CallerBudget _slots = new(limits);
@@ -18,8 +18,8 @@ internal sealed class StreamSlots(string what, string limit, Func<(long Total, l
 
     public int Used => (int)_slots.Used;
 
-    /// <summary>Takes a place, for <see cref="Leave"/> to give back.</summary>
-    /// <returns>Null; or where there is none, the status to answer and why.</returns>
+    /// <summary>Acquires a slot, to be released with <see cref="Leave"/>.</summary>
+    /// <returns>Null on success, otherwise the HTTP status and error message.</returns>
     public (int Status, string Text)? TryEnter(Caller caller)
     {
         if (_slots.TryTake(caller, 1)) return null;

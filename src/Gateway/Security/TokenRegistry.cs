@@ -5,21 +5,21 @@ using System.Text;
 
 namespace OpSync.Gateway.Security;
 
-/// <summary>The tokens there are. Knows hashes only; looking one up takes the same time whether it exists or not.</summary>
-/// <remarks>Tokens carry 256 random bits, so a plain hash is enough: there is nothing to guess, and no salt to add.</remarks>
-/// <param name="tokens">Gives them as they are now.</param>
-/// <param name="jwtSecret">Gives the secret of JWTs as it is now; or null for none.</param>
+/// <summary>The configured tokens, stored as hashes. A lookup takes the same time whether or not the token exists.</summary>
+/// <remarks>Tokens have 256 random bits and cannot be guessed, so an unsalted hash is sufficient.</remarks>
+/// <param name="tokens">Returns the current tokens.</param>
+/// <param name="jwtSecret">Returns the current JWT secret, or null.</param>
 internal sealed class TokenRegistry(Func<IReadOnlyList<GatewayToken>> tokens, Func<JwtSecret?> jwtSecret, TimeProvider time)
 {
-    /// <summary>Longest text that is looked at. Real ones have some 50 characters, JWTs a few hundred.</summary>
+    /// <summary>Maximum token length. Real tokens have about 50 characters, JWTs a few hundred.</summary>
     public const int TextMax = 1_024;
 
-    /// <summary>What begins every token of <see cref="Create"/>, so that scanners for leaked secrets can know it.</summary>
+    /// <summary>Prefix of tokens from <see cref="Create"/>, so that secret scanners can recognize them.</summary>
     public const string Prefix = "opsync_";
 
     private static readonly GatewayToken JwtHolder = new("jwt", [], GatewayScopes.All);
 
-    /// <summary>A new token and what the configuration keeps of it.</summary>
+    /// <summary>Generates a token and the hash to store in the configuration.</summary>
     public static (string Token, byte[] Hash) Create()
     {
         string token = Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(32));
@@ -34,7 +34,7 @@ internal sealed class TokenRegistry(Func<IReadOnlyList<GatewayToken>> tokens, Fu
         GatewayToken? found = null;
         foreach (GatewayToken token in tokens())
         {
-            // All are compared: how long it takes says nothing of which one it is.
+            // Compare all tokens, so that timing does not reveal which one matched.
             if (CryptographicOperations.FixedTimeEquals(hash, token.Hash)) found = token;
         }
 

@@ -4,7 +4,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>In which form a block is wanted.</summary>
+/// <summary>The requested format of a block.</summary>
 internal enum BlockFormat
 {
     /// <summary>SSZ, with the parent beacon block root before it where the fork has one.</summary>
@@ -13,7 +13,7 @@ internal enum BlockFormat
     /// <summary>The stored bytes: a success response of payload_by_number.</summary>
     Wire,
 
-    /// <summary>JSON as the Engine API takes it.</summary>
+    /// <summary>JSON in Engine API format.</summary>
     Json,
 
     /// <summary>The header only.</summary>
@@ -30,14 +30,24 @@ internal static class BlockFormats
     public const string Archive = "application/vnd.opsync.archive";
     public const string SszStream = "application/vnd.opsync.ssz-stream";
 
-    /// <summary>Forms by the parameter <c>format</c>.</summary>
+    /// <summary>Valid values of the <c>format</c> parameter.</summary>
     public const string Names = "ssz, wire, json or header";
 
-    /// <summary>The form that the parameter <c>format</c> names, or else the best of the header Accept; SSZ if neither says.
-    /// Null if it is unknown or none fits.</summary>
+    /// <summary>
+    /// Selects the format from the <c>format</c> parameter, then the Accept header, defaulting to SSZ. Returns null if the
+    /// requested format is not supported.
+    /// </summary>
     public static BlockFormat? Of(HttpRequest request, string? format, bool stream)
     {
-        if (format is not null) return format switch { "ssz" => BlockFormat.Ssz, "wire" => BlockFormat.Wire, "json" => BlockFormat.Json, "header" => BlockFormat.Header, _ => null };
+        if (format is not null)
+            return format switch
+            {
+                "ssz" => BlockFormat.Ssz,
+                "wire" => BlockFormat.Wire,
+                "json" => BlockFormat.Json,
+                "header" => BlockFormat.Header,
+                _ => null
+            };
         StringValues accept = request.Headers.Accept;
         if (accept.Count == 0) return BlockFormat.Ssz;
         if (!MediaTypeHeaderValue.TryParseList(accept, out IList<MediaTypeHeaderValue>? wanted)) return null;
@@ -66,7 +76,9 @@ internal static class BlockFormats
         return null;
     }
 
-    public static string TypeOf(BlockFormat format) => format switch { BlockFormat.Wire => Wire, BlockFormat.Json => Json, BlockFormat.Header => Header, _ => Ssz };
+    public static string TypeOf(BlockFormat format) =>
+        format switch { BlockFormat.Wire => Wire, BlockFormat.Json => Json, BlockFormat.Header => Header, _ => Ssz };
 
-    public static string StreamTypeOf(BlockFormat format) => format switch { BlockFormat.Wire => Archive, BlockFormat.Ssz => SszStream, _ => Lines };
+    public static string StreamTypeOf(BlockFormat format) =>
+        format switch { BlockFormat.Wire => Archive, BlockFormat.Ssz => SszStream, _ => Lines };
 }

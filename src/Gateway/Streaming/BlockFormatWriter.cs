@@ -10,19 +10,19 @@ using OpSync.Gateway.Json;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Writes stored blocks in the forms of <see cref="BlockFormat"/>.</summary>
+/// <summary>Writes stored blocks in the formats of <see cref="BlockFormat"/>.</summary>
 internal static class BlockFormatWriter
 {
-    /// <summary>Head of a record of an SSZ stream: height and length, 8 and 4 bytes, little-endian.</summary>
+    /// <summary>Size of a record header in an SSZ stream: height (8 bytes) and length (4 bytes), little-endian.</summary>
     public const int SszRecordSize = 12;
 
-    /// <summary>Bytes that a block takes at most in a form, what it is made of included.</summary>
+    /// <summary>Returns the maximum memory needed to encode a block in a format, including intermediate data.</summary>
     public static long SentBytesMax(StoredPayload block, BlockFormat format) => format switch
     {
         BlockFormat.Wire => block.Wire.Length,
         BlockFormat.Ssz => StoredPayloads.Measure(block),
         BlockFormat.Header => StoredPayloads.Measure(block) + (8 << 10),
-        _ => 3L * StoredPayloads.Measure(block) + (8 << 10),   // two digits for each byte
+        _ => 3L * StoredPayloads.Measure(block) + (8 << 10),   // the SSZ plus two hex digits per byte
     };
 
     public static void Write(IBufferWriter<byte> target, ChainSpec chain, StoredPayload block, BlockFormat format)
@@ -49,7 +49,8 @@ internal static class BlockFormatWriter
         switch (format)
         {
             case BlockFormat.Wire:
-                new ArchiveRecord(block.Block.Number, block.Signature is not null, block.Wire.Length).Write(target.GetSpan(ArchiveRecord.Size)[..ArchiveRecord.Size]);
+                new ArchiveRecord(block.Block.Number, block.Signature is not null, block.Wire.Length)
+                    .Write(target.GetSpan(ArchiveRecord.Size)[..ArchiveRecord.Size]);
                 target.Advance(ArchiveRecord.Size);
                 if (block.Signature is { } signature) target.Write(signature);
                 target.Write(block.Wire);

@@ -4,20 +4,23 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Loads single blocks for callers. Room is taken before anything is read, for a block as blocks usually are; one that turns
-/// out to need more is let go, and read again once there is room for it.</summary>
+/// <summary>
+/// Loads single blocks for callers. Memory for a typical block is reserved before reading. A larger block is discarded and read
+/// again once enough is reserved.
+/// </summary>
 internal sealed class BlockLoader(GatewaySettings settings, CallerBudget budget, CallerMetrics metrics, TimeProvider time)
 {
-    /// <summary>Bytes of a block in its stored and in its sent form, of nearly every block.</summary>
+    /// <summary>Initial reservation, which covers the stored and encoded size of nearly every block.</summary>
     private const int TypicalBytes = 256 << 10;
 
     private readonly CallerBudget _slots = new(settings.Limits.BlockLoadsMax, settings.Limits.CallerBlockLoadsMax);
 
-    /// <summary>Loads a block and keeps room for it and for the form in which it is sent.</summary>
-    /// <param name="caller">Whose share it takes.</param>
-    /// <param name="read">Reads it from the store; null where it is not there.</param>
-    /// <returns>The block and its room, to be given back once it is sent; null where the store was too busy.</returns>
-    public async Task<Loaded?> LoadAsync(Caller caller, BlockFormat format, Func<Task<StoredPayload?>> read, CancellationToken aborted)
+    /// <summary>Loads a block and reserves memory for it and its encoded form.</summary>
+    /// <param name="caller">The caller whose budget is used.</param>
+    /// <param name="read">Reads the block from the store; returns null if it is not stored.</param>
+    /// <returns>The block and its reservation, to be disposed after sending; null if the store was too busy.</returns>
+    public async Task<Loaded?> LoadAsync(
+        Caller caller, BlockFormat format, Func<Task<StoredPayload?>> read, CancellationToken aborted)
     {
         long reservedBytes = TypicalBytes;
         while (true)
@@ -50,7 +53,7 @@ internal sealed class BlockLoader(GatewaySettings settings, CallerBudget budget,
         }
     }
 
-    /// <summary>A block, if there is one, and its room.</summary>
+    /// <summary>A block, or null if not found, and its memory reservation.</summary>
     internal sealed class Loaded(StoredPayload? block, CallerBudget.Lease lease) : IDisposable
     {
         public StoredPayload? Block => block;

@@ -15,19 +15,22 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Streams blocks in ascending order, a page at a time: the next page is read once the caller took the last one, so a
-/// slow caller costs a page of its own share and delays nobody.</summary>
+/// <summary>
+/// Streams blocks in ascending order, page by page. The next page is read only after the previous one is consumed, so a slow
+/// caller holds one page of its own budget and delays no other caller.
+/// </summary>
 internal sealed class BlockStream(
-    GatewaySettings settings, CallerBudget budget, IGrainFactory grains, HeadsReportCache heads, IHostApplicationLifetime lifetime,
+    GatewaySettings settings, CallerBudget budget, IGrainFactory grains,
+    HeadsReportCache heads, IHostApplicationLifetime lifetime,
     CallerMetrics metrics, TimeProvider time)
 {
     private const int PageCount = 256;
     private const int PageBytes = 512 << 10;
 
-    /// <summary>Length of one wait for a block that is not there yet. Short enough that who has gone is noticed.</summary>
+    /// <summary>Duration of one long poll for the next block, short enough to detect disconnected callers.</summary>
     private static readonly TimeSpan WaitStep = TimeSpan.FromSeconds(5);
 
-    /// <summary>Proxies cut a connection that is silent for a minute.</summary>
+    /// <summary>Keep-alive interval. Proxies close connections that are idle for a minute.</summary>
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
 
     private readonly StreamSlots _slots = new(
@@ -36,25 +39,27 @@ internal sealed class BlockStream(
 
     public int Open => _slots.Used;
 
-    /// <summary>Streams until the last height, the first gap, or the caller's end.</summary>
+    /// <summary>Streams until the last height, the first gap, or the caller disconnects.</summary>
     public async Task<IResult> RunAsync(HttpContext context, BlockStreamQuery query)
     {
         Caller caller = Caller.Of(context);
         if (_slots.TryEnter(caller) is { } refusal) return Problem.Of(refusal.Status, "too-many-streams", refusal.Text);
         try
         {
-            using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
+            using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
+                context.RequestAborted, lifetime.ApplicationStopping);
             await SendAsync(context, caller, query, stop.Token);
             return TypedResults.Empty;
         }
         catch (BudgetTimeoutException)
         {
-            context.Abort();   // one that breaks off is asked for again, one that is silent is waited for
+            context.Abort();   // clients retry an aborted stream but keep waiting on an idle one
             return TypedResults.Empty;
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
-            // The process stops. Whole records were sent; but one who did not ask to follow would take the end for a gap.
+            // The process is stopping. Only complete records were sent, but a non-following caller would mistake a clean end for
+            // a gap.
             if (!query.Follow) context.Abort();
             return TypedResults.Empty;
         }
@@ -70,11 +75,12 @@ internal sealed class BlockStream(
         PipeWriter target = LiveResponse.Begin(context, BlockFormats.StreamTypeOf(query.Format));
         if (query.Format == BlockFormat.Wire)
         {
-            new ArchiveHeader(query.Chain.ChainId, query.Chain.Spec.Genesis.Hash, query.First, query.Last).Write(target.GetSpan(ArchiveHeader.Size)[..ArchiveHeader.Size]);
+            new ArchiveHeader(query.Chain.ChainId, query.Chain.Spec.Genesis.Hash, query.First, query.Last)
+                .Write(target.GetSpan(ArchiveHeader.Size)[..ArchiveHeader.Size]);
             target.Advance(ArchiveHeader.Size);
         }
 
-        // A caller that waits for the first block sees at least that it was understood.
+        // Flush the headers, so that a caller waiting for the first block sees that its request was accepted.
         await target.FlushAsync(cancellationToken);
         IBlockReaderGrain reader = grains.GetReader(query.Chain.ChainId);
         ReorgWatcher? reorgs =
@@ -89,7 +95,7 @@ internal sealed class BlockStream(
             if (hasSent) sentAt = time.GetTimestamp();
             else if (time.GetElapsedTime(sentAt) >= KeepAliveInterval && query.Format is BlockFormat.Json or BlockFormat.Header)
             {
-                // A space before the next line changes nothing in it.
+                // Keep-alive: leading whitespace does not affect the next JSON line.
                 target.Write(" "u8);
                 await target.FlushAsync(cancellationToken);
                 sentAt = time.GetTimestamp();
@@ -115,7 +121,7 @@ internal sealed class BlockStream(
             if (found is not { } reorg) continue;
             if (query.Format == BlockFormat.Wire)
             {
-                // An export file has each height once. This one must not look whole.
+                // An archive holds each height only once. Abort, so that it does not appear complete.
                 context.Abort();
                 return;
             }
@@ -125,7 +131,7 @@ internal sealed class BlockStream(
         }
     }
 
-    /// <summary>Says that blocks are told anew, where the form has words for it; in SSZ the heights go back.</summary>
+    /// <summary>Writes a reorg line in JSON formats. In SSZ, a reorg shows only as a decreasing height.</summary>
     private static void WriteLine(PipeWriter target, BlockStreamQuery query, Reorg reorg)
     {
         if (query.Format is not (BlockFormat.Json or BlockFormat.Header)) return;
@@ -135,13 +141,13 @@ internal sealed class BlockStream(
         target.Write("\n"u8);
     }
 
-    /// <summary>Sends the blocks that are there, up to one that does not link to the last where that matters.</summary>
-    /// <returns>Whether there was any.</returns>
+    /// <summary>Sends the available blocks, stopping at one that does not link to its predecessor if links are checked.</summary>
+    /// <returns>Whether any block was available.</returns>
     private async Task<bool> SendPageAsync(
         IBlockReaderGrain reader, PipeWriter target, Caller caller, BlockStreamQuery query, Cursor cursor,
         CancellationToken cancellationToken)
     {
-        // The room is taken before anything is read, and given back when the caller has it.
+        // Reserve memory before reading, and release it once the caller has consumed the page.
         CallerBudget.Lease lease = await ReserveAsync(caller, PageBytes, cancellationToken);
         try
         {
@@ -170,7 +176,7 @@ internal sealed class BlockStream(
         }
     }
 
-    /// <exception cref="BudgetTimeoutException">There was none for longer than a request may take.</exception>
+    /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
     private async ValueTask<CallerBudget.Lease> ReserveAsync(Caller caller, int bytes, CancellationToken cancellationToken)
     {
         if (await budget.TakeAsync(caller, bytes, settings.Limits.RequestTimeout, time, cancellationToken) is { } lease)
@@ -182,11 +188,13 @@ internal sealed class BlockStream(
     private static BlockPageQuery Page(BlockStreamQuery query, ulong next, int count, int bytes, TimeSpan wait) =>
         new(next, query.Last, count, bytes, wait, query.IncludeCallers);
 
-    /// <summary>Other streams hold all the room. That is their callers' doing, and counted: it is no fault for the log.</summary>
+    /// <summary>
+    /// Other streams hold the entire memory budget. This is caused by callers, so it is counted but not logged.
+    /// </summary>
     private sealed class BudgetTimeoutException : Exception;
 
-    /// <summary>How far a stream is.</summary>
-    /// <param name="isLinked">Whether each block must link to the one before.</param>
+    /// <summary>The position of a stream.</summary>
+    /// <param name="isLinked">Whether each block must link to its predecessor.</param>
     private sealed class Cursor(ulong first, bool isLinked)
     {
         private Hash32? _last;
@@ -203,13 +211,13 @@ internal sealed class BlockStream(
 
         public void Advance(StoredPayload block) => (Next, _last, IsNew) = (block.Block.Number + 1, block.Block.Hash, false);
 
-        /// <summary>Goes on at a height, whatever its block links to.</summary>
+        /// <summary>Resumes at a height without checking that block's parent.</summary>
         public void ResumeAt(ulong next) => (Next, _last, IsBroken) = (next, null, false);
     }
 }
 
-/// <summary>Which blocks a stream has, and how.</summary>
-/// <param name="Follow">Wait for heights that are not there yet.</param>
+/// <summary>The parameters of a block stream.</summary>
+/// <param name="Follow">True to wait for blocks that are not stored yet.</param>
 /// <param name="IncludeCallers">See <see cref="Contracts.Serving.BlockPageQuery"/>.</param>
 internal sealed record BlockStreamQuery(
     GatewayChain Chain, ulong First, ulong Last, bool Follow, BlockFormat Format, bool IncludeCallers);

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Begins answers that last. No part of one may wait for the next, neither here nor in a proxy.</summary>
+/// <summary>Starts long-lived responses, with buffering disabled both here and in proxies.</summary>
 internal static class LiveResponse
 {
     public static PipeWriter Begin(HttpContext context, string contentType)
@@ -12,7 +12,7 @@ internal static class LiveResponse
         IHeaderDictionary headers = context.Response.Headers;
         context.Response.ContentType = contentType;
         headers.CacheControl = "no-store";
-        headers["X-Accel-Buffering"] = "no";   // nginx and others gather answers unless told otherwise
+        headers["X-Accel-Buffering"] = "no";   // nginx and other proxies buffer responses by default
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         return context.Response.BodyWriter;
     }

@@ -3,30 +3,30 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Hears of reorganisations that touch what a stream has sent.</summary>
+/// <summary>Detects reorgs that affect blocks a stream has already sent.</summary>
 /// <remarks>
 /// <code>
 /// sent:     7  8  9
-/// stored:   7  8' 9' 10'     the next block does not link to what was sent
-/// or        7  8'            there is no next one, and the stream goes back all the same
+/// stored:   7  8' 9' 10'     the next block does not link to the last one sent
+/// or        7  8'            there is no next block, but the stream must still rewind
 /// </code>
 /// </remarks>
 internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads, ulong chainId)
 {
     private static readonly TimeSpan WaitStep = TimeSpan.FromSeconds(10);
 
-    /// <summary>The store has replaced blocks, and a moment later the chain says so.</summary>
+    /// <summary>Time allowed for the chain to report a reorg after the store has replaced blocks.</summary>
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(3);
 
     private long _seen;
 
-    /// <summary>Reorganisations from before a stream are none of its own.</summary>
+    /// <summary>Marks reorgs from before the stream started as seen.</summary>
     public async Task BeginAsync()
     {
         if (await heads.FindAsync(chainId) is { } report) MarkSeen(report);
     }
 
-    /// <summary>All reorganisations since the last one that was found, as one; null if none touches what was sent.</summary>
+    /// <summary>Returns all new reorgs merged into one, or null if none affects the sent blocks.</summary>
     /// <param name="last">Height of the last block sent.</param>
     public async Task<Reorg?> FindAsync(ulong last, CancellationToken cancellationToken)
     {
@@ -36,7 +36,7 @@ internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads,
         {
             if (Take(report, last) is { } found) return found;
 
-            // Where nobody keeps the chain whole, nobody may ever say which block is right.
+            // Outside the range that is kept contiguous, a reorg may never be reported.
             bool isKept = report.From <= last && !(report.Stored?.Number > last);
             if (isLate && !isKept) return null;
             isLate = !isKept;
@@ -44,8 +44,8 @@ internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads,
         }
     }
 
-    /// <summary>Waits until the next block is there, or the chain has left blocks that were sent.</summary>
-    /// <param name="next">Ends when the next block is there, or after a while.</param>
+    /// <summary>Waits until the next block is available or sent blocks are reorged out.</summary>
+    /// <param name="next">Completes when the next block is available, or after a timeout.</param>
     /// <param name="last">Height of the last block sent.</param>
     public async Task<Reorg?> WaitAsync(Task next, ulong last, CancellationToken cancellationToken)
     {
@@ -65,7 +65,7 @@ internal sealed class ReorgWatcher(IGrainFactory grains, HeadsReportCache heads,
         }
     }
 
-    /// <summary>All that is new in a report and touches what was sent, as one.</summary>
+    /// <summary>Merges a report's new reorgs that affect the sent blocks into one.</summary>
     private Reorg? Take(HeadsReport report, ulong last)
     {
         Reorg[] found = [.. report.Reorganisations.Where(r => r.Sequence > _seen && r.First <= last)];

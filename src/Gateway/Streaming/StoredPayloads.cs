@@ -5,11 +5,13 @@ using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Streaming;
 
-/// <summary>Unpacks stored blocks. They were verified before they were stored, so what is damaged is the disk's doing or a wrong
-/// configuration.</summary>
+/// <summary>
+/// Decodes stored blocks. They were verified before being stored, so a failure indicates disk corruption or a wrong
+/// configuration.
+/// </summary>
 internal static class StoredPayloads
 {
-    /// <summary>What is looked for in a block.</summary>
+    /// <summary>Extracts a value from a decoded block.</summary>
     public delegate T Inspector<out T>(ExecutionPayloadView payload);
 
     /// <summary>Bytes of a block's SSZ.</summary>

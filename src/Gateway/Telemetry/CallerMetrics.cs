@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Instruments of the meter <c>OpSync.Gateway</c> about limits towards callers. The label is the name of the limit.</summary>
+/// <summary>Instruments of the <c>OpSync.Gateway</c> meter for caller limits, labeled by limit name.</summary>
 internal sealed class CallerMetrics : IDisposable
 {
     private readonly Meter _meter = new("OpSync.Gateway");
@@ -12,8 +12,11 @@ internal sealed class CallerMetrics : IDisposable
 
     public CallerMetrics()
     {
-        _refusals = _meter.CreateCounter<long>("opsync.gateway.limit.refusals", "{refusal}", "Requests and calls refused or ended at a limit, by limit.");
-        _meter.CreateObservableGauge("opsync.gateway.limit.used", () => _watched.Select(static w => Labelled(w.Used(), w.Limit)), null, "Present use, by limit.");
+        _refusals = _meter.CreateCounter<long>(
+            "opsync.gateway.limit.refusals", "{refusal}", "Requests and calls refused or ended at a limit, by limit.");
+        _meter.CreateObservableGauge(
+            "opsync.gateway.limit.used", () => _watched.Select(static w => Labelled(w.Used(), w.Limit)),
+            null, "Present use, by limit.");
         _meter.CreateObservableGauge(
             "opsync.gateway.limit.max", () => _watched.Select(static w => Labelled(w.Max(), w.Limit)), null,
             "Configured value, by limit.");
@@ -21,7 +24,7 @@ internal sealed class CallerMetrics : IDisposable
 
     public void Refused(string limit) => _refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 
-    /// <summary>Shows the use of a limit from now on.</summary>
+    /// <summary>Registers a limit for the usage gauges.</summary>
     public void Watch(string limit, Func<long> used, Func<long> max)
     {
         lock (_lock) _watched = [.. _watched, (limit, used, max)];
@@ -29,5 +32,6 @@ internal sealed class CallerMetrics : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private static Measurement<long> Labelled(long value, string limit) => new(value, new KeyValuePair<string, object?>("limit", limit));
+    private static Measurement<long> Labelled(long value, string limit) =>
+        new(value, new KeyValuePair<string, object?>("limit", limit));
 }

@@ -1,10 +1,11 @@
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Labels by which measures of a chain are told apart.</summary>
+/// <summary>Labels that identify a chain in metrics.</summary>
 internal static class ChainLabels
 {
-    /// <summary>Its name and its id, and another label if there is one. Silos know only the id, and have it under the same
-    /// label.</summary>
+    /// <summary>
+    /// Returns the chain's name and ID labels, and an optional third label. Silos know only the ID and use the same label for it.
+    /// </summary>
     public static KeyValuePair<string, object?>[] Of(ulong id, string name, string? label = null, string? value = null) =>
         label is null ? [new("chain", name), new("chain_id", (long)id)]
             : [new("chain", name), new("chain_id", (long)id), new(label, value)];

@@ -4,9 +4,10 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Looks up the measures of chains for the export: exporters ask for what is there and wait for nothing.</summary>
+/// <summary>Periodically refreshes chain metrics for export, because exporters read current values synchronously.</summary>
 internal sealed class ChainMetricsCollector(
-    GatewayMetrics gateway, GatewayChains chains, ChainViewCache views, TimeProvider time, ILogger<ChainMetricsCollector> log) : IHostedService, IDisposable
+    GatewayMetrics gateway, GatewayChains chains, ChainViewCache views, TimeProvider time, ILogger<ChainMetricsCollector> log)
+    : IHostedService, IDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
@@ -22,12 +23,16 @@ internal sealed class ChainMetricsCollector(
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _stop.CancelAsync();
-        await _refreshing.WaitAsync(OtlpExport.ShutdownTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _refreshing.WaitAsync(OtlpExport.ShutdownTimeout, time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void Dispose() => _stop.Dispose();
 
-    /// <summary>Once more at the end, while the grains can still be asked, so that the last export has the last figures.</summary>
+    /// <summary>
+    /// Runs the refresh loop, with a final refresh at shutdown while the grains are still available, so that the last export is
+    /// current.
+    /// </summary>
     private async Task RefreshAsync()
     {
         using PeriodicTimer timer = new(Period, time);
@@ -41,7 +46,7 @@ internal sealed class ChainMetricsCollector(
             }
             catch (Exception e)
             {
-                // Whatever it was, the figures must not stand still for it.
+                // No failure may stop the refresh loop.
                 if (isRunning || e is not OperationCanceledException) Log.FeedFailed(log, "the chains", e);
             }
 
@@ -51,7 +56,7 @@ internal sealed class ChainMetricsCollector(
             }
             catch (OperationCanceledException)
             {
-                // The process stops; the last look follows.
+                // The process is stopping; the final refresh follows.
             }
         }
         while (isRunning);

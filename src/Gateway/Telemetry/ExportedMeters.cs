@@ -4,29 +4,36 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>The meters that leave this process, the same for Prometheus and for OTLP.</summary>
+/// <summary>The exported meters, shared by Prometheus and OTLP.</summary>
 internal static class ExportedMeters
 {
-    /// <summary>Series kept of one instrument: more than there are chains, limits or grain types. What comes beyond is added up in one more,
-    /// with the label <c>otel.metric.overflow</c>. Memory for all of them is taken at once.</summary>
+    /// <summary>
+    /// Cardinality limit per instrument, above the number of chains, limits or grain types. Excess series are aggregated under
+    /// the label <c>otel.metric.overflow</c>. Memory for all series is allocated up front.
+    /// </summary>
     public const int SeriesMax = 128;
 
-    /// <summary>The same for requests, which are told apart by route, method and status.</summary>
+    /// <summary>Cardinality limit for requests, which are labeled by route, method and status.</summary>
     public const int RequestSeriesMax = 1_024;
 
-    /// <summary>The same for what is measured of each node: four times as many as there can be at a time, since removed ones
-    /// count until the process ends.</summary>
+    /// <summary>
+    /// Cardinality limit for per-node metrics: 4 times the node limit, because removed nodes count until the process exits.
+    /// </summary>
     public const int NodeSeriesMax = 4 * INodeRegistryGrain.NodesMax;
 
     private const string Orleans = "Microsoft.Orleans";
 
-    private static readonly string[] Names = ["OpSync.*", Orleans, "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel", "System.Runtime"];
+    private static readonly string[] Names =
+        ["OpSync.*", Orleans, "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel", "System.Runtime"];
 
-    /// <summary>Labels of Orleans that name a silo. A silo has another name after each restart, so their values are without end.</summary>
+    /// <summary>
+    /// Orleans labels that identify a silo. The value changes on every restart, so their cardinality is unbounded.
+    /// </summary>
     private static readonly string[] SiloLabels = ["silo", "Destination"];
 
-    /// <summary>Has a provider listen to them.</summary>
-    public static MeterProviderBuilder AddExportedMeters(this MeterProviderBuilder builder) => builder.AddMeter(Names).AddView(StreamOf);
+    /// <summary>Subscribes a meter provider to the exported meters.</summary>
+    public static MeterProviderBuilder AddExportedMeters(this MeterProviderBuilder builder) =>
+        builder.AddMeter(Names).AddView(StreamOf);
 
     private static MetricStreamConfiguration StreamOf(Instrument instrument) => new()
     {

@@ -6,8 +6,10 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Measures of the nodes that are kept at the tip, and of what is not well, under the meter <c>OpSync.Gateway</c>.
-/// Nodes have the names that the operator gave them; the series of one that is removed end.</summary>
+/// <summary>
+/// Node and health metrics of the <c>OpSync.Gateway</c> meter. Nodes are labeled with their configured names, and a removed
+/// node's series end.
+/// </summary>
 internal sealed class FleetMetrics : IDisposable
 {
     /// <summary>Instruments with a series for each node.</summary>
@@ -54,7 +56,7 @@ internal sealed class FleetMetrics : IDisposable
             "{trouble}", "What is not well, by level and code.");
     }
 
-    /// <summary>Takes a fresh look, for the measures that follow.</summary>
+    /// <summary>Refreshes the values for subsequent measurements.</summary>
     public async Task RefreshAsync()
     {
         _nodes = await _reports.OfNodesAsync(null);
@@ -63,7 +65,7 @@ internal sealed class FleetMetrics : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    /// <summary>Measures each node of which the value is known.</summary>
+    /// <summary>Creates a gauge with a series for each node whose value is known.</summary>
     private void Node(string name, string? unit, string description, Func<NodeReport, double?> value) =>
         _meter.CreateObservableGauge(
             NodePrefix + name,

@@ -9,7 +9,7 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Measures of the gateway and of the chains as it sees them, under the meter <c>OpSync.Gateway</c>.</summary>
+/// <summary>Gateway and chain metrics of the <c>OpSync.Gateway</c> meter.</summary>
 internal sealed class GatewayMetrics : IDisposable
 {
     private readonly Meter _meter = new("OpSync.Gateway");
@@ -19,13 +19,17 @@ internal sealed class GatewayMetrics : IDisposable
     private volatile Measurement<int>[] _open = [], _stalled = [];
 
     public GatewayMetrics(
-        BlockStream streams, CallerBudget budget, LiveFeeds feeds, GatewayClock clock, GrainReportReader reports, FleetMetrics fleet)
+        BlockStream streams, CallerBudget budget, LiveFeeds feeds,
+        GatewayClock clock, GrainReportReader reports, FleetMetrics fleet)
     {
         (_reports, _fleet) = (reports, fleet);
-        _meter.CreateObservableGauge("opsync.gateway.streams", () => streams.Open, "{stream}", "Streams of blocks that are open.");
+        _meter.CreateObservableGauge(
+            "opsync.gateway.streams", () => streams.Open, "{stream}", "Streams of blocks that are open.");
         _meter.CreateObservableGauge("opsync.gateway.block.bytes", () => budget.Used, "By", "Blocks on their way to callers.");
-        _meter.CreateObservableGauge("opsync.gateway.subscribers", () => feeds.Slots.Used, "{subscriber}", "Subscribers of live events.");
-        _meter.CreateObservableGauge("opsync.gateway.uptime", () => clock.Uptime.TotalSeconds, "s", "Time since the gateway started.");
+        _meter.CreateObservableGauge(
+            "opsync.gateway.subscribers", () => feeds.Slots.Used, "{subscriber}", "Subscribers of live events.");
+        _meter.CreateObservableGauge(
+            "opsync.gateway.uptime", () => clock.Uptime.TotalSeconds, "s", "Time since the gateway started.");
         Chain("opsync.chain.blocks", "{block}", "Blocks stored.", static c => c.Blocks);
         Chain("opsync.chain.height", "{block}", "Height of the highest block stored.", static c => c.Stored?.Number ?? 0);
         _meter.CreateObservableGauge("opsync.chain.ranges", () => _open, "{range}", "Ranges that have not ended.");
@@ -49,7 +53,7 @@ internal sealed class GatewayMetrics : IDisposable
         Chain("opsync.chain.peers.usable", "{peer}", "Peers that can be asked now.", static c => c.UsablePeers);
     }
 
-    /// <summary>Takes a fresh look at every chain, for the measures that follow. One that cannot be read has none.</summary>
+    /// <summary>Refreshes all chains for subsequent measurements. An unreadable chain has no series.</summary>
     public async Task RefreshAsync(GatewayChains chains, ChainViewCache views)
     {
         _chains = [.. (await views.ListAsync(chains.All)).Where(static c => c.Problem is null)];
@@ -76,7 +80,7 @@ internal sealed class GatewayMetrics : IDisposable
         select new Measurement<int>(
             source.Problem is null ? 1 : 0, ChainLabels.Of(chain.ChainId, chain.Name, "source", source.Host));
 
-    /// <summary>Measures each chain of which the value is known.</summary>
+    /// <summary>Creates a gauge with a series for each chain whose value is known.</summary>
     private void Chain(string name, string? unit, string description, Func<ChainJson, double?> value) =>
         _meter.CreateObservableGauge(
         name,

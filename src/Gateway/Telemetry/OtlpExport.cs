@@ -10,15 +10,18 @@ using OpenTelemetry.Trace;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Sends metrics and traces of this process to an OTLP endpoint: before everything else starts, until everything else has
-/// stopped, so that it hears how what was under way ended.</summary>
+/// <summary>
+/// Exports this process's metrics and traces to an OTLP endpoint. Starts before and stops after all other services, so that the
+/// outcome of in-flight work is captured.
+/// </summary>
 internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExport> log) : IHostedLifecycleService, IDisposable
 {
-    /// <summary>Time for the last export.</summary>
+    /// <summary>Timeout for the final export.</summary>
     public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Has Orleans tell the other process which request a call belongs to. Its own spans are not sent: there is one
-    /// for each call between grains.</summary>
+    /// <summary>
+    /// Makes Orleans propagate the trace context to other processes. Orleans' own spans, one per grain call, are not exported.
+    /// </summary>
     private readonly ActivityListener _calls = new()
     {
         ShouldListenTo = static source => source.Name == "Microsoft.Orleans.Application",
@@ -29,10 +32,11 @@ internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExpor
     private MeterProvider? _metrics;
     private TracerProvider? _traces;
 
-    /// <summary>Adds it to a host, if there is somebody to send to.</summary>
+    /// <summary>Registers the exporter if an endpoint is configured.</summary>
     public static void AddTo(IServiceCollection services, Uri? endpoint, string version)
     {
-        if (endpoint is not null) services.AddHostedService(s => new OtlpExport(endpoint, version, s.GetRequiredService<ILogger<OtlpExport>>()));
+        if (endpoint is not null)
+            services.AddHostedService(s => new OtlpExport(endpoint, version, s.GetRequiredService<ILogger<OtlpExport>>()));
     }
 
     public Task StartingAsync(CancellationToken cancellationToken)
@@ -43,7 +47,8 @@ internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExpor
         _traces = Sdk.CreateTracerProviderBuilder().SetResourceBuilder(resource)
             .AddSource("OpSync.*", "Microsoft.AspNetCore").AddOtlpExporter(Configure).Build();
         ActivitySource.AddActivityListener(_calls);
-        Log.Exporting(log, endpoint.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped));   // elsewhere in it may be secrets
+        // Other parts of the URL may be secret.
+        Log.Exporting(log, endpoint.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped));
         return Task.CompletedTask;
     }
 
@@ -55,14 +60,18 @@ internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExpor
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Sends what is left, both kinds at a time, and leaves it at that: a collector that hangs must not hold up the end.</summary>
+    /// <summary>
+    /// Flushes metrics and traces in parallel, with a timeout, so that a hung collector does not delay shutdown.
+    /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         (MeterProvider? metrics, TracerProvider? traces) = (_metrics, _traces);
         (_metrics, _traces) = (null, null);
         try
         {
-            await Task.WhenAll(Task.Run(() => metrics?.Dispose(), CancellationToken.None), Task.Run(() => traces?.Dispose(), CancellationToken.None))
+            await Task.WhenAll(
+                Task.Run(() => metrics?.Dispose(), CancellationToken.None),
+                Task.Run(() => traces?.Dispose(), CancellationToken.None))
                 .WaitAsync(ShutdownTimeout, cancellationToken);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
@@ -82,6 +91,6 @@ internal sealed class OtlpExport(Uri endpoint, string version, ILogger<OtlpExpor
     {
         options.Endpoint = endpoint;
         options.Protocol = OtlpExportProtocol.Grpc;
-        options.TimeoutMilliseconds = 2_000;   // of one export
+        options.TimeoutMilliseconds = 2_000;   // per export
     }
 }

@@ -5,7 +5,7 @@ using OpenTelemetry.Metrics;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Collects the measures of this process from its making on, and answers scrapes with them.</summary>
+/// <summary>Collects this process's metrics from construction onward and serves Prometheus scrapes.</summary>
 internal sealed class PrometheusScrape : IDisposable
 {
     private readonly ThreadPoolCounters _threadPool = new();
@@ -14,22 +14,25 @@ internal sealed class PrometheusScrape : IDisposable
 
     public PrometheusScrape(IServiceProvider services)
     {
-        _metrics = Sdk.CreateMeterProviderBuilder().AddExportedMeters().AddMeter(ThreadPoolCounters.MeterName).AddPrometheusExporter(static options =>
-        {
-            // Both would add names and labels that no dashboard expects.
-            options.ScopeInfoEnabled = false;
-            options.TargetInfoEnabled = false;
+        _metrics = Sdk.CreateMeterProviderBuilder().AddExportedMeters()
+            .AddMeter(ThreadPoolCounters.MeterName).AddPrometheusExporter(static options =>
+            {
+                // Both would add names and labels that no dashboard expects.
+                options.ScopeInfoEnabled = false;
+                options.TargetInfoEnabled = false;
 
-            // A kept answer would have the figures of chains from before the refresh.
-            options.ScrapeResponseCacheDurationMilliseconds = 0;
-        }).Build();
+                // A cached response would contain chain metrics from before the refresh.
+                options.ScrapeResponseCacheDurationMilliseconds = 0;
+            }).Build();
         _handler = new ApplicationBuilder(services)
-            .UseOpenTelemetryPrometheusScrapingEndpoint(_metrics, static _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();
+            .UseOpenTelemetryPrometheusScrapingEndpoint(
+                _metrics, static _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();
     }
 
     public Task HandleAsync(HttpContext context)
     {
-        // Everybody gets the text format 0.0.4. OpenMetrics writes the bounds of histograms in another way, and each bucket would become a new series.
+        // Always use text format 0.0.4. OpenMetrics formats histogram bounds differently, so each bucket would become a new
+        // series.
         context.Request.Headers.Accept = default;
         return _handler(context);
     }

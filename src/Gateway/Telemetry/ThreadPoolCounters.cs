@@ -2,11 +2,13 @@ using System.Diagnostics.Metrics;
 
 namespace OpSync.Gateway.Telemetry;
 
-/// <summary>Two measures of .NET under the names that Prometheus had for them while .NET called them counters. They are gauges now, and
-/// have their right names besides.</summary>
+/// <summary>
+/// Exports two .NET thread pool metrics under their legacy Prometheus counter names. .NET reports them as gauges, which are
+/// exported as well.
+/// </summary>
 internal sealed class ThreadPoolCounters : IDisposable
 {
-    /// <summary>Not one of the exported meters: over OTLP the names never changed.</summary>
+    /// <summary>Not part of the shared exported meters, because the OTLP names never changed.</summary>
     public const string MeterName = "ThreadPoolCounters";
 
     private readonly Meter _meter = new(MeterName);
@@ -14,9 +16,11 @@ internal sealed class ThreadPoolCounters : IDisposable
     public ThreadPoolCounters()
     {
         _meter.CreateObservableCounter(
-            "dotnet.thread_pool.queue.length", static () => ThreadPool.PendingWorkItemCount, "{work_item}", "The same as dotnet_thread_pool_queue_length.");
+            "dotnet.thread_pool.queue.length", static () => ThreadPool.PendingWorkItemCount,
+            "{work_item}", "The same as dotnet_thread_pool_queue_length.");
         _meter.CreateObservableCounter(
-            "dotnet.thread_pool.thread.count", static () => (long)ThreadPool.ThreadCount, "{thread}", "The same as dotnet_thread_pool_thread_count.");
+            "dotnet.thread_pool.thread.count", static () => (long)ThreadPool.ThreadCount,
+            "{thread}", "The same as dotnet_thread_pool_thread_count.");
     }
 
     public void Dispose() => _meter.Dispose();

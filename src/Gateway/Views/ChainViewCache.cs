@@ -11,23 +11,26 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Views;
 
-/// <summary>A chain's report with its stored runs.</summary>
-/// <param name="Heads">From the grain of its heads; null where that cannot be asked.</param>
+/// <summary>A chain's report and its contiguous runs.</summary>
+/// <param name="Heads">The head grain's report, or null if unavailable.</param>
 internal sealed record ChainView(ChainReport Report, BlockRun[] Islands, HeadsReport? Heads, ChainJson Chain);
 
-/// <summary>Snapshots of chains. Each is taken once a second at most, however many ask.</summary>
+/// <summary>Caches chain snapshots, refreshing each at most once per second.</summary>
 internal sealed class ChainViewCache(
-    GatewayChains served, IGrainFactory grains, HeadsReportCache heads, StateReportCache states, TimeProvider time, ILogger<ChainViewCache> log)
+    GatewayChains served, IGrainFactory grains, HeadsReportCache heads,
+    StateReportCache states, TimeProvider time, ILogger<ChainViewCache> log)
 {
     private static readonly TimeSpan s_storeTimeout = TimeSpan.FromSeconds(1);
 
     private PerChainCache<ChainView> Views => field ??= new(id => LoadAsync(served.Find(id)!), time);
 
-    /// <summary>The chain as it was a second ago or later.</summary>
+    /// <summary>Returns a snapshot that is at most one second old.</summary>
     public Task<ChainView> GetAsync(GatewayChain chain) => Views.GetAsync(chain.ChainId);
 
-    /// <summary>Chains in short. One that cannot be read is shown with that as its problem. Where none can be read it is the service that
-    /// fails, and a call that takes too long ends the whole list.</summary>
+    /// <summary>
+    /// Returns chain summaries. An unreadable chain is listed with a problem. The call fails if no chain is readable or a grain
+    /// call times out.
+    /// </summary>
     public async Task<ChainJson[]> ListAsync(IReadOnlyList<GatewayChain> chains)
     {
         List<ChainJson> shown = [];
@@ -51,7 +54,7 @@ internal sealed class ChainViewCache(
         return [.. shown];
     }
 
-    /// <summary>True if the service says itself why a store is not open, such as for a disk that is mounted later.</summary>
+    /// <summary>True if the store reports why it is not open, for example an unmounted disk.</summary>
     private async Task<bool> IsUnopenedAsync(GatewayChain chain)
     {
         Task<StoreReport?> pending = FindStoreAsync(chain.ChainId).WaitAsync(s_storeTimeout, time);
@@ -72,7 +75,7 @@ internal sealed class ChainViewCache(
         HeadsReport? tip = await heads.FindAsync(chain.ChainId);
         TrustedHeads reported = await heads.FindSourceAsync(chain.ChainId);
 
-        // After the heads: what they call stored is counted then.
+        // Read after the heads, so that the runs include every block that the heads report as stored.
         BlockRun[] runs = (await grains.GetReader(chain.ChainId).GetRuns(new BlockRange(0, long.MaxValue))).Runs;
         ulong blocks = 0;
         foreach (BlockRun run in runs) blocks += run.Range.Count;
@@ -103,12 +106,14 @@ internal sealed class ChainViewCache(
         }
         catch (Exception e) when (UnavailableErrors.Is(e) || e is ArgumentException)
         {
-            return null;   // a silo of an older version has no such grain
+            return null;   // older silos do not have this grain
         }
     }
 
-    /// <summary>The highest anchor of that rank or above, or what the trusted source tells if that is higher: a missing one is null,
-    /// never zero or another head.</summary>
+    /// <summary>
+    /// Returns the higher of the trusted source's head and the highest anchor of at least the given rank. An unknown head is
+    /// null, never zero or another head.
+    /// </summary>
     private static BlockId? Head(ChainReport report, TrustRank rankMin, BlockId? told)
     {
         BlockId? anchor = report.Anchors.Where(a => a.Rank >= rankMin).Select(a => (BlockId?)a.Block).MaxBy(b => b?.Number);

@@ -5,15 +5,17 @@ using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Views;
 
-/// <summary>Has the genesis block of a chain fetched when a caller asks for it and it is not stored.</summary>
-/// <remarks>On a new chain it is the safe and the finalized block, and a chain that is followed begins above it. The
-/// configuration knows its hash, so that anybody may give it. Thread-safe.</remarks>
+/// <summary>Fetches a chain's genesis block on demand if it is not stored.</summary>
+/// <remarks>
+/// On a new chain it is the safe and finalized block, but following starts above it. Its hash is configured, so any peer can
+/// serve it. Thread-safe.
+/// </remarks>
 internal sealed class GenesisBlocks(IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>A caller waits no longer; the search goes on for as long again.</summary>
+    /// <summary>Maximum wait for a caller. The fetch continues for the same time again.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>Callers may ask a thousand times a second. Peers are asked again after this time.</summary>
+    /// <summary>Minimum interval between fetch attempts, since callers may request the block 1,000 times per second.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -21,11 +23,11 @@ internal sealed class GenesisBlocks(IGrainFactory grains, TimeProvider time)
     private readonly Lock _lock = new();
     private readonly Dictionary<ulong, (long At, Task Search)> _searches = [];   // the configured chains only
 
-    /// <summary>Where a height is that of the genesis block, waits until the block is stored, or cannot be had.</summary>
+    /// <summary>If the height is that of the genesis block, waits until the block is stored or the fetch fails.</summary>
     public Task FetchAsync(ChainSpec chain, ulong number) =>
         number == chain.Genesis.Number ? FetchAsync(chain) : Task.CompletedTask;
 
-    /// <summary>The same for a hash.</summary>
+    /// <summary>If the hash is that of the genesis block, waits until the block is stored or the fetch fails.</summary>
     public Task FetchAsync(ChainSpec chain, Hash32 hash) =>
         hash == chain.Genesis.Hash ? FetchAsync(chain) : Task.CompletedTask;
 
@@ -53,11 +55,11 @@ internal sealed class GenesisBlocks(IGrainFactory grains, TimeProvider time)
         IChainGrain owner = grains.GetChain(chain.ChainId);
         if ((await owner.GetReport()).UsablePeerIds.Length == 0)
         {
-            lock (_lock) _searches.Remove(chain.ChainId);   // they may connect in a moment
+            lock (_lock) _searches.Remove(chain.ChainId);   // peers may connect soon
             return;
         }
 
-        // A wish of the service: where nobody has the block, no range of an operator has failed.
+        // Use an automatic range, so that a failure is not shown as a failed operator range.
         RangePostResult posted = await owner.PostRange(new RangePost(
             genesis.Number, genesis.Number, genesis, TrustRank.Configured, null, 1,
             Deadline: time.GetUtcNow() + (2 * WaitMax), Purpose: "genesis"));

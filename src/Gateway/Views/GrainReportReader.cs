@@ -7,44 +7,51 @@ using OpSync.Contracts.StateSync;
 
 namespace OpSync.Gateway.Views;
 
-/// <summary>Asks grains how they stand, for lists of them. One whose stored state cannot be read, or whose silo is gone, is shown
-/// with that as its problem and hides none of the others.</summary>
-/// <remarks>A call that takes too long ends the whole list all the same: with many of them nobody would wait for the end.</remarks>
+/// <summary>
+/// Reads grain reports for lists. A grain whose state is unreadable or whose silo is down gets a placeholder report, so that it
+/// does not hide the others.
+/// </summary>
+/// <remarks>A timeout still fails the whole list, because many timeouts in sequence would take too long.</remarks>
 internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainReportReader> log)
 {
     private const string Problem = "It cannot be asked how it stands; the log of the gateway says why.";
     private const int LoggedMax = 1_024;
 
-    /// <summary>What was logged and has not answered since: live events ask twice a second.</summary>
+    /// <summary>
+    /// Subjects with a logged failure that have not recovered. Prevents repeated logging, since live events poll twice per
+    /// second.
+    /// </summary>
     private readonly ConcurrentDictionary<string, bool> _logged = new(StringComparer.Ordinal);
 
-    public Task<PeerReport> OfPeerAsync(string id) => QueryAsync($"peer {id}", () => grains.GetPeer(id).GetReport(), () => new PeerReport
-    {
-        PeerId = id,
-        Problem = Problem,
-    });
+    public Task<PeerReport> OfPeerAsync(string id) =>
+        QueryAsync($"peer {id}", () => grains.GetPeer(id).GetReport(), () => new PeerReport
+        {
+            PeerId = id,
+            Problem = Problem,
+        });
 
-    public Task<RangeReport> OfRangeAsync(ulong chainId, string id) => QueryAsync($"range {id}", () => grains.GetRange(chainId, id).GetReport(), () => new RangeReport
-    {
-        ChainId = chainId,
-        RangeId = id,
-        First = 0,
-        Last = 0,
-        State = RangeState.Unknown,
-        StallCode = "Unreadable",
-        StallText = Problem,
-        TimeLeftUnknown = Problem,
-    });
+    public Task<RangeReport> OfRangeAsync(ulong chainId, string id) =>
+        QueryAsync($"range {id}", () => grains.GetRange(chainId, id).GetReport(), () => new RangeReport
+        {
+            ChainId = chainId,
+            RangeId = id,
+            First = 0,
+            Last = 0,
+            State = RangeState.Unknown,
+            StallCode = "Unreadable",
+            StallText = Problem,
+            TimeLeftUnknown = Problem,
+        });
 
     /// <summary>The nodes of a chain, or all of them, by name.</summary>
     public async Task<IReadOnlyList<NodeReport>> OfNodesAsync(ulong? chainId)
     {
         string[] names = await grains.GetNodeRegistry().List();
-        NodeReport?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null was removed a moment ago
+        NodeReport?[] all = await Task.WhenAll(names.Select(OfNodeAsync));   // null for a node that was just removed
         return [.. all.OfType<NodeReport>().Where(n => chainId is null || n.ChainId == chainId)];
     }
 
-    /// <summary>The states of a chain, the highest first; none if that cannot be asked.</summary>
+    /// <summary>Returns a chain's states, highest first, or none if they are unavailable.</summary>
     public Task<StateReport[]> OfStatesAsync(ulong chainId) =>
         QueryAsync($"states of chain {chainId}", () => grains.GetStateSync(chainId).List(), static () => []);
 
@@ -57,7 +64,7 @@ internal sealed class GrainReportReader(IGrainFactory grains, ILogger<GrainRepor
             Text = Problem,
         });
 
-    /// <summary>Asks, or else says once why not and gives something in the place of the answer.</summary>
+    /// <summary>Runs a query. On failure, logs the error once and returns a fallback.</summary>
     public async Task<T> QueryAsync<T>(string subject, Func<Task<T>> query, Func<T> fallback)
     {
         try

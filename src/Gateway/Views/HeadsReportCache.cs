@@ -3,21 +3,21 @@ using OpSync.Gateway.Heads;
 
 namespace OpSync.Gateway.Views;
 
-/// <summary>How each chain stands towards its tip, asked at most once a second however many callers want it.</summary>
-internal sealed class HeadsReportCache(IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time)
+/// <summary>Caches each chain's heads report, refreshing it at most once per second.</summary>
+internal sealed class HeadsReportCache(
+    IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time)
 {
-    /// <summary>What a chain says of itself while its heads cannot be asked.</summary>
+    /// <summary>Status message for a chain whose heads are unavailable.</summary>
     public const string Unreadable = "The heads of this chain cannot be asked now; the log of the gateway says why.";
 
     private readonly PerChainCache<HeadsReport> _reports = new(async chainId => await grains.GetHeads(chainId).GetReport(), time);
 
-    /// <summary>The report of a chain as it was a second ago or later; null where it cannot be given, of which the log has the
-    /// reason.</summary>
+    /// <summary>Returns a report that is at most one second old, or null if it is unavailable. The log has the cause.</summary>
     public Task<HeadsReport?> FindAsync(ulong chainId) =>
         reports.QueryAsync<HeadsReport?>(
             $"heads of chain {chainId}", async () => await _reports.GetAsync(chainId), static () => null);
 
-    /// <summary>What the trusted source of a chain says, or why it says nothing.</summary>
+    /// <summary>Returns the heads reported by a chain's trusted source, or the reason why there are none.</summary>
     public async Task<TrustedHeads> FindSourceAsync(ulong chainId) =>
         await FindAsync(chainId) is { } report
             ? TrustedHeads.Of(report, settings.Chains.Any(c => c.ChainId == chainId && c.Sources is not []))

@@ -2,15 +2,15 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Gateway.Views;
 
-/// <summary>Whether all is well, asked at most once a second however many callers want it.</summary>
+/// <summary>Caches the health status, refreshing it at most once per second.</summary>
 internal sealed class HealthSummaryCache(IGrainFactory grains, GrainReportReader reports, TimeProvider time)
 {
-    /// <summary>Nobody waits for it longer: what else they asked for is there.</summary>
+    /// <summary>Timeout for the health status, so that it does not delay the rest of a response.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
 
     private PerChainCache<HealthSummary?> Last => field ??= new(_ => QueryAsync(), time);
 
-    /// <summary>The verdict; null where it cannot be asked, of which the log has the reason.</summary>
+    /// <summary>Returns the health status, or null if it is unavailable. The log has the cause.</summary>
     public Task<HealthSummary?> FindAsync() => Last.GetAsync(0);
 
     private async Task<HealthSummary?> QueryAsync()
@@ -18,7 +18,8 @@ internal sealed class HealthSummaryCache(IGrainFactory grains, GrainReportReader
         try
         {
             return await reports.QueryAsync<HealthSummary?>(
-                "how all stands", async () => await grains.GetHealthMonitor().Evaluate().WaitAsync(QueryTimeout, time), static () => null);
+                "how all stands", async () => await grains.GetHealthMonitor().Evaluate().WaitAsync(QueryTimeout, time),
+                static () => null);
         }
         catch (TimeoutException)
         {

@@ -4,15 +4,17 @@ using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Views;
 
-/// <summary>How nodes stand, for those who ask every moment. While a silo is silent, the last answers hold: all its nodes would
-/// seem to be gone with it.</summary>
+/// <summary>
+/// Caches node status for frequent health checks. While a silo is unresponsive, serves the last known status, so that its nodes
+/// do not all appear to be down.
+/// </summary>
 internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 {
     private readonly StaleTolerantCache<string[]> _names = new(() => grains.GetNodeRegistry().List(), time);
     private readonly StaleTolerantCache<RollingRestartReport> _rollingRestart = new(() => grains.GetFleet().GetReport(), time);
     private readonly ConcurrentDictionary<string, StaleTolerantCache<NodeReport?>> _nodes = new(StringComparer.Ordinal);
 
-    /// <summary>True while a node is restarted in turn. Where nobody can be asked, it is not.</summary>
+    /// <summary>True while a node is out of service for a rolling restart. False if the status is unavailable.</summary>
     public async Task<bool> IsRestartingAsync(string name)
     {
         try
@@ -25,7 +27,7 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
         }
     }
 
-    /// <summary>True if whoever watches over a client should restart it. Only a stuck one is worth the question.</summary>
+    /// <summary>True if the client's supervisor should restart it. Queries the grain only for a stuck client.</summary>
     public async Task<bool> MustRestartAsync(NodeReport node)
     {
         try
@@ -40,9 +42,9 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 
     public async Task<NodeReport?> FindAsync(string name)
     {
-        // Only names of the book are asked: any other text would wake a grain for nothing.
+        // Query only registered names, to avoid activating grains for arbitrary input.
         if (!(await _names.GetAsync()).Contains(name)) return null;
-        if (_nodes.Count > INodeRegistryGrain.NodesMax) _nodes.Clear();   // some were removed
+        if (_nodes.Count > INodeRegistryGrain.NodesMax) _nodes.Clear();   // evict removed nodes
         return await _nodes.GetOrAdd(
             name, static (n, all) => new(() => all.Grains.GetNode(n).GetReport(), all.Time), (Grains: grains, Time: time))
             .GetAsync();

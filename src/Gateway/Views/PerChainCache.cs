@@ -1,6 +1,6 @@
 namespace OpSync.Gateway.Views;
 
-/// <summary>What many grains say together, asked at most once a second for each chain however many callers want it.</summary>
+/// <summary>Caches a value aggregated from grains per chain, refreshing it at most once per second.</summary>
 internal sealed class PerChainCache<T>(Func<ulong, Task<T>> read, TimeProvider time)
 {
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
@@ -8,12 +8,13 @@ internal sealed class PerChainCache<T>(Func<ulong, Task<T>> read, TimeProvider t
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, (long At, Task<T> Value)> _last = [];   // the configured chains only
 
-    /// <summary>The snapshot of a chain; a failure counts as one.</summary>
+    /// <summary>Returns a chain's cached value. Failures are cached too.</summary>
     public Task<T> GetAsync(ulong chainId)
     {
         lock (_gate)
         {
-            if (_last.TryGetValue(chainId, out (long At, Task<T> Value) last) && time.GetElapsedTime(last.At) < AgeMax) return last.Value;
+            if (_last.TryGetValue(chainId, out (long At, Task<T> Value) last) && time.GetElapsedTime(last.At) < AgeMax)
+                return last.Value;
             Task<T> value = read(chainId);
             _last[chainId] = (time.GetTimestamp(), value);
             return value;

@@ -1,7 +1,8 @@
 namespace OpSync.Gateway.Views;
 
-/// <summary>Something that is asked once a second at most, however many want to know it. In the place of a late answer they get
-/// the one before.</summary>
+/// <summary>
+/// Caches a value and refreshes it at most once per second. If a refresh is slow or fails, returns the previous value.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class StaleTolerantCache<T>(Func<Task<T>> fetch, TimeProvider time)
 {
@@ -28,7 +29,8 @@ internal sealed class StaleTolerantCache<T>(Func<Task<T>> fetch, TimeProvider ti
         }
 
         Task late = current;
-        if (previous is not null) await late.WaitAsync(StaleFallbackDelay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (previous is not null)
+            await late.WaitAsync(StaleFallbackDelay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return await (current.IsCompletedSuccessfully ? current : previous ?? current);
     }
 }

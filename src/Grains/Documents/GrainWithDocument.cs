@@ -5,22 +5,22 @@ using Orleans.Storage;
 
 namespace OpSync.Grains.Documents;
 
-/// <summary>What a grain persists.</summary>
+/// <summary>The persisted state of a grain.</summary>
 internal interface IDocument
 {
     /// <summary>Version of the format.</summary>
     static abstract int CurrentVersion { get; }
 
-    /// <summary>Epoch of the latest activation that wrote. Where nobody is commanded, none is kept.</summary>
+    /// <summary>Epoch of the latest activation that wrote. Not persisted by grains that send no commands.</summary>
     long Epoch { get => 0; set { } }
 }
 
-/// <summary>A grain with one document, which has been read before the grain activates.</summary>
+/// <summary>Base class for a grain with one document, which is loaded before the grain activates.</summary>
 /// <remarks>
-/// Writes come one after the other: of two at once, one would fail, since both expect the same stored version.
+/// Writes are serialized: of two concurrent writes, one would fail, since both expect the same stored version.
 /// <code>
-/// activation    [ read ── write ── write ── ... ── write ]  a later write fails at once
-/// another one             [ read ── write ...                its write makes the next one above fail, and that activation end
+/// activation    [ read ── write ── write ── ... ── write ]  a later write fails immediately
+/// another one             [ read ── write ...                its write fails the next one above, which ends that activation
 /// </code>
 /// </remarks>
 internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, FencingEpoch epoch)
@@ -31,25 +31,29 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
 
     private Task _writing = Task.CompletedTask;
     private bool _isClosed;
-    private bool? _hasReminder;   // null: unknown, since a former activation may have left a reminder
+    private bool? _hasReminder;   // null if unknown: a previous activation may have left a reminder
 
-    /// <summary>What is stored, or is to be with the next write.</summary>
+    /// <summary>The stored document, including changes that the next write will persist.</summary>
     protected T Document { get; set; } = new();
 
-    /// <summary>Raised by the first write of this activation.</summary>
+    /// <summary>Incremented by the first write of this activation.</summary>
     protected FencingEpoch Epoch => epoch;
 
-    /// <summary>The reminder that wakes this grain once a minute, also after its silo has died, and whether it is needed now.
-    /// Each write brings it up to date.</summary>
+    /// <summary>
+    /// The reminder that activates this grain once a minute, even after its silo has died, and whether it is currently needed.
+    /// Each write registers or unregisters it accordingly.
+    /// </summary>
     protected virtual (string Name, bool IsNeeded)? Reminder => null;
 
-    /// <summary>What seals the document; null for one without secrets.</summary>
+    /// <summary>Encrypts the document; null for a document without secrets.</summary>
     protected virtual SecretBox? Box => null;
 
-    /// <summary>True if the document is sealed with keys that are gone. It stays as it is until another one is written.</summary>
+    /// <summary>
+    /// True if the document is encrypted with keys that are no longer available. It is left untouched until a new one is written.
+    /// </summary>
     protected bool IsLocked { get; private set; }
 
-    /// <summary>True if the last write failed, so that the stored document may lack something.</summary>
+    /// <summary>True if the last write failed, so the stored document may be out of date.</summary>
     protected bool HasFailedWrite => _writing.IsFaulted;
 
     private string Name => this.GetGrainId().ToString();
@@ -59,8 +63,8 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
     void ILifecycleParticipant<IGrainLifecycle>.Participate(IGrainLifecycle lifecycle) =>
         lifecycle.Subscribe(nameof(Document), GrainLifecycleStage.Activate, ReadAsync, EndAsync);
 
-    /// <summary>Writes the document as it is once all earlier writes are over.</summary>
-    /// <exception cref="OrleansException">It could not be written. If another activation has written, this one ends.</exception>
+    /// <summary>Writes the document after all earlier writes have completed, with its content at that time.</summary>
+    /// <exception cref="OrleansException">The write failed. If another activation has written, this one deactivates.</exception>
     protected Task WriteAsync()
     {
         return _writing = WriteAfterAsync(_writing);
@@ -72,7 +76,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             if (epoch.Value == 0) Document.Epoch++;
             byte[] json = JsonSerializer.SerializeToUtf8Bytes(Document, Json);
 
-            // One that is not sealed is as former versions have it, and they read it.
+            // An unencrypted document keeps its version number, so that older versions can read it.
             (state.State.Version, state.State.Json) = Box is { HasKeys: true } box
                 ? (T.CurrentVersion + 1, box.Encrypt(Name, json)) : (T.CurrentVersion, json);
             try
@@ -93,8 +97,8 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         }
     }
 
-    /// <summary>Waits for a write, and lets the caller go on if that fails. Orleans logs why.</summary>
-    /// <returns>False if it failed.</returns>
+    /// <summary>Awaits a write and suppresses transient failures, which Orleans logs.</summary>
+    /// <returns>False if the write failed.</returns>
     protected static async Task<bool> TryAsync(Task write)
     {
         try
@@ -102,13 +106,14 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
             await write;
             return true;
         }
-        catch (Exception e) when (TransientErrors.IsTransient(e) && e is not InvalidOperationException)   // of a write, that is a fault of ours
+        // For a write, that indicates a bug.
+        catch (Exception e) when (TransientErrors.IsTransient(e) && e is not InvalidOperationException)
         {
             return false;
         }
     }
 
-    /// <summary>Writes another document. If that fails, the former one stays, and the caller hears of it.</summary>
+    /// <summary>Replaces and persists the document. On failure, restores the previous document and rethrows.</summary>
     protected async Task ReplaceAsync(T next)
     {
         T previous = Document;
@@ -124,7 +129,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         }
     }
 
-    /// <summary>Deletes what is stored: nobody will ask for it any more. The activation may write no more then.</summary>
+    /// <summary>Deletes the stored document once it is no longer needed. The activation cannot write afterward.</summary>
     protected async Task ClearAsync()
     {
         await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -133,7 +138,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         await state.ClearStateAsync();
     }
 
-    /// <summary>A write that failed may have left a reminder that nobody needs.</summary>
+    /// <summary>Removes a reminder that a failed write may have left behind.</summary>
     protected Task OnReminderAsync() => Reminder is { IsNeeded: false } ? WriteAsync() : Task.CompletedTask;
 
     private Task ReadAsync(CancellationToken cancellationToken)
@@ -151,7 +156,7 @@ internal abstract class GrainWithDocument<T>(IPersistentState<StateBlob> state, 
         return Task.CompletedTask;
     }
 
-    /// <summary>Waits for the last write. Background work may outlive the activation, but it may write no more.</summary>
+    /// <summary>Waits for the last write. Background work may outlive the activation, but can no longer write.</summary>
     private async Task EndAsync(CancellationToken cancellationToken)
     {
         await _writing.WaitAsync(cancellationToken).ConfigureAwait(

@@ -5,23 +5,26 @@ using System.Text.Json;
 
 namespace OpSync.Grains.Documents;
 
-/// <summary>Seals documents that have keys and passwords in them: nobody reads these in a database or a copy of one.</summary>
+/// <summary>
+/// Encrypts documents that contain keys and passwords, so that they cannot be read from a database or its backups.
+/// </summary>
 /// <remarks>
-/// <code>{"Keys":[the document's own key, sealed with each key of the service],"Text":the document, sealed with its own key}
-/// sealed = nonce, 12 bytes | tag, 16 | AES-256-GCM</code>
-/// So the keys of a service may change one after the other. The grain's name is authenticated, too: no document can take the
-/// place of another one.
+/// <code>{"Keys":[the document's data key, encrypted with each instance key],"Text":the document, encrypted with its data key}
+/// encrypted = nonce, 12 bytes | tag, 16 | AES-256-GCM</code>
+/// This envelope encryption allows the instance keys to be rotated one at a time. The grain's name is authenticated too, so one
+/// document cannot be substituted for another.
 /// </remarks>
-/// <param name="keys">32 bytes each, which all silos have; none where they share none, and then documents stay as they
-/// are.</param>
+/// <param name="keys">
+/// 32-byte keys shared by all silos; empty if they share none, in which case documents are not encrypted.
+/// </param>
 public sealed class SecretBox(IReadOnlyList<byte[]> keys)
 {
     private const int KeySize = 32, NonceSize = 12, TagSize = 16, HeadSize = NonceSize + TagSize;
 
-    /// <summary>False where documents stay as they are.</summary>
+    /// <summary>False if documents are not encrypted.</summary>
     public bool HasKeys => keys.Count > 0;
 
-    /// <summary>The document as it may be stored.</summary>
+    /// <summary>Returns the document in its stored form, encrypted if there are keys.</summary>
     public byte[] Encrypt(string name, byte[] json)
     {
         if (!HasKeys) return json;
@@ -31,8 +34,10 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
             StateJson.Default.SealedDocument);
     }
 
-    /// <summary>Reads what <see cref="Encrypt(string, byte[])"/> has made, or a document that was never sealed.</summary>
-    /// <returns>False if no key of the service opens it.</returns>
+    /// <summary>
+    /// Decrypts the output of <see cref="Encrypt(string, byte[])"/>, or passes an unencrypted document through.
+    /// </summary>
+    /// <returns>False if none of the keys decrypts it.</returns>
     public bool TryDecrypt(string name, byte[] stored, [NotNullWhen(true)] out byte[]? json)
     {
         SealedDocument? document = JsonSerializer.Deserialize(stored, StateJson.Default.SealedDocument);
@@ -41,7 +46,8 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
         {
             foreach (byte[] key in keys)
             {
-                if (json is null && TryDecrypt(key, name, dataKey) is { } decryptedKey) json = TryDecrypt(decryptedKey, name, document!.Text!);
+                if (json is null && TryDecrypt(key, name, dataKey) is { } decryptedKey)
+                    json = TryDecrypt(decryptedKey, name, document!.Text!);
             }
         }
 
@@ -77,5 +83,5 @@ public sealed class SecretBox(IReadOnlyList<byte[]> keys)
     }
 }
 
-/// <summary>A document as <see cref="SecretBox"/> keeps it. One that is not sealed has neither member.</summary>
+/// <summary>A document encrypted by <see cref="SecretBox"/>. An unencrypted document has neither member.</summary>
 internal sealed record SealedDocument(byte[][]? Keys, byte[]? Text);

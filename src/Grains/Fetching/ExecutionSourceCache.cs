@@ -2,8 +2,9 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Fetching;
 
-/// <summary>The execution clients and RPC endpoints of a chain that can be asked. The chain is asked for them once a second,
-/// however many calls come.</summary>
+/// <summary>
+/// Caches the available execution clients and RPC endpoints of a chain. Queries the chain grain at most once a second.
+/// </summary>
 internal sealed class ExecutionSourceCache(IGrainFactory grains, ulong chainId, TimeProvider time)
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
@@ -11,7 +12,7 @@ internal sealed class ExecutionSourceCache(IGrainFactory grains, ulong chainId, 
     private PeerKey[] _clients = [];
     private long? _refreshedAt;
 
-    /// <summary>Finds them, in the operator's order.</summary>
+    /// <summary>Returns the clients and endpoints in the operator's order of preference.</summary>
     public async Task<IReadOnlyList<PeerKey>> FindAsync()
     {
         if (_refreshedAt is { } before && time.GetElapsedTime(before) < RefreshInterval) return _clients;

@@ -6,17 +6,19 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Grains.Fetching;
 
-/// <summary>Asks for something that any of several sources may have.</summary>
+/// <summary>Sends a request that any of several data sources can serve, failing over from one to the next.</summary>
 public sealed class SourceFailoverClient(IGrainFactory grains, TimeProvider time, ILogger<SourceFailoverClient> log)
 {
-    /// <summary>Asks one source after the other. Whoever reads the answers stops at the right one.</summary>
-    /// <param name="sources">The sources, the best first.</param>
+    /// <summary>
+    /// Tries the data sources in sequence and yields each response. The caller stops enumerating at the first acceptable one.
+    /// </summary>
+    /// <param name="sources">The data sources, best first.</param>
     public IAsyncEnumerable<(PeerKey Source, PeerResponse Answer)> SendAsync(
         ulong chainId, PeerRequest request, SourceRetryOptions options, IEnumerable<PeerKey> sources,
         CancellationToken cancellationToken = default) =>
         SendAsync(chainId, request, options, _ => Task.FromResult(sources), cancellationToken);
 
-    /// <summary>The same with sources that are looked up for each round.</summary>
+    /// <summary>Tries the data sources in sequence, looking them up again for each retry round.</summary>
     public async IAsyncEnumerable<(PeerKey Source, PeerResponse Answer)> SendAsync(
         ulong chainId, PeerRequest request, SourceRetryOptions options, Func<SourceRetryPolicy, Task<IEnumerable<PeerKey>>> find,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -38,7 +40,9 @@ public sealed class SourceFailoverClient(IGrainFactory grains, TimeProvider time
         }
     }
 
-    /// <summary>Asks one source. A call that fails, whatever the reason, is as good as a source that cannot be reached.</summary>
+    /// <summary>
+    /// Sends the request to one data source. A failed call, whatever the cause, is treated like an unreachable data source.
+    /// </summary>
     public async Task<PeerResponse> SendAsync(
         ulong chainId, PeerKey source, PeerRequest request, CancellationToken cancellationToken = default)
     {

@@ -8,29 +8,33 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>Has the chain's ranges fetch what is missing below its head. People see only the ranges that people
-/// ordered.</summary>
-internal sealed class BackfillRanges(ulong chainId, IGrainFactory grains, IHeadSourcePoller poller, TimeProvider time, ILogger log)
+/// <summary>Backfills the gaps below a chain's head using internal ranges, which are hidden from users.</summary>
+internal sealed class BackfillRanges(
+    ulong chainId, IGrainFactory grains, IHeadSourcePoller poller, TimeProvider time, ILogger log)
     : IBackfillRanges
 {
-    /// <summary>Blocks of one range where it can be chosen: whoever reads the chain upwards has the first of them soon.</summary>
+    /// <summary>
+    /// Number of blocks per range when a gap can be split, so that a reader going upward gets the first blocks soon.
+    /// </summary>
     private const ulong StepMax = 8_192;
 
-    /// <summary>Time to fetch blocks of which nobody knows yet whether they are right.</summary>
+    /// <summary>Deadline for fetching blocks that are not yet trusted.</summary>
     private static readonly TimeSpan ClaimTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Other peers are asked for a signed block for so long: no new block of the chain counts meanwhile.</summary>
+    /// <summary>
+    /// Timeout for requesting a signed block from peers. No new block of the chain is processed during this time.
+    /// </summary>
     private static readonly TimeSpan SignedLookupTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, string> _stallTexts = [];
 
-    /// <summary>The parent of the block that was heard last, and who sent it: that peer has both.</summary>
+    /// <summary>The parent of the last block received by gossip, and the peer that sent the block. That peer has both.</summary>
     public (Hash32 Parent, string? From) LastReceived { get; set; }
 
     public async ValueTask<(string Id, Gap Gap)?> PostAsync(Gap gap)
     {
-        // A long gap is filled from below, in steps to blocks that are known to be signed. What lies above goes on beside it
-        // with a smaller share: nobody may have the blocks below.
+        // A long gap is filled from the bottom, in steps that end at blocks known to be signed. The part above continues in
+        // parallel at a lower priority, because the lower blocks may be unavailable.
         int priority = 1;
         if (gap.Range.Count > StepMax && !gap.IsClaim && await FindSignedAsync(gap.Range.First + StepMax - 1) is { } step)
             (gap, priority) = (gap with { Range = new BlockRange(gap.Range.First, step.Number), Last = step.Hash }, 2);
@@ -38,7 +42,8 @@ internal sealed class BackfillRanges(ulong chainId, IGrainFactory grains, IHeadS
         string? sender = gap.Last == LastReceived.Parent ? LastReceived.From : null;
         RangePostResult posted = await grains.GetChain(chainId).PostRange(new RangePost(
             gap.Range.First, gap.Range.Last, gap.Top, gap.IsClaim ? TrustRank.Caller : TrustRank.Signed, gap.Below, priority,
-            sender, gap.IsClaim ? time.GetUtcNow() + ClaimTimeout : null, Purpose: gap.IsClaim ? "head/claim" : $"head/{gap.Purpose}"));
+            sender, gap.IsClaim ? time.GetUtcNow() + ClaimTimeout : null,
+            Purpose: gap.IsClaim ? "head/claim" : $"head/{gap.Purpose}"));
         if (posted.Refusal is { } refusal) Log.BackfillRejected(log, chainId, gap.Range.First, gap.Range.Last, refusal);
         return posted.RangeId is { } id ? (id, gap) : null;
     }
@@ -52,7 +57,7 @@ internal sealed class BackfillRanges(ulong chainId, IGrainFactory grains, IHeadS
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, "range", e);   // the rest of the look does not depend on it
+            Log.CallFailed(log, "range", e);   // the rest of the reconcile pass does not depend on it
             return default;
         }
 
@@ -69,7 +74,7 @@ internal sealed class BackfillRanges(ulong chainId, IGrainFactory grains, IHeadS
         await grains.GetChain(chainId).CancelRange(rangeId);
     }
 
-    /// <summary>Why nobody gives what is missing, in words for a person; empty while blocks come.</summary>
+    /// <summary>Returns the human-readable reason why the backfill is stalled; empty while it is progressing.</summary>
     public string DescribeStall(IReadOnlyDictionary<string, Gap> filling) =>
         filling.Where(static f => !f.Value.IsClaim).Select(f => _stallTexts.GetValueOrDefault(f.Key))
             .FirstOrDefault(static l => l is not null) ?? "";

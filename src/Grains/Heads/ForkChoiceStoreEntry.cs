@@ -6,8 +6,10 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>The evidence about a chain's tip, as it is stored. The last word of the sources is not: they repeat it within
-/// seconds.</summary>
+/// <summary>
+/// Persisted form of a chain's fork choice store. The latest report of the trusted sources is omitted, because they repeat it
+/// within seconds.
+/// </summary>
 internal sealed class ForkChoiceStoreEntry
 {
     public List<SignedBranch> Signed { get; set; } = [];
@@ -53,14 +55,19 @@ internal sealed class ForkChoiceStoreEntry
         Final = store.Finalized,
     };
 
-    /// <summary>The words of clients because of which a former version refused blocks. It kept the blocks alone, and
-    /// clients of former silos say it once. Where a client has executed a block, these two count for nothing.</summary>
+    /// <summary>
+    /// Synthesizes the INVALID votes that made an older version reject blocks. That version persisted only the blocks, and older
+    /// silos report a vote only once. The two placeholder votes are ignored for a block that a client has executed.
+    /// </summary>
     public static ImmutableDictionary<string, ClientObservation> Restore(IReadOnlyCollection<BlockId> invalidBlocks)
     {
         ImmutableList<InvalidBlockVote> invalid = [.. invalidBlocks.Select(static b => new InvalidBlockVote(b, default))];
-        return invalidBlocks.Count == 0 ? ImmutableDictionary<string, ClientObservation>.Empty : ((string[])["(one)", "(another)"])
-            .ToImmutableDictionary(
-                static n => n, n => new ClientObservation(new ClientHeadStatus(n, n, "", null, null, IsKept: true), invalid, default));
+        return invalidBlocks.Count == 0
+            ? ImmutableDictionary<string, ClientObservation>.Empty
+            : ((string[])["(one)", "(another)"])
+                .ToImmutableDictionary(
+                    static n => n,
+                    n => new ClientObservation(new ClientHeadStatus(n, n, "", null, null, IsKept: true), invalid, default));
     }
 
     public ForkChoiceStore ToStore() => new()

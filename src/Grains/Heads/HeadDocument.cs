@@ -8,7 +8,7 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>What the grain that follows a chain persists.</summary>
+/// <summary>Persisted state of a chain's head grain.</summary>
 internal sealed class HeadDocument : IDocument
 {
     public static int CurrentVersion => 1;
@@ -29,39 +29,41 @@ internal sealed class HeadDocument : IDocument
 
     public List<Reorg> Reorganisations { get; set; } = [];
 
-    /// <summary>The highest block that the sequencer signed, with nothing missing below it.</summary>
+    /// <summary>The highest sequencer-signed block with no gap below it.</summary>
     public BlockId? Signed { get; set; }
 
     /// <summary>Set while the trusted sources and the sequencer are on different branches.</summary>
     public SourceDispute? Dispute { get; set; }
 
-    /// <summary>The last change of stored blocks that was told to readers.</summary>
+    /// <summary>The last change of stored blocks that was published to readers.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long ChangesSeen { get; set; }
 
-    /// <summary>Signed blocks that are wrong; null for none.</summary>
+    /// <summary>Signed blocks that are rejected; null for none.</summary>
     public RefusedEntry? Refused { get; set; }
 
-    /// <summary>The signer as L1 named it last, in hex.</summary>
+    /// <summary>The signer last read from L1, in hex.</summary>
     public string? Signer { get; set; }
 
     public string? PreviousSigner { get; set; }
 
     public DateTimeOffset SignerChangedAt { get; set; }
 
-    /// <summary>Up to here the chain was whole and right at the last look.</summary>
+    /// <summary>Block up to which the chain was contiguous and correct in the last reconcile pass.</summary>
     public BlockId? Whole { get; set; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ulong WholeFrom { get; set; }
 
-    /// <summary>Who said what. Null in documents of versions that kept only what followed from it, which is in the members
-    /// above. These are still written, and such a version can go on with them.</summary>
+    /// <summary>
+    /// The fork choice store. Null in documents of older versions, which persisted only the derived values in the members above.
+    /// Those members are still written to allow a rollback.
+    /// </summary>
     public ForkChoiceStoreEntry? Evidence { get; set; }
 
-    /// <summary>The document of a record; the signers are added by the caller.</summary>
-    /// <param name="view">What people are told.</param>
-    /// <param name="choice">Why; null before the first look.</param>
+    /// <summary>Creates the document for a head state; the caller adds the signers.</summary>
+    /// <param name="view">The published view.</param>
+    /// <param name="choice">The fork choice result behind it; null before the first reconcile pass.</param>
     public static HeadDocument Of(PersistedHeadState record, LegacyFollowState view, ForkChoiceResult? choice) => new()
     {
         From = record.From,
@@ -88,12 +90,12 @@ internal sealed class HeadDocument : IDocument
         Evidence = ForkChoiceStoreEntry.From(record.Inputs),
     };
 
-    /// <summary>A final block is written before anybody is told of it.</summary>
+    /// <summary>A finalized block is persisted before it is published.</summary>
     private static Head? FinalOf(PersistedHeadState record, LegacyFollowState view) =>
         record.Inputs.Finalized is not { } final || final.Id == view.Finalized?.Id ? view.Finalized
             : new Head(final, HeadSource.TrustedSource, view.Unsafe?.Since ?? default);
 
-    /// <summary>What people were told last.</summary>
+    /// <summary>Returns the last published view.</summary>
     public LegacyFollowState ToView()
     {
         LegacyFollowState view = new()
@@ -126,7 +128,7 @@ internal sealed class HeadDocument : IDocument
         ChangesSeen = ChangesSeen,
     };
 
-    /// <summary>What somebody must have said, by what a former version made of it.</summary>
+    /// <summary>Reconstructs the fork choice store from the derived values that an older version persisted.</summary>
     private ForkChoiceStore MigrateLegacyState()
     {
         BlockId[] invalidBlocks = [.. Refused?.Called ?? (Safe is null ? Refused?.Roots : null) ?? []];
@@ -136,7 +138,8 @@ internal sealed class HeadDocument : IDocument
             Finalized = Finalized?.ToHead().Block,
             Replaced = [.. (Refused?.Roots ?? []).Except(invalidBlocks)],
 
-            // In a dispute, the safe block was the last one that both had. The sources say theirs again.
+            // During a divergence, the persisted safe block was the common ancestor. The trusted sources will report theirs
+            // again.
             DivergedAt = Dispute?.First,
             Disputed = Dispute?.First,
             Safe = Dispute is null ? Safe?.ToHead().Block : null,
@@ -193,8 +196,10 @@ internal sealed class HeadDocument : IDocument
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsClaim { get; set; }
 
-        /// <summary>None in documents of versions that asked for many ranges at a time. Those end, and what is missing is asked
-        /// for anew.</summary>
+        /// <summary>
+        /// None in documents of older versions, which requested many ranges at a time. Those ranges are ended, and the missing
+        /// blocks are requested again.
+        /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public GapPurpose Wish { get; set; }
     }
@@ -207,8 +212,10 @@ internal sealed class HeadDocument : IDocument
 
         public ulong Highest { get; set; }
 
-        /// <summary>Roots that only execution clients contradict; null for none. Without a safe head there is no source, so these
-        /// are all of them, and former versions did not say it.</summary>
+        /// <summary>
+        /// Roots that only execution clients rejected; null for none. Without a safe head there is no trusted source, so this
+        /// applies to all roots; older versions did not record it.
+        /// </summary>
         public List<BlockId>? Called { get; set; }
 
         public static RefusedEntry? Of(ForkChoiceStore store, ForkChoiceResult? choice, bool hasSafe)

@@ -14,11 +14,11 @@ namespace OpSync.Grains.Heads;
 /// <summary>Follows the tip of one chain with a <see cref="HeadReconciler"/>.</summary>
 /// <remarks>
 /// <code>
-/// calls   heard   told   heard           each leaves its news and gets its answer at once
-///           ▼      ▼       ▼
-/// looks   [ look ──────── ][ look ]      one at a time; it takes what came since the former one
+/// calls    gossip  source  gossip         each queues its update and returns immediately
+///            ▼       ▼       ▼
+/// passes   [ reconcile ───── ][ next ]    one at a time; each drains the updates since the previous one
 /// </code>
-/// So nobody waits for a slow store, and no look writes over what came meanwhile.
+/// Callers therefore never wait for a slow store, and a reconcile pass never overwrites updates that arrive while it runs.
 /// </remarks>
 [GrainType("heads"), Reentrant]
 internal sealed class HeadGrain(
@@ -30,19 +30,22 @@ internal sealed class HeadGrain(
 
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(20);
 
-    /// <summary>A look that is under way when the activation ends is waited for so long.</summary>
+    /// <summary>How long deactivation waits for a running reconcile pass.</summary>
     private static readonly TimeSpan DeactivationTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Pause after a look that failed: the store does not come back sooner for being asked more.</summary>
+    /// <summary>Backoff after a failed reconcile pass. Retrying sooner would not help the store recover.</summary>
     private static readonly TimeSpan FailureBackoff = TimeSpan.FromSeconds(2);
 
-    /// <summary>Gateways offer their sources twice a minute. If none did for so long, there are none any more. At a start, they
-    /// may come later than the silos.</summary>
-    private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2), FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
+    /// <summary>
+    /// Gateways send their trusted sources twice a minute. If none has done so for this long, the sources are considered removed.
+    /// The first timeout is longer because gateways may start later than the silos.
+    /// </summary>
+    private static readonly TimeSpan GatewaySourceTimeout = TimeSpan.FromMinutes(2),
+        FirstGatewaySourceTimeout = TimeSpan.FromMinutes(10);
 
     private readonly SiloGossipStatus _silos = new(time);
-    private readonly SteadyTime _steady = new(time);   // for all that lasts a while: the time of day may be set
-    private HeadInbox _inbox = null!;   // with the state, at activation
+    private readonly SteadyTime _steady = new(time);   // monotonic, for durations: the wall clock may be adjusted
+    private HeadInbox _inbox = null!;   // set on activation, once the state is loaded
     private BackfillRanges _ranges = null!;
     private HeadReconciler _reconciler = null!;
     private HeadSigners _signers = null!;
@@ -52,7 +55,7 @@ internal sealed class HeadGrain(
     private PersistedHeadState _written = null!;
     private Task _reconciling = Task.CompletedTask;
     private (long Since, TimeSpan For) _offersAwaited;
-    private long? _failedAt;   // the last look, and nobody has done one since
+    private long? _failedAt;   // when the last reconcile pass failed; null after a success
     private bool _hasNewSigner;
     private bool _isDue;
     private bool _isServed;
@@ -62,7 +65,8 @@ internal sealed class HeadGrain(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        if (poller.Find(ChainId) is not var (chain, followOptions) || stores.Find(ChainId) is not { } store) return Task.CompletedTask;
+        if (poller.Find(ChainId) is not var (chain, followOptions) || stores.Find(ChainId) is not { } store)
+            return Task.CompletedTask;
         _isServed = true;
         _inbox = new HeadInbox(ChainId, log);
         _ranges = new BackfillRanges(ChainId, GrainFactory, poller, time, log);
@@ -73,7 +77,7 @@ internal sealed class HeadGrain(
         return Task.CompletedTask;
     }
 
-    /// <summary>Begins with what is written down.</summary>
+    /// <summary>Starts following from the persisted state.</summary>
     private void Follow(ChainSpec chain, FollowOptions followOptions)
     {
         _written = Document.ToRecord();
@@ -128,7 +132,7 @@ internal sealed class HeadGrain(
         if (_isServed && _signers.Apply(update) is { } changed)
         {
             Log.SignerChanged(log, ChainId, changed);
-            _hasNewSigner = true;   // the next look writes it
+            _hasNewSigner = true;   // the next reconcile pass persists it
         }
 
         return Task.CompletedTask;
@@ -140,21 +144,23 @@ internal sealed class HeadGrain(
         return Task.CompletedTask;
     }
 
-    /// <summary>The caller goes on with a chain that has the block: it waits for the look, and nobody waits for the
-    /// caller.</summary>
+    /// <summary>
+    /// Waits for the reconcile pass, so that the chain includes the block when the caller continues. Other calls are not blocked.
+    /// </summary>
     public async Task Reached(L2BlockRef block)
     {
         if (!_isServed) return;
         _inbox.SetReached(block);
         _isDue = true;
         StartReconcile();
-        for (int passes = 0; passes < 2; passes++) await _reconciling;   // the one under way does not know of it
+        for (int passes = 0; passes < 2; passes++) await _reconciling;   // the running pass has not seen the block
     }
 
     public Task ReportInvalidBlock(InvalidBlock claim)
     {
         if (_isServed)
-            _inbox.AddClientStatus(new ClientHeadStatus(claim.Node, claim.Client, claim.Machine ?? "", null, claim.Block, IsKept: true));
+            _inbox.AddClientStatus(
+                new ClientHeadStatus(claim.Node, claim.Client, claim.Machine ?? "", null, claim.Block, IsKept: true));
         return Task.CompletedTask;
     }
 
@@ -178,10 +184,11 @@ internal sealed class HeadGrain(
     {
         if (_isServed && _publisher.Sequence > after) return BuildReport();
 
-        // A silo that stops waits for all calls that are under way. So this one ends, and who calls again gets a short one.
+        // A stopping silo waits for all pending calls, so end this wait on shutdown and shorten any later ones.
         CancellationToken stopping = lifetime.ApplicationStopping;
         if (stopping.IsCancellationRequested) (wait, stopping) = (TickPeriod, default);
-        Task changed = _isServed ? _publisher.Changed : new TaskCompletionSource().Task;   // another silo may serve the chain soon
+        // Another silo may serve the chain soon.
+        Task changed = _isServed ? _publisher.Changed : new TaskCompletionSource().Task;
         await changed.WaitAsync(wait < WaitMax ? wait : WaitMax, time, stopping).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return BuildReport();
@@ -192,7 +199,7 @@ internal sealed class HeadGrain(
         if (_signers.IsFollowed) EnsurePolling();
         _isDue = true;
         StartReconcile();
-        _publisher.Publish();   // the state changes with time, too
+        _publisher.Publish();   // the state also depends on elapsed time
         return Task.CompletedTask;
     }
 
@@ -204,7 +211,9 @@ internal sealed class HeadGrain(
         else if (_signers.IsAwaited) poller.KeepPolling(ChainId, [], _silos.HasUnknownSigner);
     }
 
-    /// <summary>Begins a look, unless one is under way: the next one follows it if anything came meanwhile.</summary>
+    /// <summary>
+    /// Starts a reconcile pass unless one is running. A running pass starts the next one if updates arrived in the meantime.
+    /// </summary>
     private void StartReconcile()
     {
         bool isBackingOff = _failedAt is { } failed && time.GetElapsedTime(failed) < FailureBackoff;
@@ -213,12 +222,12 @@ internal sealed class HeadGrain(
 
     private async Task ReconcileAsync()
     {
-        await Task.Yield();   // until _looking is this one
+        await Task.Yield();   // let the caller assign this task to the field first
         try
         {
             if (poller.Find(ChainId) is var (chain, followOptions) && !followOptions.IsEquivalentTo(_signers.Options))
             {
-                await WriteAsync(_reconciler.Record);   // nothing is told that may be forgotten
+                await WriteAsync(_reconciler.Record);   // persist first, so that nothing published can be lost
                 Follow(chain, followOptions);
             }
 
@@ -230,7 +239,7 @@ internal sealed class HeadGrain(
         }
         catch (Exception e)
         {
-            if (_failedAt is null) Log.CallFailed(log, "chain", e);   // the next look finds the same again
+            if (_failedAt is null) Log.CallFailed(log, "chain", e);   // the next pass retries
             _failedAt = time.GetTimestamp();
         }
     }

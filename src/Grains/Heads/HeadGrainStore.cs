@@ -6,19 +6,24 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>The stored blocks of a followed chain. Ranks are given and taken by the grain that keeps the chain's anchors: they
-/// outlast a block that is still to come.</summary>
-/// <param name="isDeactivated">True once the activation has ended: another one decides then.</param>
+/// <summary>
+/// The stored blocks of a followed chain. Rank changes go through the chain grain, which owns the anchors, so that they also
+/// apply to blocks that are stored later.
+/// </summary>
+/// <param name="isDeactivated">True once the activation has ended and must leave decisions to its successor.</param>
 internal sealed class HeadGrainStore(IBlockStore store, ChainSpec chain, IGrainFactory grains, Func<bool> isDeactivated)
     : HeadStore(store, chain)
 {
     private readonly IChainGrain _chain = grains.GetChain(chain.ChainId);
 
-    public override ValueTask<CanonicalEntry?> MakeCanonicalAsync(IReadOnlyList<BlockId> blocks) => base.MakeCanonicalAsync(EnsureActive(blocks));
+    public override ValueTask<CanonicalEntry?> MakeCanonicalAsync(IReadOnlyList<BlockId> blocks) =>
+        base.MakeCanonicalAsync(EnsureActive(blocks));
 
-    public override ValueTask LowerAsync(BlockRange heights, TrustRank maxRank) => new(_chain.LowerRank(EnsureActive(heights), maxRank));
+    public override ValueTask LowerAsync(BlockRange heights, TrustRank maxRank) =>
+        new(_chain.LowerRank(EnsureActive(heights), maxRank));
 
     public override ValueTask RaiseAsync(Anchor anchor) => new(_chain.MoveHead(EnsureActive(anchor)));
 
-    private T EnsureActive<T>(T value) => isDeactivated() ? throw new OperationCanceledException("The activation has ended.") : value;
+    private T EnsureActive<T>(T value) =>
+        isDeactivated() ? throw new OperationCanceledException("The activation has ended.") : value;
 }

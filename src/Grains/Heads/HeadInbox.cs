@@ -5,19 +5,24 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>What others tell the grain that follows their chain, until its next look. A look may take seconds where the store is
-/// slow, and nobody waits for it.</summary>
+/// <summary>
+/// Buffers updates for a chain's head grain until its next reconcile pass. A pass can take seconds on a slow store, and callers
+/// do not wait for it.
+/// </summary>
 internal sealed class HeadInbox(ulong chainId, ILogger log)
 {
-    /// <summary>Blocks, and words of clients: minutes of the fastest chain. Beyond it the oldest is forgotten.</summary>
+    /// <summary>
+    /// Maximum number of buffered blocks, and of client reports: minutes' worth on the fastest chain. When full, the oldest is
+    /// dropped.
+    /// </summary>
     private const int BlocksMax = 1_024;
 
     private readonly Queue<L2BlockRef> _signed = [];
-    private readonly List<ClientHeadStatus> _clients = [];   // of each client, one word for each block that it refuses
+    private readonly List<ClientHeadStatus> _clients = [];   // per client, one report for each block that it rejects
     private QuorumHeads? _sourceHeads;
     private L2BlockRef? _reached;
 
-    /// <summary>True if a block was heard that no look knows of yet.</summary>
+    /// <summary>True if a received block has not been passed to the reconciler yet.</summary>
     public bool HasSigned => _signed.Count > 0;
 
     public void AddSigned(L2BlockRef block)
@@ -38,14 +43,15 @@ internal sealed class HeadInbox(ulong chainId, ILogger log)
         _clients.Add(status);
     }
 
-    /// <summary>Hands everything on.</summary>
+    /// <summary>Passes all buffered updates to the reconciler.</summary>
     public async Task DrainAsync(HeadReconciler reconciler, SteadyTime steady)
     {
         if (_sourceHeads is { } sourceHeads) reconciler.OnQuorum(sourceHeads);
         if (_reached is { } reached) reconciler.OnAdminTarget(reached);
         foreach (ClientHeadStatus status in _clients)
         {
-            if (status.Refused is { } rejected && reconciler.Record.Inputs.Clients.GetValueOrDefault(status.Node)?.Said.Refused != rejected)
+            if (status.Refused is { } rejected
+                && reconciler.Record.Inputs.Clients.GetValueOrDefault(status.Node)?.Said.Refused != rejected)
                 Log.ClientReportedInvalid(log, chainId, status.Node, status.Client, rejected);
             reconciler.OnClientStatus(status, steady.Now);
         }

@@ -7,14 +7,15 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>Tells people and programs how a followed chain stands, and wakes those who wait for news.</summary>
-/// <remarks>It reads only what the last look has published, so an answer never waits for the store.</remarks>
-/// <param name="before">What was told last, before this process.</param>
+/// <summary>Publishes the status of a followed chain and wakes callers that are waiting for a change.</summary>
+/// <remarks>Reads only what the last reconcile pass has published, so a response never waits for the store.</remarks>
+/// <param name="before">The view that was last published before this activation.</param>
 internal sealed class HeadPublisher(
-    ChainSpec chain, HeadReconciler reconciler, HeadSigners signers, HeadSourceState source, SiloGossipStatus silos, BackfillRanges ranges,
+    ChainSpec chain, HeadReconciler reconciler, HeadSigners signers,
+    HeadSourceState source, SiloGossipStatus silos, BackfillRanges ranges,
     LegacyFollowState before, TimeProvider time, ILogger log)
 {
-    /// <summary>A silence shorter than this may be chance.</summary>
+    /// <summary>A shorter time without new blocks is not treated as a stall.</summary>
     private static readonly TimeSpan StallThresholdMin = TimeSpan.FromSeconds(30);
 
     private readonly LegacyFollowState _before = before;
@@ -24,22 +25,22 @@ internal sealed class HeadPublisher(
     private BlockId? _contiguousHead;
     private long _lastReorgSequence = LatestOf(before);
 
-    /// <summary>What is known, in the words of reports.</summary>
+    /// <summary>The current state, in the shape used by reports.</summary>
     public LegacyFollowState View { get; private set; } = before;
 
-    /// <summary>Rises with each change that a reader can see. It begins above those of former activations.</summary>
+    /// <summary>Increases with each change that is visible to readers. Starts above the values of previous activations.</summary>
     public long Sequence { get; private set; } = time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Ends with the next change.</summary>
+    /// <summary>Completes on the next change.</summary>
     public Task Changed => _changed.Task;
 
-    /// <summary>Looks whether anything has changed that a reader can see.</summary>
+    /// <summary>Refreshes the view and wakes waiters if anything visible to readers has changed.</summary>
     public void Publish()
     {
         View = LegacyHeadProjection.ToLegacyState(reconciler, _before);
         if (!signers.IsFollowed)
         {
-            // Nobody looks after gaps, and only posted ranges bring blocks.
+            // Gaps are not backfilled; blocks arrive only through posted ranges.
             View.ContiguousHead = null;
             if (reconciler.Record.Inputs.AdminTarget is { } reached && !(View.Unsafe?.Id.Number >= reached.Id.Number))
                 View.Unsafe = new Head(reached, HeadSource.Administrator, time.GetUtcNow());
@@ -48,8 +49,10 @@ internal sealed class HeadPublisher(
         DateTimeOffset now = time.GetUtcNow();
         if (View.ContiguousHead is { } contiguous && contiguous != _contiguousHead)
         {
-            // At the start, a chain that stands still is caught up.
-            _catchUp.OnBlock(chain.TimeOf(contiguous.Number), contiguous.Number - Math.Min(contiguous.Number, _contiguousHead?.Number ?? contiguous.Number), now);
+            // At startup, a stalled chain is treated as caught up.
+            _catchUp.OnBlock(
+                chain.TimeOf(contiguous.Number),
+                contiguous.Number - Math.Min(contiguous.Number, _contiguousHead?.Number ?? contiguous.Number), now);
             _contiguousHead = contiguous;
         }
 
@@ -57,7 +60,8 @@ internal sealed class HeadPublisher(
             Log.ChainReorged(log, chain.ChainId, reorg.First, reorg.Left, reorg.Taken);
         _lastReorgSequence = LatestOf(View);
         FollowState previous = _published.Item1, state = EvaluateStatus(now).State;
-        if ((state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence) is var current && current == _published)
+        if ((state, View.ContiguousHead, View.Unsafe?.Id, View.Safe?.Id, View.Finalized?.Id, _lastReorgSequence) is var current
+            && current == _published)
             return;
         if (state != previous && View.ContiguousHead is { } top) Log.FollowStateChanged(log, chain.ChainId, state, top.Number);
         else if (state != previous) Log.FollowStateChangedWithoutBlocks(log, chain.ChainId, state);
@@ -66,7 +70,7 @@ internal sealed class HeadPublisher(
         Interlocked.Exchange(ref _changed, NewSignal()).TrySetResult();
     }
 
-    /// <summary>Somebody else tells from now on.</summary>
+    /// <summary>Wakes the waiters when another publisher replaces this one.</summary>
     public void End() => _changed.TrySetResult();
 
     public HeadsReport BuildReport()
@@ -117,7 +121,8 @@ internal sealed class HeadPublisher(
         string text = status.State == FollowState.Behind
             ? $"{status.Text} {ranges.DescribeStall(View.Backfills)}".TrimEnd() : status.Text;
         if (silos.UnknownSigner is { } unknownSigner && status.State != FollowState.Live)
-            text += $" Peers send blocks signed by {unknownSigner}, but {signers.Set.Current} is known here: has the signer changed?";
+            text +=
+                $" Peers send blocks signed by {unknownSigner}, but {signers.Set.Current} is known here: has the signer changed?";
         if (reconciler.Heads.ForkChoice?.Rejected is [.., var root] && status.State != FollowState.Live)
         {
             text += $" Blocks on top of {root} are refused, and so is that one: the trusted source has another one there, or "
@@ -135,7 +140,8 @@ internal sealed class HeadPublisher(
         if (silos.ClockProblem is { } clock) text = $"{clock} {text}";
 
         bool isReported = outage is not null && status.Text.EndsWith(outage, StringComparison.Ordinal);
-        if (!isReported && source is { HasSources: true, IsAnyResponding: false } && source.ReportAll(View)?.Problem is { } sourceProblem)
+        if (!isReported && source is { HasSources: true, IsAnyResponding: false }
+            && source.ReportAll(View)?.Problem is { } sourceProblem)
             text += $" {char.ToUpperInvariant(sourceProblem[0])}{sourceProblem[1..]}.";
         if (signers.Problem is { } problem) text += $" The signer cannot be read from L1: {problem}.";
         return status with { Text = text.TrimStart() };

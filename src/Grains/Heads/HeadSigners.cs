@@ -5,8 +5,9 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>Whose signatures count on a chain, and from where that is known: the configuration, L1, or the list of known
-/// networks. L1 counts more than the list, and the configuration more than both.</summary>
+/// <summary>
+/// Tracks a chain's accepted signers and their origin. In order of precedence: the configuration, L1, the list of known networks.
+/// </summary>
 internal sealed class HeadSigners
 {
     private readonly TimeProvider _time;
@@ -22,35 +23,35 @@ internal sealed class HeadSigners
         IsAwaited = isReadFromL1;
     }
 
-    /// <summary>How the configuration wants the chain followed.</summary>
+    /// <summary>The configured options for following the chain.</summary>
     public FollowOptions Options { get; }
 
-    /// <summary>True if it wants that at all.</summary>
+    /// <summary>True if following is enabled.</summary>
     public bool IsFollowed => Options.IsOn;
 
     /// <summary>True if a signer is known.</summary>
     public bool HasSigner => Signers.Current is not null;
 
-    /// <summary>True if L1 is asked for the signer.</summary>
+    /// <summary>True if the signer is read from L1.</summary>
     public bool IsAwaited { get; }
 
-    /// <summary>When L1 named the signer last.</summary>
+    /// <summary>When the signer was last read from L1.</summary>
     public DateTimeOffset? ReadAt { get; private set; }
 
-    /// <summary>Why L1 could not be read the last time, or null.</summary>
+    /// <summary>Reason why the last L1 read failed, or null.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Where the signer was learned.</summary>
+    /// <summary>Origin of the signer address.</summary>
     public string? From =>
         !HasSigner ? null : ReadAt is not null
             || (IsAwaited && !Options.IsNetworkSigner) ? "L1" : Options.IsNetworkSigner ? "network" : "configuration";
 
-    /// <summary>For the silos.</summary>
+    /// <summary>The accepted signers, as sent to the silos.</summary>
     public SignerSet Set => new(Signers.Current?.ToString(), Signers.Previous?.ToString());
 
     private BlockSigners Signers => Options.IsOn ? _rotation.At(_time.GetUtcNow()) : default;
 
-    /// <summary>Takes what L1 said.</summary>
+    /// <summary>Applies the result of an L1 read.</summary>
     /// <returns>The new signer, if it has changed.</returns>
     public string? Apply(SignerUpdate update)
     {
@@ -60,7 +61,7 @@ internal sealed class HeadSigners
         return _rotation.Set(signer, ReadAt.Value) ? update.Signer : null;
     }
 
-    /// <summary>Adds the signers to what is persisted.</summary>
+    /// <summary>Writes the signers to the document.</summary>
     public void Save(HeadDocument document)
     {
         BlockSigners signers = _rotation.At(_time.GetUtcNow());

@@ -8,46 +8,48 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>The trusted sources of a chain as its head grain knows them: which they are, what they said last, and what they say
-/// together.</summary>
-/// <param name="chainId">The chain. Its interop may begin while the service runs.</param>
+/// <summary>
+/// The head grain's view of a chain's trusted sources: their endpoints, their latest responses and their quorum.
+/// </summary>
+/// <param name="chainId">The chain, on which interop may activate at run time.</param>
 internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, ulong chainId = 0)
 {
-    /// <summary>Age at which an answer counts for nothing any more.</summary>
+    /// <summary>Age at which a response expires.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(60);
 
     private readonly long _began = time.GetTimestamp();
     private readonly SteadyTime _steady = new(time);
     private readonly SourceQuorum _quorum = new(default);
     private readonly Dictionary<string, Answer> _responses = new(StringComparer.Ordinal);
-    private BlockId? _safe;   // what they called safe together last
+    private BlockId? _safe;   // the latest quorum safe head
     private BlockId? _localSafe;
     private SourceSplit? _split;
     private (byte[] Status, Head? Safe, Head? Finalized, byte[] Shown)? _sanitized;
 
-    /// <summary>Sources that a gateway named, if the silos have none.</summary>
+    /// <summary>Trusted sources supplied by a gateway, used if the silos have none.</summary>
     public IReadOnlyList<SourceEndpoint> Offered { get; set; } = [];
 
-    /// <summary>True if there is a source.</summary>
+    /// <summary>True if at least one trusted source is known.</summary>
     public bool HasSources => Endpoints.Count > 0;
 
-    /// <summary>True if an op-supernode answers: it knows which blocks were replaced.</summary>
+    /// <summary>True if an op-supernode is responding. It knows which blocks interop has replaced.</summary>
     private bool HasSupernode => Endpoints.Any(IsSupernode);
 
-    /// <summary>True if one answered lately.</summary>
+    /// <summary>True if any trusted source responded recently.</summary>
     public bool IsAnyResponding => Endpoints.Any(IsResponding);
 
-    /// <summary>Why a chain without a signer gets no new blocks; null while one of them answers.</summary>
+    /// <summary>Explains why a chain without a signer receives no new blocks; null while any trusted source responds.</summary>
     public string? OutageText => HasSources && Endpoints.All(e => _responses.GetValueOrDefault(e.Key) is { Problem: not null })
         ? "Only its trusted source vouches for new blocks, and that says nothing: "
-            + string.Join("; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"))
+            + string.Join(
+                "; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"))
             + ". Start it; or name the chain's signer, and new blocks come without it."
         : null;
 
-    /// <summary>Their newest block that was derived from L1; null if none says so, or none answers.</summary>
+    /// <summary>The sources' latest block derived from L1; null if none reports it or none responds.</summary>
     public BlockId? LocalSafe => IsAnyResponding ? _localSafe : null;
 
-    /// <summary>Height at which they are to be compared, or null.</summary>
+    /// <summary>Height at which the sources' blocks should be compared, or null.</summary>
     public ulong? ComparisonHeight => _quorum.QueryHeight;
 
     private IReadOnlyList<SourceEndpoint> Endpoints => options.Sources.Count > 0 ? options.Sources : Offered;
@@ -60,11 +62,12 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
 
     private TimeSpan Now => time.GetElapsedTime(_began);
 
-    /// <summary>Takes what a source said, or why it said nothing.</summary>
+    /// <summary>Applies a trusted source's response or failure.</summary>
     public void Apply(SourceUpdate update)
     {
         SourceEndpoint? endpoint = Endpoints.FirstOrDefault(e => update.Source is null || e.Key == update.Source);
-        if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;   // taken out, or not offered here yet
+        // removed, or not yet supplied by a gateway
+        if (endpoint is null && (Endpoints.Count > 0 || update.Source is not null)) return;
         string key = endpoint?.Key ?? "";
         _quorum.SetSources(
             endpoint is null ? [key] : [.. Endpoints.Select(static e => e.Key)],
@@ -72,28 +75,33 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         _responses.TryGetValue(key, out Answer? before);
         _responses[key] = update.Problem is { } problem
             ? (before ?? new Answer(null, null, null)) with { Problem = problem }
-            : new Answer(update.StatusJson, null, time.GetTimestamp()) { Kind = update.Kind ?? endpoint?.Kind, Received = _steady.Now };
+            : new Answer(update.StatusJson, null, time.GetTimestamp())
+            {
+                Kind = update.Kind ?? endpoint?.Kind,
+                Received = _steady.Now
+            };
         if (update.Problem is null) _localSafe = update.LocalSafe?.Id;
         SourceHeads heads = new(update.Unsafe, update.Safe, update.Finalized, update.At, update.L1);
         if (update.Kind != SourceKind.Supernode && HasSupernode && Networks.HasInterop(chainId, time.GetUtcNow()))
-            heads = heads with { Safe = null, Finalized = null };   // it cannot know which blocks were replaced
+            heads = heads with { Safe = null, Finalized = null };   // this source cannot know which blocks were replaced
         _quorum.OnResponse(key, update.Problem is null ? heads : null, Now);
     }
 
-    /// <summary>The chain has a newer block.</summary>
+    /// <summary>Records that the chain has a newer block.</summary>
     public void OnChainAdvanced() => _quorum.OnChainAdvanced(Now);
 
-    /// <summary>What they say together.</summary>
-    /// <param name="signedAt">The sequencer's block of a height, or null.</param>
+    /// <summary>Computes the heads on which a quorum of the sources agrees.</summary>
+    /// <param name="signedAt">Returns the sequencer's block at a height, or null.</param>
     public QuorumHeads ComputeQuorum(Func<ulong, Hash32?> signedAt)
     {
         QuorumHeads agreed = _quorum.ComputeQuorum(signedAt, Now);
         _split = agreed.Split;
-        if (!agreed.IsEmpty || _quorum.QueryHeight is null) _safe = agreed.Safe?.Id;   // else they are still being compared
+        // Otherwise the comparison is still in progress.
+        if (!agreed.IsEmpty || _quorum.QueryHeight is null) _safe = agreed.Safe?.Id;
         return agreed;
     }
 
-    /// <summary>Takes sources that a gateway names.</summary>
+    /// <summary>Applies the trusted sources supplied by a gateway.</summary>
     public void Offer(GatewaySourceConfig offer)
     {
         List<SourceEndpoint> offered = [];
@@ -110,7 +118,7 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         if (offered.Count > 0) Offered = offered;
     }
 
-    /// <summary>Each of them, for people.</summary>
+    /// <summary>Returns the status of each trusted source, for display.</summary>
     public SourceReport[] ReportEach() => [.. Endpoints.Select(e =>
     {
         Answer? response = _responses.GetValueOrDefault(e.Key);
@@ -120,7 +128,7 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
             HealthOf(e) == SourceHealth.Unresponsive ? ReceivedAt(response) : null);
     })];
 
-    /// <summary>All of them together, for people and for the gateways.</summary>
+    /// <summary>Returns the combined status of the trusted sources, for display and for the gateways.</summary>
     public SourceReport? ReportAll(LegacyFollowState record)
     {
         if (Endpoints is not [var first, ..]) return null;
@@ -129,21 +137,23 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         SourceEndpoint shown = good ?? first;
         Answer? response = _responses.GetValueOrDefault(shown.Key);
 
-        // Silos and gateways of former versions know two kinds.
+        // Older silos and gateways support only two kinds.
         SourceKind kind = (response?.Kind ?? shown.Kind) == SourceKind.Execution ? SourceKind.Execution : SourceKind.OpNode;
         if (good is null)
         {
             string problem = Endpoints.Count == 1 ? Explain(first, response).Problem!
                 : $"none of the {Endpoints.Count} trusted sources of this chain (setting source) answers. "
-                    + string.Join("; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"));
+                    + string.Join(
+                        "; ", Endpoints.Select(e => $"{e.DisplayAddress}: {FailureReason(_responses.GetValueOrDefault(e.Key))}"));
             return new SourceReport(kind, shown.DisplayAddress, problem, null, null, "sourceSilent");
         }
 
         return new SourceReport(
-            kind, shown.DisplayAddress, null, SanitizeStatus(response?.StatusJson, record), record.Dispute is null ? _safe : record.Safe?.Id);
+            kind, shown.DisplayAddress, null, SanitizeStatus(response?.StatusJson, record),
+            record.Dispute is null ? _safe : record.Safe?.Id);
     }
 
-    /// <summary>Where they contradict each other or the sequencer; null if they do not.</summary>
+    /// <summary>Describes a divergence among the trusted sources or from the sequencer; null if they agree.</summary>
     public string? DescribeDispute(SourceDispute? dispute)
     {
         if (dispute is not null)
@@ -173,7 +183,8 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
     {
         SourceHealth.Unresponsive => (
             "sourceSilent",
-            $"the trusted source of this chain (setting source) has not answered {FormatLastResponse(response)}: {FailureReason(response)}"),
+            $"the trusted source of this chain (setting source) has not answered {FormatLastResponse(response)}: "
+                + $"{FailureReason(response)}"),
         SourceHealth.Stopped => (
             "sourceStopped",
             "it answers, but its safe blocks stand still while the chain goes on: look whether it has its L1 endpoint"),
@@ -184,15 +195,19 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         _ => (null, null),
     };
 
-    /// <summary>A time, and no length: the text is kept, and a length in it would soon be wrong.</summary>
+    /// <summary>Uses a timestamp instead of a duration, because the text is stored and a duration would go stale.</summary>
     private string FormatLastResponse(Answer? response) =>
-        ReceivedAt(response) is { } at ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC") : "yet";
+        ReceivedAt(response) is { } at
+            ? string.Create(CultureInfo.InvariantCulture, $"since {at:yyyy-MM-dd HH:mm:ss} UTC")
+            : "yet";
 
     private DateTimeOffset? ReceivedAt(Answer? response) => response?.Received is { } at ? _steady.TimeOfDay(at) : null;
 
     private static string FailureReason(Answer? response) => response?.Problem ?? "it was not asked yet";
 
-    /// <summary>The status of a source as others may hear it: its own safe and final blocks may be dead.</summary>
+    /// <summary>
+    /// Returns a source's sync status with OpSync's own safe and finalized heads, because the source's may be non-canonical.
+    /// </summary>
     private byte[]? SanitizeStatus(byte[]? status, LegacyFollowState record)
     {
         if (status is null) return null;
@@ -213,14 +228,14 @@ internal sealed class HeadSourceState(FollowOptions options, TimeProvider time, 
         return bytes;
     }
 
-    /// <param name="StatusJson">Its last status; null from an execution client.</param>
-    /// <param name="Problem">Why it said nothing the last time; null if it did.</param>
-    /// <param name="At">When it answered last; null if it never did.</param>
+    /// <param name="StatusJson">Its latest sync status; null for an execution client.</param>
+    /// <param name="Problem">Reason why the last request failed; null if it succeeded.</param>
+    /// <param name="At">Time of its last response; null if it has never responded.</param>
     private sealed record Answer(byte[]? StatusJson, string? Problem, long? At)
     {
         public SourceKind? Kind { get; init; }
 
-        /// <summary>The same as <see cref="At"/>, to be told as a time of day.</summary>
+        /// <summary>The same as <see cref="At"/>, convertible to wall-clock time.</summary>
         public Instant? Received { get; init; }
     }
 }

@@ -4,15 +4,17 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>Gives a <see cref="ReorgPlanner"/> what the store has, and re-points the canonical index as it says.</summary>
+/// <summary>Feeds stored blocks to a <see cref="ReorgPlanner"/> and updates the canonical index according to its plan.</summary>
 public static class ReorgExecutor
 {
-    /// <summary>Blocks of one commit, and so of one step for readers. Nearly always there are far fewer.</summary>
+    /// <summary>
+    /// Maximum number of blocks per commit, which readers see as one atomic change. Almost every reorg is far smaller.
+    /// </summary>
     private const int PageLength = 65_536;
 
-    /// <summary>Carries out an order.</summary>
+    /// <summary>Executes a request to make a block canonical.</summary>
     /// <param name="store">Blocks of the chain.</param>
-    /// <param name="depthMax">Deepest reorganisation. Beyond it a range has to be posted.</param>
+    /// <param name="depthMax">Maximum reorg depth. A deeper reorg requires posting a range.</param>
     public static async Task<SetCanonicalResult> RunAsync(IBlockStore store, SetCanonicalRequest request, int depthMax)
     {
         ReorgPlanner planner = new(request, depthMax);
@@ -22,7 +24,7 @@ public static class ReorgExecutor
                 planner.Descend((await store.GetAsync(planner.At.Hash, CancellationToken.None))?.ParentHash);
         }
 
-        // From the bottom up: after a crash in between, what is done hangs together, and the next walk does the rest.
+        // Commit bottom-up, so that after a crash the committed part is contiguous and the next walk completes the rest.
         SetCanonicalResult outcome = planner.Outcome.Value;
         foreach (BlockId[] page in outcome.Kind == SetCanonicalOutcome.Done ? planner.Changes.Chunk(PageLength) : [])
         {
@@ -33,9 +35,9 @@ public static class ReorgExecutor
         return outcome;
     }
 
-    /// <summary>Makes the blocks canonical that a range or an import has stored below an anchor.</summary>
-    /// <param name="top">The highest of them that is not canonical, and the rank of the anchor.</param>
-    /// <param name="first">The lowest one.</param>
+    /// <summary>Makes canonical the blocks that a range or an import has stored below an anchor.</summary>
+    /// <param name="top">The highest non-canonical one, with the rank of the anchor.</param>
+    /// <param name="first">Height of the lowest one.</param>
     public static async Task<SetCanonicalResult> MakeCanonicalAsync(IBlockStore store, Anchor top, ulong first)
     {
         if (await FindAboveAsync(store, top) is { } above)
@@ -44,8 +46,10 @@ public static class ReorgExecutor
             store, new SetCanonicalRequest(top.Block, top.Rank, first), (int)Math.Min(int.MaxValue, top.Number - first + 1));
     }
 
-    /// <summary>The block because of which an anchor replaces nothing: it is higher, counts as much, and hangs on another block
-    /// of the anchor's height.</summary>
+    /// <summary>
+    /// Finds the block that prevents an anchor from replacing stored blocks: one that is higher, has at least the same rank, and
+    /// descends from a different block at the anchor's height.
+    /// </summary>
     /// <returns>Null if there is none.</returns>
     public static async Task<BlockId?> FindAboveAsync(IBlockStore store, Anchor anchor)
     {
@@ -58,9 +62,12 @@ public static class ReorgExecutor
             ? new BlockId(run.Range.Last, run.LastHash) : null;
     }
 
-    /// <summary>Finds out why blocks could not take over: what stands below them or above them has a higher rank, or one of them
-    /// has gone meanwhile.</summary>
-    private static async Task<SetCanonicalResult> ExplainFailureAsync(IBlockStore store, SetCanonicalRequest request, BlockId[] blocks)
+    /// <summary>
+    /// Determines why blocks could not become canonical: the block below or above them has a higher rank, or one of them was
+    /// deleted in the meantime.
+    /// </summary>
+    private static async Task<SetCanonicalResult> ExplainFailureAsync(
+        IBlockStore store, SetCanonicalRequest request, BlockId[] blocks)
     {
         foreach (ulong number in (ulong[])[blocks[0].Number - Math.Min(1, blocks[0].Number), blocks[^1].Number + 1])
         {

@@ -2,33 +2,37 @@ using OpSync.Contracts.Heads;
 
 namespace OpSync.Grains.Heads;
 
-/// <summary>What the silos of a service say of their peers and clocks.</summary>
+/// <summary>Tracks the gossip peers and clock skew that each silo reports.</summary>
 internal sealed class SiloGossipStatus(TimeProvider time)
 {
-    /// <summary>A silo that has said nothing for this long has no peers.</summary>
+    /// <summary>A silo that has not reported for this long is treated as having no peers.</summary>
     private static readonly TimeSpan SiloTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Without peers for so long, the sequencer's signatures are not heard here. The first time is short: some services
-    /// have a source alone.</summary>
+    /// <summary>
+    /// After this long without mesh peers, gossip is considered unavailable. The timeout is short if no signed block was ever
+    /// received, because some instances have only a trusted source.
+    /// </summary>
     private static readonly TimeSpan NoPeersTimeout = TimeSpan.FromHours(1), InitialNoPeersTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>If peers are there and no signature comes for so long, the sequencer has another key: the sources' word has to
-    /// do.</summary>
+    /// <summary>
+    /// If there are peers but no signed block arrives for this long, the sequencer is assumed to have changed its key, and fork
+    /// choice relies on the trusted sources.
+    /// </summary>
     private static readonly TimeSpan NoSignatureTimeout = TimeSpan.FromHours(3);
 
     private readonly Dictionary<string, (int Peers, long? ClockAhead, long At)> _silos = [];
     private long _peersAt = time.GetTimestamp(), _signedAt = time.GetTimestamp();
 
-    /// <summary>Address whose signatures come instead of the signer's; null if none is known.</summary>
+    /// <summary>Address that signs blocks in place of the known signer; null if none is known.</summary>
     public string? UnknownSigner { get; private set; }
 
-    /// <summary>True if L1 is to be asked for the signer soon: blocks came that somebody else signed.</summary>
+    /// <summary>True if blocks from another signer arrived, so the signer should be reread from L1 soon.</summary>
     public bool HasUnknownSigner { get; private set; }
 
-    /// <summary>Peers that pass new blocks on.</summary>
+    /// <summary>Total number of mesh peers.</summary>
     public int Peers => ActiveSilos.Sum(static s => s.Value.Peers);
 
-    /// <summary>What is wrong with the clock of one of them, or null.</summary>
+    /// <summary>Describes the clock skew of one of the silos, or null.</summary>
     public string? ClockProblem => ActiveSilos.FirstOrDefault(static s => s.Value.ClockAhead is not null)
         is { Value.ClockAhead: { } ahead } skewed
         ? $"The clock of {(_silos.Count == 1 ? "this machine" : $"silo {skewed.Key}")} is about {Math.Abs(ahead)} s "
@@ -49,8 +53,9 @@ internal sealed class SiloGossipStatus(TimeProvider time)
         HasUnknownSigner = gossip.HasUnknownSigner;
     }
 
-    /// <summary>True if the sequencer's signatures are not heard here.</summary>
-    /// <param name="isNew">True if none ever was.</param>
-    public bool IsGossipUnavailable(bool isNew) => time.GetElapsedTime(_peersAt) > (isNew ? InitialNoPeersTimeout : NoPeersTimeout)
-        || time.GetElapsedTime(_signedAt) > NoSignatureTimeout;
+    /// <summary>True if sequencer-signed blocks are not reaching this instance.</summary>
+    /// <param name="isNew">True if none has ever been received.</param>
+    public bool IsGossipUnavailable(bool isNew) =>
+        time.GetElapsedTime(_peersAt) > (isNew ? InitialNoPeersTimeout : NoPeersTimeout)
+            || time.GetElapsedTime(_signedAt) > NoSignatureTimeout;
 }

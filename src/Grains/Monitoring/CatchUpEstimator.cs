@@ -5,15 +5,16 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says what is not where it should be yet, while nothing is known to be wrong: how much is left, and how long it takes.
+/// <summary>
+/// Describes what is still catching up while there are no known problems: how many blocks remain and how long they will take.
 /// </summary>
 internal static class CatchUpEstimator
 {
-    /// <summary>A node with so young a block is at the tip, whatever it is doing.</summary>
+    /// <summary>A node that lags by less than this many seconds is considered at the tip, regardless of its state.</summary>
     private const double AtTipLagSecondsMax = 10;
 
-    /// <param name="pending">What has just been found, and may be over in a moment.</param>
-    /// <returns>A sentence; null if everything is where it should be.</returns>
+    /// <param name="pending">Findings that are still within their grace period.</param>
+    /// <returns>A sentence; null if everything is in sync.</returns>
     public static string? Describe(IReadOnlyList<ChainSnapshot> chains, IReadOnlyList<HealthFinding> pending)
     {
         if (pending.Where(static f => f.Level > Severity.Notice && !f.IsDelay).MaxBy(static f => f.Level) is { } worst)
@@ -28,19 +29,21 @@ internal static class CatchUpEstimator
         {
             ulong most = backlogs.Max(static w => w.Blocks);
 
-            // A work whose speed is not known yet may take the longest.
+            // Give no estimate if any rate is unknown, because that backlog may take the longest.
             double? seconds = backlogs.All(static w => w.PerSecond > 0) ? backlogs.Max(static w => w.Blocks / w.PerSecond) : null;
             string blocks = string.Create(CultureInfo.InvariantCulture, $"{most:N0} {(most == 1 ? "block" : "blocks")}");
             return $"Catching up: {blocks}{(seconds is { } s ? $", {FormatDuration(s)}" : "")}.";
         }
 
-        return late.Length > 0 ? $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet."
-            : pending.FirstOrDefault(static f => f.Level > Severity.Notice && f.Code != ChainHealthRules.RangeStalled) is { } delay
+        return late.Length > 0
+            ? $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet."
+            : pending.FirstOrDefault(
+                static f => f.Level > Severity.Notice && f.Code != ChainHealthRules.RangeStalled) is { } delay
                 ? $"Not all is well yet: {FirstSentence(delay.Text)}"
             : null;
     }
 
-    /// <summary>True if a node should have newer blocks. One that somebody has paused is where it should be.</summary>
+    /// <summary>True if a node should have newer blocks. A paused node is never late.</summary>
     private static bool IsLate(NodeReport node) =>
         node.State is not (NodeState.AtTip or NodeState.Ahead or NodeState.Paused) && !(node.LateSeconds < AtTipLagSecondsMax);
 
@@ -52,9 +55,9 @@ internal static class CatchUpEstimator
         foreach (NodeReport node in snapshot.Nodes.Where(IsLate))
         {
             if (node is not { Missing: > 0 and var blocks, Head: { } head }) continue;
-            double chainRate = snapshot.Spec.BlocksIn(TimeSpan.FromMinutes(1), head.Number) / 60.0;   // the tip moves on meanwhile
+            double chainRate = snapshot.Spec.BlocksIn(TimeSpan.FromMinutes(1), head.Number) / 60.0;   // the tip keeps advancing
 
-            // What is being fetched for a node reaches it as soon as the lowest block is there.
+            // Blocks that are being backfilled for a node reach it as soon as the lowest one is stored.
             yield return new Work(blocks, node.State == NodeState.Waiting ? fetched : node.BlocksPerSecond - chainRate);
         }
     }
@@ -72,6 +75,6 @@ internal static class CatchUpEstimator
     private static string FirstSentence(string text) =>
         text.IndexOf(". ", StringComparison.Ordinal) is > 0 and var end ? text[..(end + 1)] : text;
 
-    /// <summary>Blocks that somebody lacks, and how fast they become fewer; 0 or less if that is not known.</summary>
+    /// <summary>A number of missing blocks and the rate at which it shrinks; 0 or less if the rate is unknown.</summary>
     private readonly record struct Work(ulong Blocks, double PerSecond);
 }

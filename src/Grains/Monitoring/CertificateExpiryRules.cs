@@ -3,10 +3,10 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says in time which certificates run out: with them end the connections to whoever has them.</summary>
+/// <summary>Warns before certificates expire, because connections that use them then fail.</summary>
 internal sealed class CertificateExpiryRules
 {
-    /// <summary>Each process tells every minute. What nobody tells any more was renewed.</summary>
+    /// <summary>Each process reports every minute. A certificate that is no longer reported has been renewed.</summary>
     private static readonly TimeSpan ReportTtl = TimeSpan.FromMinutes(3);
 
     private const int Max = 64;
@@ -15,12 +15,13 @@ internal sealed class CertificateExpiryRules
 
     private readonly Dictionary<string, (ExpiringCertificate Certificate, TimeSpan At)> _expiring = [];
 
-    /// <param name="clock">Time since some start.</param>
+    /// <param name="clock">Monotonic time.</param>
     public void Record(IEnumerable<ExpiringCertificate> certificates, TimeSpan clock)
     {
         foreach (ExpiringCertificate certificate in certificates)
         {
-            if (_expiring.Count < Max || _expiring.ContainsKey(certificate.Subject)) _expiring[certificate.Subject] = (certificate, clock);
+            if (_expiring.Count < Max || _expiring.ContainsKey(certificate.Subject))
+                _expiring[certificate.Subject] = (certificate, clock);
         }
     }
 

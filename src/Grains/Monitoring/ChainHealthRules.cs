@@ -6,19 +6,19 @@ using OpSync.Contracts.Storing;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says what is not well with a chain. What has the same cause is said once.</summary>
+/// <summary>Health rules for a chain. Problems with the same cause are reported once.</summary>
 internal static class ChainHealthRules
 {
-    /// <summary>A range that failed is told of for this long.</summary>
+    /// <summary>How long a failed range is reported.</summary>
     private static readonly TimeSpan FailureShown = TimeSpan.FromHours(1);
 
-    /// <summary>A new peer or a busy one gives blocks again within this time.</summary>
+    /// <summary>Grace period for a stall: a new or busy peer serves blocks within this time.</summary>
     private static readonly TimeSpan StallGracePeriod = TimeSpan.FromMinutes(1);
 
-    /// <summary>A block reaches everybody within this time after it was due.</summary>
+    /// <summary>Maximum expected delay between a block's timestamp and its arrival.</summary>
     private static readonly TimeSpan PropagationDelayMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>A source that is restarted answers again within this time of its last answer.</summary>
+    /// <summary>Grace period for a trusted source: after a restart, it responds within this time of its last response.</summary>
     private static readonly TimeSpan SourceOutageGracePeriod = TimeSpan.FromMinutes(1);
 
     private const double DaysLeftMin = 7;
@@ -35,15 +35,16 @@ internal static class ChainHealthRules
             return [new HealthFinding("unreadable", Severity.Critical, $"It cannot be asked how it stands. {reason}")];
         }
 
-        // A clock that is off makes new blocks look late, and a silent source hides them.
+        // Clock skew makes new blocks appear late, and an unresponsive trusted source hides them.
         bool hasClockSkew = heads.ClockProblem is not null;
         HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads);
         bool needsPeers = snapshot.Ranges.Any(static r => r.State == RangeState.Running);
         HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Code != ChainSilent
-            ? new HealthFinding("noPeers", Severity.Critical, $"Blocks are wanted, and nobody can be asked. {ExplainNoPeers(chain)}")
+            ? new HealthFinding(
+                "noPeers", Severity.Critical, $"Blocks are wanted, and nobody can be asked. {ExplainNoPeers(chain)}")
             : null;
 
-        // What the service orders for itself shows at the tip.
+        // Skip internal ranges: their problems are reported by the tip check.
         RangeReport[] userRanges = [.. snapshot.Ranges.Where(r => chain.InternalRangeIds?.Contains(r.RangeId) != true)];
         HealthFinding?[] all =
         [
@@ -68,12 +69,20 @@ internal static class ChainHealthRules
         {
             case FollowState.Off when snapshot.Nodes.Count > 0:
             case FollowState.Waiting:
-                return new HealthFinding("tipUnknown", Severity.Warning, heads.Text) { GracePeriod = StallGracePeriod, IsDelay = true };
+                return new HealthFinding("tipUnknown", Severity.Warning, heads.Text)
+                {
+                    GracePeriod = StallGracePeriod,
+                    IsDelay = true
+                };
             case FollowState.Behind when heads.Missing > 0:
                 RangeReport? filling = snapshot.Ranges.FirstOrDefault(
                     static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 });
                 return filling is null
-                    ? new HealthFinding("chainBehind", Severity.Critical, heads.Text) { GracePeriod = StallGracePeriod, IsDelay = true }
+                    ? new HealthFinding("chainBehind", Severity.Critical, heads.Text)
+                    {
+                        GracePeriod = StallGracePeriod,
+                        IsDelay = true
+                    }
                     : new HealthFinding("chainCatchingUp", Severity.Notice, string.Create(
                         CultureInfo.InvariantCulture,
                         $"It catches up: {heads.Missing:N0} blocks to go, {filling.BlocksPerSecond:N0} a second."));
@@ -93,12 +102,14 @@ internal static class ChainHealthRules
         }
     }
 
-    /// <summary>Sources with the same trouble are named in one.</summary>
-    /// <param name="isReported">True if new blocks come from them alone, and none comes: why says the text of that.</param>
+    /// <summary>Reports trusted sources with the same problem in one finding.</summary>
+    /// <param name="isReported">
+    /// True if the sources are the only origin of new blocks and none arrive. The tip finding then already gives the reason.
+    /// </param>
     private static IEnumerable<HealthFinding> CheckSources(HeadsReport heads, bool isReported)
     {
         if (isReported && heads.Source?.Problem is not null) return [];
-        if (heads.Sources is []) return heads.Source?.Problem is { } silent   // a silo of a former version says no more
+        if (heads.Sources is []) return heads.Source?.Problem is { } silent   // older silos report only the combined status
             ? [new HealthFinding("sourceSilent", Severity.Warning, Sentence(silent))] : [];
         bool areAllUnresponsive = heads.Sources.All(static s => s.Trouble == "sourceSilent");
         return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
@@ -112,7 +123,7 @@ internal static class ChainHealthRules
                         + " block becomes safe or final meanwhile. Start it, or name a second source.",
             };
 
-            // The outage began with the last answer, and not when the silence was noticed.
+            // The outage started at the last response, not when it was detected.
             DateTimeOffset? since = g.Min(static s => s.SilentSince);
             return since is null ? found : found with { Since = since, GracePeriod = SourceOutageGracePeriod };
         });
@@ -131,7 +142,7 @@ internal static class ChainHealthRules
         _ => null,
     };
 
-    /// <summary>Ranges mostly stall for one reason: it is told once, with one of them for all.</summary>
+    /// <summary>Ranges usually stall for the same reason, so they are reported once, with one range as the example.</summary>
     private static HealthFinding? CheckStalledRanges(IReadOnlyList<RangeReport> ranges, bool isExplained)
     {
         RangeReport[] stalled = [.. ranges.Where(r => r.IsStalled
@@ -153,7 +164,8 @@ internal static class ChainHealthRules
     {
         bool hasFailed = range.State is RangeState.AnchorMismatch or RangeState.DoesNotAttach or RangeState.DeadlinePassed;
         return hasFailed && range.Ended > now - FailureShown
-            ? new HealthFinding("rangeFailed", Severity.Warning, $"The range of {FormatBlocks(range)} has failed. {range.StallText}")
+            ? new HealthFinding(
+                "rangeFailed", Severity.Warning, $"The range of {FormatBlocks(range)} has failed. {range.StallText}")
             {
                 Range = range.Id,
                 Since = range.Ended,
@@ -185,7 +197,7 @@ internal static class ChainHealthRules
             : null;
     }
 
-    /// <summary>The peers that the operator named and that do not answer: those of the public network come and go.</summary>
+    /// <summary>Reports unusable peers that the operator configured. Public peers are expected to come and go.</summary>
     private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) => isReported ? []
         : (chain.PeerProblems ?? []).Where(static t => t.IsOperators).Select(static t =>
             new HealthFinding("peerUnreachable", Severity.Warning, $"Peer {t.PeerId} {t.Problem}.")

@@ -7,19 +7,19 @@ using OpSync.Contracts.Storing;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>What all grains of a chain say at one moment.</summary>
+/// <summary>A snapshot of the reports of all of a chain's grains.</summary>
 internal sealed record ChainSnapshot(ChainSpec Spec)
 {
-    /// <summary>Null if it did not answer.</summary>
+    /// <summary>Null if the grain did not respond.</summary>
     public ChainReport? Chain { get; init; }
 
-    /// <summary>Null if they did not answer.</summary>
+    /// <summary>Null if the head grain did not respond.</summary>
     public HeadsReport? Heads { get; init; }
 
-    /// <summary>Null if it did not answer.</summary>
+    /// <summary>Null if the grain did not respond.</summary>
     public StoreReport? Store { get; init; }
 
-    /// <summary>The open ranges, those of the service too, and the ones that ended lately.</summary>
+    /// <summary>The open ranges, including internal ones, and the recently ended ranges.</summary>
     public IReadOnlyList<RangeReport> Ranges { get; init; } = [];
 
     public IReadOnlyList<StateReport> States { get; init; } = [];

@@ -1,8 +1,9 @@
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>One figure over a week, a byte for each step of five minutes, the latest last.</summary>
-/// <remarks>0 is for nothing known and 1 for zero. Above that, each code is a tenth more than the one before: from 0.01 to more
-/// than a hundred million.</remarks>
+/// <summary>Encodes one metric over a week, with one byte per five-minute step, latest last.</summary>
+/// <remarks>
+/// Code 0 means unknown and 1 means zero. Above that, each code is 10% more than the previous one, from 0.01 to over 100 million.
+/// </remarks>
 internal static class CompactTimeSeries
 {
     public const int StepsMax = 2_016;
@@ -23,7 +24,7 @@ internal static class CompactTimeSeries
         _ => Round(Least * Math.Pow(Ratio, code - 2)),
     };
 
-    /// <summary>The track some steps later: nothing is known of the new ones.</summary>
+    /// <summary>Returns the series advanced by a number of steps, with the new steps unknown.</summary>
     public static byte[] Move(byte[] series, long steps)
     {
         byte[] moved = new byte[Math.Min(StepsMax, series.Length + steps)];
@@ -32,7 +33,7 @@ internal static class CompactTimeSeries
         return moved;
     }
 
-    /// <summary>Three digits are more than a code knows.</summary>
+    /// <summary>Rounds to three significant digits, which exceeds the precision of a code.</summary>
     private static double Round(double value)
     {
         double unit = Math.Pow(10, Math.Floor(Math.Log10(value)) - 2);

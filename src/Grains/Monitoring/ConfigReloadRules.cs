@@ -2,17 +2,17 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says which change of a configuration does not count, and why.</summary>
+/// <summary>Reports configuration changes that did not take effect, and why.</summary>
 internal sealed class ConfigReloadRules
 {
-    /// <summary>Each process tells every minute. One that does not is gone.</summary>
+    /// <summary>Each process reports every minute. A process that stops reporting is assumed to have exited.</summary>
     private static readonly TimeSpan ReportTtl = TimeSpan.FromMinutes(3);
 
     private const int Max = 256;
 
     private readonly SortedDictionary<string, (ConfigReloadStatus News, TimeSpan At)> _reports = new(StringComparer.Ordinal);
 
-    /// <param name="clock">Time since some start.</param>
+    /// <param name="clock">Monotonic time.</param>
     public void Record(ConfigReloadStatus status, TimeSpan clock)
     {
         _reports.Remove(status.Process);
@@ -54,7 +54,9 @@ internal sealed class ConfigReloadRules
         }
     }
 
-    /// <summary>What processes say, each thing once with the names of those who say it; null if none says anything.</summary>
+    /// <summary>
+    /// Joins the processes' messages, each listed once with the names of the reporting processes; null if there are none.
+    /// </summary>
     private static string? Join(IEnumerable<ConfigReloadStatus> all, Func<ConfigReloadStatus, string?> textOf)
     {
         string[] texts =

@@ -6,11 +6,14 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says in time which nodes of a chain do not know its next upgrade: they would leave the chain when it
-/// begins.</summary>
+/// <summary>
+/// Warns in advance about nodes that are not ready for the chain's next hardfork and would diverge when it activates.
+/// </summary>
 internal static class HardforkReadinessRules
 {
-    /// <summary>Time to upgrade a fleet, and the time after which that is urgent.</summary>
+    /// <summary>
+    /// How long before a hardfork the warning starts, leaving time to upgrade a fleet, and when it becomes critical.
+    /// </summary>
     private static readonly TimeSpan Soon = TimeSpan.FromDays(30), Urgent = TimeSpan.FromDays(2);
 
     public static IEnumerable<HealthFinding> Evaluate(ChainSpec chain, IReadOnlyCollection<NodeReport> nodes, DateTimeOffset now)
@@ -23,25 +26,30 @@ internal static class HardforkReadinessRules
         string[] notReady = [.. reporting.Where(n => IsReadyFor(n, fork) == false).Select(static n => n.Name)];
         if (notReady.Length > 0)
         {
-            yield return new HealthFinding("forkUnknown", remaining < Urgent ? Severity.Critical : Severity.Warning, string.Create(
-                CultureInfo.InvariantCulture,
-                $"{begins} {reporting.Length - notReady.Length} of {reporting.Length} nodes know it; {Incidents.FormatNames(notReady)} "
-                    + $"{(notReady.Length == 1 ? "does" : "do")} not: upgrade {(notReady.Length == 1 ? "it" : "them")}."))
+            yield return new HealthFinding(
+                "forkUnknown", remaining < Urgent ? Severity.Critical : Severity.Warning, string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{begins} {reporting.Length - notReady.Length} of {reporting.Length} nodes know it; "
+                        + $"{Incidents.FormatNames(notReady)} "
+                        + $"{(notReady.Length == 1 ? "does" : "do")} not: upgrade {(notReady.Length == 1 ? "it" : "them")}."))
             {
                 ChainId = chain.ChainId,
             };
             yield break;
         }
 
-        // Where nobody could be asked, a URL helps. Where somebody was asked and did not tell, only the version does.
+        // If a node could not be queried, advise configuring its RPC URL. If it was queried without result, only its version can
+        // show readiness.
         foreach (IGrouping<bool, NodeReport> unknown in nodes.Where(n => n.Head is not null && IsReadyFor(n, fork) is null)
             .GroupBy(static n => n.HasRpc || n.ForkTimes is not null))
         {
-            string subject = $"{Incidents.FormatNames(unknown.Select(static n => n.Name))} {(unknown.Count() == 1 ? "knows" : "know")} it";
+            string subject =
+                $"{Incidents.FormatNames(unknown.Select(static n => n.Name))} {(unknown.Count() == 1 ? "knows" : "know")} it";
             yield return unknown.Key
                 ? new HealthFinding(
                     "forkUntold", Severity.Notice,
-                    $"{begins} Whether {subject}, the RPC does not say: it gives no eth_config, or one with the upgrades of L1 only.")
+                    $"{begins} Whether {subject}, the RPC does not say: "
+                        + $"it gives no eth_config, or one with the upgrades of L1 only.")
                 {
                     Advice = "Compare the version with the release notes.",
                     ChainId = chain.ChainId,
@@ -54,15 +62,18 @@ internal static class HardforkReadinessRules
         }
     }
 
-    /// <summary>The next upgrade that this program knows, or that a node has heard of: L1 may announce one before a release
-    /// does.</summary>
+    /// <summary>
+    /// Returns the next hardfork known to OpSync or reported by a node. L1 may announce one before an OpSync release includes it.
+    /// </summary>
     private static PlannedFork? FindNext(ChainSpec chain, IEnumerable<NodeReport> nodes, ulong now) =>
         nodes.SelectMany(static n => n.Announced).Select(static a => new PlannedFork(a.Name, a.Time))
             .Concat(PlannedFork.After(now, chain) is { } known ? [known] : [])
             .Where(f => f.Time > now).OrderBy(static f => f.Time).Select(static f => (PlannedFork?)f).FirstOrDefault();
 
-    /// <summary>Whether a node knows an upgrade; null if it does not tell. op-geth lists the upgrades of L1 only: what it leaves
-    /// out proves nothing.</summary>
+    /// <summary>
+    /// Returns whether a node is ready for a hardfork; null if it does not report that. op-geth lists only L1 hardforks, so an
+    /// omission proves nothing.
+    /// </summary>
     private static bool? IsReadyFor(NodeReport node, PlannedFork fork) =>
         node.ForkTimes is not { } times ? null
             : times.Contains(fork.Time) ? true

@@ -1,11 +1,11 @@
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Something that is not well at the moment of a look. It counts once it has lasted.</summary>
-/// <param name="Code">Stable name of what is wrong.</param>
-/// <param name="Text">What is wrong, and why, for a person.</param>
+/// <summary>A problem found by one health evaluation. It becomes an incident once it outlasts its grace period.</summary>
+/// <param name="Code">Stable code of the problem.</param>
+/// <param name="Text">Human-readable description of the problem and its cause.</param>
 internal sealed record HealthFinding(string Code, Severity Level, string Text)
 {
-    /// <summary>What to do, if the text does not say it.</summary>
+    /// <summary>Suggested action, if the text does not include it.</summary>
     public string? Advice { get; init; }
 
     public ulong? ChainId { get; init; }
@@ -16,19 +16,21 @@ internal sealed record HealthFinding(string Code, Severity Level, string Text)
 
     public string? Peer { get; init; }
 
-    /// <summary>Since when, where that is known better than by looking.</summary>
+    /// <summary>Start time, if it is known more precisely than the time of detection.</summary>
     public DateTimeOffset? Since { get; init; }
 
-    /// <summary>So long it may last before it is worth a word: what comes and goes is no trouble.</summary>
+    /// <summary>How long the finding must persist before it is reported, so that transient problems are ignored.</summary>
     public TimeSpan GracePeriod { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>True if it only says that something is late. While that is new, how much is missing says more.</summary>
+    /// <summary>
+    /// True if the finding only indicates a delay. During its grace period, the number of missing blocks is shown instead.
+    /// </summary>
     public bool IsDelay { get; init; }
 
-    /// <summary>Two findings with the same key are the same trouble, whatever their texts say.</summary>
+    /// <summary>Findings with the same key are the same problem, regardless of their texts.</summary>
     public IncidentKey Key => new(Code, ChainId, Node, Range, Peer);
 
-    /// <summary>Findings with the same cause say the same, but for figures and for whom it concerns.</summary>
+    /// <summary>Findings have the same cause if their code and text match, ignoring digits and the node or peer name.</summary>
     public string Cause => CauseOf(Code, Text, Node, Peer);
 
     /// <inheritdoc cref="Cause"/>
@@ -40,8 +42,10 @@ internal sealed record HealthFinding(string Code, Severity Level, string Text)
     }
 }
 
-/// <summary>What makes a trouble the same at the next look. Ranges that stall come and go: together they are one trouble of their
-/// chain.</summary>
+/// <summary>
+/// Identifies a problem across evaluations. The set of stalled ranges changes often, so they form a single problem of their
+/// chain.
+/// </summary>
 internal readonly record struct IncidentKey
 {
     public IncidentKey(string code, ulong? chainId, string? node, string? range, string? peer) =>

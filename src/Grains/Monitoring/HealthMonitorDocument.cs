@@ -3,7 +3,7 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>What the grain that looks at everything persists.</summary>
+/// <summary>Persisted state of the health monitor grain.</summary>
 internal sealed class HealthMonitorDocument : IDocument
 {
     public static int CurrentVersion => 1;
@@ -11,10 +11,10 @@ internal sealed class HealthMonitorDocument : IDocument
     /// <summary>Incidents of the last week, the oldest first.</summary>
     public List<Incident> Incidents { get; set; } = [];
 
-    /// <summary>Ids of those of which the second service for the fleet tells.</summary>
+    /// <summary>Ids of the incidents whose alerts are suppressed because the other instance of the HA pair sends them.</summary>
     public long[] Held { get; set; } = [];
 
-    /// <summary>Id of the newest incident there ever was.</summary>
+    /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 
     public long Epoch { get; set; }

@@ -11,34 +11,34 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Looks at every chain and every node, and has judges say what is not well.</summary>
+/// <summary>Polls every chain and node and evaluates the health rules.</summary>
 [GrainType("watch")]
 internal sealed class HealthMonitorGrain(
     [PersistentState("watch", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     IBlockStores stores, IIncidentNotifier notifier, TimeProvider time, ILogger<HealthMonitorGrain> log)
     : GrainWithDocument<HealthMonitorDocument>(state, new FencingEpoch(time)), IHealthMonitorGrain
 {
-    /// <summary>Ranges that ended last: whether they failed.</summary>
+    /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
     private const int EndedShown = 4;
 
-    /// <summary>Blocks that a node lacks if it has to come to the tip anew.</summary>
+    /// <summary>A node that is missing more blocks than this is logged again when it returns to the tip.</summary>
     private const ulong FarBehind = 100;
 
-    /// <summary>A look is good for this long, however many ask.</summary>
+    /// <summary>How long an evaluation result is cached for all callers.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>Who takes longer is not waited for.</summary>
+    /// <summary>Timeout for each grain call.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
-    private readonly HashSet<string> _loggedAtTip = [];   // nodes of which the log says that they are at the tip
+    private readonly HashSet<string> _loggedAtTip = [];   // nodes already logged as at the tip
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
-    private IncidentTracker _tracker = null!;   // both with the document, at activation
+    private IncidentTracker _tracker = null!;   // both set on activation, once the document is loaded
     private PairAlertDeduplicator _deduplicator = null!;
-    private RollingRestartReport? _rollingRestart;            // of nodes that are restarted on purpose
+    private RollingRestartReport? _rollingRestart;            // identifies nodes that are restarted deliberately
     private HealthSummary _health = new();
     private long? _evaluatedAt;
 
@@ -63,7 +63,8 @@ internal sealed class HealthMonitorGrain(
         DateTimeOffset now = time.GetUtcNow();
         List<Incident> update = _tracker.Update(
             [
-                .. chains.SelectMany(c => EvaluateChain(c, now)), .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
+                .. chains.SelectMany(c => EvaluateChain(c, now)),
+                .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
             ],
@@ -72,7 +73,7 @@ internal sealed class HealthMonitorGrain(
         _evaluatedAt = time.GetTimestamp();
         if (update.Count > 0) await TryAsync(WriteAsync());
 
-        // If the store is what is broken, others must hear of it all the same; but not from a replaced activation.
+        // Send alerts even if the write failed, since the store may be the problem, but never from a replaced activation.
         if (!Epoch.IsLost)
         {
             List<Incident> due = _deduplicator.Filter(update, other, time.GetElapsedTime(0));
@@ -110,23 +111,29 @@ internal sealed class HealthMonitorGrain(
     {
         bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
         return ChainHealthRules.Evaluate(chain, now).Select(f => f with { ChainId = chain.Spec.ChainId })
-            .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true ? NodeHealthRules.InRollingRestart(n) : NodeHealthRules.Evaluate(n, isLate))
+            .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true
+                ? NodeHealthRules.InRollingRestart(n)
+                : NodeHealthRules.Evaluate(n, isLate))
                 .OfType<HealthFinding>())
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
     }
 
-    /// <summary>Nodes that no chain has: their keys are lost, their chain was taken out, or nothing is heard of them. They get no
-    /// blocks either.</summary>
+    /// <summary>
+    /// Evaluates nodes that belong to no served chain: their encryption keys are lost, their chain was removed, or their status
+    /// is unavailable. They receive no blocks either.
+    /// </summary>
     private IEnumerable<HealthFinding> EvaluateOrphanedNodes((string Name, NodeReport? Report)[] fleet) =>
         from node in fleet
         where node.Report is null || !stores.ChainIds.Contains(node.Report.ChainId)
-        let found = node.Report is { } report ? NodeHealthRules.Evaluate(report, isChainLate: false) : NodeHealthRules.StatusUnavailable(node.Name)
+        let found = node.Report is { } report
+            ? NodeHealthRules.Evaluate(report, isChainLate: false)
+            : NodeHealthRules.StatusUnavailable(node.Name)
         where found is not null
         select found with { ChainId = null };
 
-    /// <summary>Says once of each node that it has come to the tip, and again after it was far behind.</summary>
+    /// <summary>Logs once when a node reaches the tip, and again after it has been far behind.</summary>
     private void LogNodesAtTip((string Name, NodeReport? Report)[] fleet)
     {
         foreach (NodeReport node in fleet.Select(static n => n.Report).OfType<NodeReport>())
@@ -139,7 +146,7 @@ internal sealed class HealthMonitorGrain(
         _loggedAtTip.IntersectWith(fleet.Select(static n => n.Name));
     }
 
-    /// <summary>Tells of incidents that have one cause.</summary>
+    /// <summary>Sends and logs a notification for incidents with the same cause.</summary>
     private void Notify(IReadOnlyList<Incident> group)
     {
         Incident incident = group[0];
@@ -152,7 +159,7 @@ internal sealed class HealthMonitorGrain(
         else Log.IncidentOpened(log, subject, incident.Text, incident.Advice ?? "");
     }
 
-    /// <summary>All nodes, with what they say; null if nobody knows their names.</summary>
+    /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>
     private async Task<(string Name, NodeReport? Report)[]?> GetNodeReportsAsync()
     {
         if (await TryCallAsync(GrainFactory.GetNodeRegistry().List()) is not { } names) return null;
@@ -179,7 +186,9 @@ internal sealed class HealthMonitorGrain(
         };
     }
 
-    /// <summary>What has ended stays as it is: each is asked once, and its grain may sleep then.</summary>
+    /// <summary>
+    /// Caches the reports of ended ranges, which never change, so that each grain is queried once and can then deactivate.
+    /// </summary>
     private async Task<IEnumerable<RangeReport>> GetEndedRangesAsync(ulong chain, string[] all)
     {
         string[] latest = [.. all.TakeLast(EndedShown)];
@@ -192,7 +201,7 @@ internal sealed class HealthMonitorGrain(
         return _ended.Where(e => e.Key.Chain == chain).Select(static e => e.Value);
     }
 
-    /// <summary>Has the chain's history remember how it stands.</summary>
+    /// <summary>Records the chain's current metrics in its history.</summary>
     private async Task RecordHistoryAsync(ChainSnapshot snapshot)
     {
         if (snapshot is not { Chain: not null, Heads: { } heads }) return;
@@ -201,7 +210,7 @@ internal sealed class HealthMonitorGrain(
         long at = time.GetTimestamp();
         if (heads.Stored is { } stored)
         {
-            // New blocks belong to no range.
+            // Add the new blocks at the tip, which belong to no range.
             if (heads.State == FollowState.Live && _stored.TryGetValue(id, out (BlockId Stored, long At) before)
                 && stored.Number > before.Stored.Number)
             {
@@ -223,7 +232,9 @@ internal sealed class HealthMonitorGrain(
         return null;
     }
 
-    /// <summary>An answer, or null where there is none in time. What is silent must not hide the others.</summary>
+    /// <summary>
+    /// Returns the result, or null on a timeout or transient error, so that one unresponsive grain does not hide the others.
+    /// </summary>
     private async Task<T?> TryCallAsync<T>(Task<T> call)
         where T : class?
     {

@@ -2,25 +2,30 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says when the next sign of life is due. While nothing works there is none, though the process runs.</summary>
+/// <summary>
+/// Determines when the next heartbeat is due. None is sent while no chain is working, even though the process is running.
+/// </summary>
 internal sealed class HeartbeatSchedule
 {
-    /// <summary>What services that wait for signs of life take as their shortest time.</summary>
+    /// <summary>The shortest interval that heartbeat monitoring services accept.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);
 
     private TimeSpan? _due;
 
-    /// <param name="clock">Time since some start.</param>
+    /// <param name="clock">Monotonic time.</param>
     public bool IsDue(IReadOnlyList<ChainSnapshot> chains, TimeSpan clock)
     {
         if (clock < _due || !chains.Any(IsWorking)) return false;
 
-        // Looks come every few seconds: counted from the last one, each would be a little later.
+        // Schedule from the previous due time: evaluations run every few seconds, so scheduling from the current time would
+        // drift.
         _due = clock - _due < Period ? _due + Period : clock + Period;
         return true;
     }
 
-    /// <summary>True if the chain gets blocks, can store them, and somebody takes them.</summary>
+    /// <summary>
+    /// True if the chain receives blocks, can store them, and has either no nodes or at least one that accepts them.
+    /// </summary>
     private static bool IsWorking(ChainSnapshot snapshot) =>
         snapshot is { Chain: not null, Heads: { } heads, Store: { Problem: null } }
         && (heads.State is FollowState.Off or FollowState.Live

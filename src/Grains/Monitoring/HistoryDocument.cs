@@ -3,17 +3,17 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>What the history of a chain persists: a <see cref="CompactTimeSeries"/> for each figure.</summary>
+/// <summary>Persisted history of a chain: one <see cref="CompactTimeSeries"/> per metric.</summary>
 internal sealed class HistoryDocument : IDocument
 {
     private const int StepSeconds = 300;
 
-    /// <summary>Steps of an answer: what a picture can show.</summary>
+    /// <summary>Maximum number of steps in a response: as many as a chart can show.</summary>
     private const int StepsShown = 288;
 
     public static int CurrentVersion => 1;
 
-    /// <summary>The latest step, in lengths of a step since 1970.</summary>
+    /// <summary>Index of the latest step, counted from the Unix epoch.</summary>
     public long Step { get; set; }
 
     /// <summary>Blocks stored per second.</summary>
@@ -25,13 +25,15 @@ internal sealed class HistoryDocument : IDocument
     /// <summary>Age of the newest block of each node.</summary>
     public Dictionary<string, byte[]> Nodes { get; set; } = [];
 
-    /// <summary>Goes on to the step of a time. Without effect within a step. After the clock was set back, what was noted last
-    /// counts as of now.</summary>
-    /// <returns>True if a step is over.</returns>
+    /// <summary>
+    /// Advances to the step that contains a time; no effect within the same step. If the clock was set back, the latest step is
+    /// moved to the current time.
+    /// </summary>
+    /// <returns>True if a step has ended.</returns>
     public bool MoveTo(DateTimeOffset now)
     {
         long steps = (now.ToUnixTimeSeconds() / StepSeconds) - Step;
-        if (steps < -1) Step += steps;   // by one, it may have been set by a second
+        if (steps < -1) Step += steps;   // a one-second clock adjustment can go back one step
         if (steps <= 0) return false;
         Step += steps;
         (Speed, Lag) = (CompactTimeSeries.Move(Speed, steps), CompactTimeSeries.Move(Lag, steps));
@@ -44,7 +46,7 @@ internal sealed class HistoryDocument : IDocument
         return true;
     }
 
-    /// <summary>Notes the figures of the latest step: the mean speed, and the greatest lags.</summary>
+    /// <summary>Records the metrics of the latest step: the mean speed and the maximum lags.</summary>
     public void Record(double speed, HistorySample sample)
     {
         Speed[^1] = CompactTimeSeries.Encode(speed);
@@ -56,10 +58,11 @@ internal sealed class HistoryDocument : IDocument
         }
     }
 
-    /// <summary>The last hours, with several steps in one where there are more than a picture can show.</summary>
+    /// <summary>Returns the last hours, merging steps if there are more than a chart can show.</summary>
     public HistoryReport Report(ulong chain, int hours)
     {
-        int steps = Math.Min(CompactTimeSeries.StepsMax, hours * 3_600 / StepSeconds), group = (steps + StepsShown - 1) / StepsShown;
+        int steps = Math.Min(CompactTimeSeries.StepsMax, hours * 3_600 / StepSeconds),
+            group = (steps + StepsShown - 1) / StepsShown;
         int shown = steps / group;
         return new HistoryReport
         {

@@ -5,7 +5,7 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Remembers a week of a chain and its nodes, a few kilobytes for each of them.</summary>
+/// <summary>Stores a week of metrics for a chain and its nodes, a few kilobytes each.</summary>
 [GrainType("history")]
 internal sealed class HistoryGrain(
     [PersistentState("history", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, TimeProvider time)
@@ -28,8 +28,9 @@ internal sealed class HistoryGrain(
         return Document.Report(ChainGrainKey.Parse(this), Math.Clamp(hours, 1, HoursMax));
     }
 
-    /// <summary>Goes on to the present step, and writes down those that are over. The next write makes up for one that
-    /// fails.</summary>
+    /// <summary>
+    /// Advances to the current step and persists the completed ones. A failed write is covered by the next one.
+    /// </summary>
     private async Task MoveAsync()
     {
         if (!Document.MoveTo(time.GetUtcNow())) return;

@@ -2,17 +2,21 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Tells others of incidents, and that somebody looks for them.</summary>
+/// <summary>Sends incident notifications and heartbeats to external receivers.</summary>
 public interface IIncidentNotifier
 {
-    /// <summary>True if anybody hears of incidents. Else the second service for the fleet has to tell of them.</summary>
+    /// <summary>
+    /// True if any receiver of incidents is configured. Otherwise the other instance of the HA pair must send the alerts.
+    /// </summary>
     bool HasReceivers => true;
 
-    /// <summary>Incidents began, or ended, that have one cause. They may be told twice.</summary>
-    /// <param name="incidents">One at least.</param>
-    /// <param name="health">How all stands now.</param>
+    /// <summary>
+    /// Sends a notification that incidents with the same cause have opened or resolved. Notifications may be duplicated.
+    /// </summary>
+    /// <param name="incidents">At least one.</param>
+    /// <param name="health">Current health status.</param>
     void Notify(IReadOnlyList<Incident> incidents, HealthSummary health);
 
-    /// <summary>The service does its work. Told once a minute.</summary>
+    /// <summary>Sends a heartbeat to show that the instance is working. Called once a minute.</summary>
     void SendHeartbeat();
 }

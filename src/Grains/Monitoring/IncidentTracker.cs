@@ -2,53 +2,59 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Makes incidents of findings: one begins once a finding has lasted, and ends once it has been
-/// gone for a while.</summary>
+/// <summary>
+/// Turns findings into incidents. An incident opens once a finding has outlasted its grace period, and resolves once the finding
+/// has been absent for the resolve delay.
+/// </summary>
 /// <remarks>
 /// <code>
 /// findings   x x x x x x x x x x x . . x x . . . . . . . . .
-/// incident   [patience][ begins                       ][calm] ends: the last x
+/// incident   [ grace  ][ open                         ][delay] end time: the last x
 /// </code>
 /// </remarks>
-/// <param name="document">Where incidents are kept.</param>
+/// <param name="document">The document that holds the incidents.</param>
 internal sealed class IncidentTracker(HealthMonitorDocument document)
 {
     public const int IncidentsMax = 1_024;
 
     private const int TextMax = 500;
 
-    /// <summary>What comes back within this time has not ended.</summary>
+    /// <summary>An incident whose finding recurs within this time stays open.</summary>
     private static readonly TimeSpan ResolveDelay = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan AgeMax = TimeSpan.FromDays(7);
 
-    /// <summary>What begins within this time of something that goes on, and says the same, has its cause.</summary>
+    /// <summary>
+    /// An incident that starts within this time of an open one and has the same text is assigned the same cause.
+    /// </summary>
     private static readonly TimeSpan SameCauseWindow = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<IncidentKey, TrackedProblem> _problems = FindOpen(document);
     private TimeSpan _evaluatedAt;
 
-    /// <summary>How all stood at the last look.</summary>
+    /// <summary>Health status at the last evaluation.</summary>
     public HealthSummary Summary { get; private set; } = new();
 
-    /// <summary>What the last look found and has not lasted yet.</summary>
+    /// <summary>Findings of the last evaluation that are still within their grace period.</summary>
     public IReadOnlyList<HealthFinding> Pending { get; private set; } = [];
 
-    /// <summary>What there is, and what has ended within the last week, the newest first. What the last look did not find has
-    /// ended
-    /// for a reader, though it may come back.</summary>
+    /// <summary>
+    /// Lists the open incidents and those resolved within the last week, newest first. An incident that the last evaluation did
+    /// not find is listed as resolved, although it may recur.
+    /// </summary>
     public Incident[] List(DateTimeOffset now)
     {
-        Dictionary<long, DateTimeOffset?> clearing = _problems.Values.Where(t => t.Incident is not null && t.SeenLast < _evaluatedAt)
+        Dictionary<long, DateTimeOffset?> clearing = _problems.Values.Where(
+            t => t.Incident is not null && t.SeenLast < _evaluatedAt)
             .ToDictionary(static t => t.Incident!.Id, static t => t.SeenAt);
         return [.. document.Incidents.Where(i => !(i.Ended < now - AgeMax)).OrderByDescending(static i => i.Id)
             .Select(i => clearing.TryGetValue(i.Id, out DateTimeOffset? ended) ? i with { Ended = ended } : i)];
     }
 
-    /// <summary>Takes what a look found.</summary>
-    /// <param name="now">The time of day, for people.</param>
-    /// <param name="clock">Time since some start: what has lasted is measured by it.</param>
-    /// <returns>The incidents that began or ended by it.</returns>
+    /// <summary>Applies the findings of an evaluation.</summary>
+    /// <param name="now">Wall-clock time, for display.</param>
+    /// <param name="clock">Monotonic time, for measuring durations.</param>
+    /// <returns>The incidents that opened or resolved as a result.</returns>
     public List<Incident> Update(IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock)
     {
         _evaluatedAt = clock;
@@ -68,12 +74,12 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             if (problem.Incident is null && clock - problem.BeganAt >= finding.GracePeriod) lasting.Add(finding.Cause);
         }
 
-        // What has the cause of something that has lasted is told with it, however new it is.
+        // A finding with the same cause as one that has outlasted its grace period is reported with it, however new it is.
         foreach ((IncidentKey key, HealthFinding finding) in seen)
         {
             TrackedProblem problem = _problems[key];
 
-            // Nothing begins later than now: the clock was ahead then.
+            // Clamp a start time in the future, which was recorded by a clock that was ahead.
             if (problem.Incident is { } known)
                 Replace(problem, WithFinding(known.Began > now ? known with { Began = now } : known, finding));
             else if (lasting.Contains(finding.Cause) && EnsureCapacity(now)) changed.Add(Begin(problem, finding));
@@ -82,7 +88,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         Pending = [.. seen.Where(s => _problems[s.Key].Incident is null).Select(static s => s.Value)];
         foreach ((IncidentKey key, TrackedProblem problem) in _problems.Where(t => !seen.ContainsKey(t.Key)).ToArray())
         {
-            if (problem.SeenAt is null) (problem.SeenAt, problem.SeenLast) = (now, clock);   // from before a restart
+            if (problem.SeenAt is null) (problem.SeenAt, problem.SeenLast) = (now, clock);   // opened before a restart
             if (problem.Incident is not null && clock - problem.SeenLast < ResolveDelay) continue;
             _problems.Remove(key);
             if (problem.Incident is not { } open) continue;
@@ -98,7 +104,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
             Troubles =
             [
                 .. present.OrderByDescending(static i => i.Level).ThenBy(static i => i.Cause ?? i.Id)
-                    .ThenBy(static i => Incidents.SortKeyOf(i.Node ?? ""), StringComparer.Ordinal).Take(HealthSummary.ProblemsMax),
+                    .ThenBy(static i => Incidents.SortKeyOf(i.Node ?? ""), StringComparer.Ordinal)
+                    .Take(HealthSummary.ProblemsMax),
             ],
         };
         return changed;
@@ -118,14 +125,15 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
                 Began = problem.Began,
             },
             finding);
-        Incident? other = _problems.Values.Where(t => t.SeenLast == _evaluatedAt).Select(static t => t.Incident).OfType<Incident>()
+        Incident? other = _problems.Values.Where(t => t.SeenLast == _evaluatedAt)
+            .Select(static t => t.Incident).OfType<Incident>()
             .FirstOrDefault(i => (i.Began - incident.Began).Duration() <= SameCauseWindow && CauseOf(i) == CauseOf(incident));
         incident = incident with { Cause = other?.Cause ?? incident.Id };
         document.Incidents.Add(problem.Incident = incident);
         return incident;
     }
 
-    /// <summary>The incident as the latest finding has it.</summary>
+    /// <summary>Returns the incident updated with the latest finding.</summary>
     private static Incident WithFinding(Incident incident, HealthFinding finding) => incident with
     {
         Level = finding.Level,
@@ -141,10 +149,14 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         problem.Incident = incident;
     }
 
-    /// <summary>Forgets those that ended long ago, or else the oldest one that has ended. While all are open, no other is
-    /// noted.</summary>
-    /// <remarks>This is done when an incident begins, which takes a while: a clock that is months ahead for some seconds deletes
-    /// nothing.</remarks>
+    /// <summary>
+    /// Removes expired incidents or, if the list is still full, the oldest resolved one. While the list is full of open
+    /// incidents, no new one is recorded.
+    /// </summary>
+    /// <remarks>
+    /// Runs only when an incident opens, which takes a grace period, so a clock that is months ahead for a few seconds deletes
+    /// nothing.
+    /// </remarks>
     private bool EnsureCapacity(DateTimeOffset now)
     {
         document.Incidents.RemoveAll(i => i.Ended < now - AgeMax);
@@ -154,8 +166,10 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         return ended >= 0;
     }
 
-    /// <summary>What was open when the document was written. An older version told of each stalled range by itself: one of them
-    /// stands for all.</summary>
+    /// <summary>
+    /// Restores the incidents that were open when the document was written. An older version reported each stalled range
+    /// separately; only one of those incidents is kept.
+    /// </summary>
     private static Dictionary<IncidentKey, TrackedProblem> FindOpen(HealthMonitorDocument document)
     {
         Dictionary<IncidentKey, TrackedProblem> open = [];
@@ -176,12 +190,12 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
 
         public DateTimeOffset? SeenAt { get; set; }
 
-        /// <summary>The same by the clock that only goes forward.</summary>
+        /// <summary>The start time on the monotonic clock.</summary>
         public TimeSpan BeganAt { get; init; }
 
         public TimeSpan SeenLast { get; set; }
 
-        /// <summary>Null while it has not lasted.</summary>
+        /// <summary>Null during the grace period.</summary>
         public Incident? Incident { get; set; }
     }
 }

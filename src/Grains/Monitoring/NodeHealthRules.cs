@@ -3,29 +3,31 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says what is not well with a node.</summary>
+/// <summary>Health rules for a node.</summary>
 internal static class NodeHealthRules
 {
-    /// <summary>A node that is restarted is no trouble.</summary>
+    /// <summary>Grace period that lets a node restart without an incident.</summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(15);
 
-    /// <summary>Clients need minutes for some calls, and say nothing meanwhile.</summary>
+    /// <summary>Grace period for slow calls: some take minutes, and the client reports nothing in the meantime.</summary>
     private static readonly TimeSpan SlowCallGracePeriod = TimeSpan.FromMinutes(5);
 
-    /// <summary>An op-node that has just started reads L1 before it knows where it stands.</summary>
+    /// <summary>Grace period for an unknown head: a newly started op-node reads L1 before it reports one.</summary>
     private static readonly TimeSpan UnknownHeadGracePeriod = TimeSpan.FromMinutes(1);
 
-    /// <summary>Less is made up for within a moment.</summary>
+    /// <summary>A smaller lag is recovered within moments and is not reported.</summary>
     private const double LateSecondsMin = 30;
 
-    /// <summary>What is said while not even the names of the nodes can be read.</summary>
+    /// <summary>The finding for when the node registry cannot be read.</summary>
     public static HealthFinding AllStatusUnavailable { get; } =
         new("nodeUnknown", Severity.Critical, "No node can be asked how it stands. They may get no blocks.")
         {
             Advice = "Look at the log, and at the database or the data directory.",
         };
 
-    /// <param name="isChainLate">True if the chain itself is late: then that is what is wrong.</param>
+    /// <param name="isChainLate">
+    /// True if the chain itself is lagging, in which case the problem is reported for the chain.
+    /// </param>
     public static HealthFinding? Evaluate(NodeReport node, bool isChainLate)
     {
         string note = node.Note ?? "";
@@ -45,7 +47,8 @@ internal static class NodeHealthRules
                 "nodeCatchingUp", Severity.Notice, string.Create(
                     CultureInfo.InvariantCulture,
                     $"It catches up: {node.Missing:N0} blocks to go, {node.BlocksPerSecond:N0} a second.")),
-            NodeState.Syncing when node.LateSeconds > LateSecondsMin => Behind(node, note) with { GracePeriod = SlowCallGracePeriod },
+            NodeState.Syncing when node.LateSeconds > LateSecondsMin =>
+                Behind(node, note) with { GracePeriod = SlowCallGracePeriod },
             NodeState.Waiting or NodeState.Starting when node.LateSeconds > LateSecondsMin && !isChainLate => Behind(node, note),
             NodeState.Waiting or NodeState.Starting when node.Head is null && !isChainLate => new HealthFinding(
                 "nodeBehind", Severity.Warning, $"It gets no blocks. {note}".TrimEnd())
@@ -58,7 +61,7 @@ internal static class NodeHealthRules
             new(code, Severity.Critical, reason) { Since = node.Since, GracePeriod = RestartGracePeriod };
     }
 
-    /// <summary>What is said of a node that gives no word of how it stands.</summary>
+    /// <summary>Returns the finding for a node whose status is unavailable.</summary>
     public static HealthFinding StatusUnavailable(string node) =>
         new("nodeUnknown", Severity.Critical, "It cannot be asked how it stands. The log says why.")
         {
@@ -66,7 +69,7 @@ internal static class NodeHealthRules
             Node = node,
         };
 
-    /// <summary>What is said of a node that is restarted on purpose.</summary>
+    /// <summary>Returns the finding for a node in a rolling restart.</summary>
     public static HealthFinding InRollingRestart(NodeReport node) =>
         new("nodeInTurn", Severity.Notice, "It is restarted in turn.")
         {
@@ -75,8 +78,11 @@ internal static class NodeHealthRules
             GracePeriod = TimeSpan.Zero,
         };
 
-    /// <summary>Nodes that are one client, perhaps under two names: one of the URLs is wrong, and the client that was meant gets
-    /// nothing. Of two clients behind one address, none has to stand by for the other.</summary>
+    /// <summary>
+    /// Finds nodes that resolve to the same client, possibly under two names: one URL is wrong, and the intended client receives
+    /// nothing. Only standby nodes are reported, because two distinct clients behind one address would not put each other on
+    /// standby.
+    /// </summary>
     public static IEnumerable<HealthFinding> FindDuplicates(IReadOnlyCollection<NodeReport> nodes) =>
         from duplicate in nodes
         where duplicate is { Server: not null, State: NodeState.Standby }

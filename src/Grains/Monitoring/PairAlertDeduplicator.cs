@@ -3,21 +3,22 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Of two services for one fleet, one tells of its troubles.</summary>
+/// <summary>Ensures that only one instance of an HA pair sends alerts for fleet incidents.</summary>
 /// <remarks>
-/// The second one keeps a trouble to itself as long as it hears the first one and that one has told of it. In doubt both tell:
+/// The secondary suppresses an alert as long as it receives messages from the primary and the primary has sent that alert. In
+/// doubt, both send it:
 /// <code>
-/// the first has told of it within 15 s    the second says nothing, also at the end
-/// the first does not see it, or no more   the second tells of it after 15 s, if it goes on here
-/// nothing is heard of the first           the second tells of all that goes on, and goes on alone
+/// the primary alerted within 15 s          the secondary sends nothing, not even the resolution
+/// the primary does not or no longer see it the secondary alerts after 15 s if the incident is still open
+/// no messages from the primary             the secondary alerts for all open incidents and continues alone
 /// </code>
-/// What is not well with a service itself, such as its disk, each tells.
+/// Each instance always alerts for its own problems, such as a full disk.
 /// </remarks>
-/// <param name="suppressed">Those that were kept back before a restart.</param>
-/// <param name="start">Time since some start.</param>
+/// <param name="suppressed">Incidents that were suppressed before a restart.</param>
+/// <param name="start">Monotonic time.</param>
 internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, TimeSpan start)
 {
-    /// <summary>The first one looks every 5 s, and may be patient for a little longer.</summary>
+    /// <summary>The primary evaluates health every 5 s, and its grace period may end slightly later.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(15);
 
     private static readonly string[] SharedChainCodes =
@@ -26,17 +27,19 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
     private readonly Dictionary<long, (Incident Incident, TimeSpan Since, TimeSpan? ToldAt)> _suppressed =
         suppressed.ToDictionary(static i => i.Id, i => (i, start, (TimeSpan?)null));
 
-    /// <summary>Ids of those that are kept back.</summary>
+    /// <summary>Ids of the suppressed incidents.</summary>
     public long[] Suppressed => [.. _suppressed.Keys];
 
-    /// <summary>What somebody was told of, and was not told that it is over: for the other service.</summary>
+    /// <summary>
+    /// Returns the keys of the open shared incidents for which this instance has sent alerts, for the other instance.
+    /// </summary>
     public string[] GetAlertedKeys(IEnumerable<Incident> incidents) =>
         [.. incidents.Where(i => i.Ended is null && IsShared(i) && !_suppressed.ContainsKey(i.Id)).Select(KeyOf)];
 
-    /// <summary>Takes incidents that have begun or ended.</summary>
-    /// <param name="other">How the second service stands; null without one.</param>
-    /// <param name="clock">Time since some start.</param>
-    /// <returns>Those to tell now, also earlier ones that were kept back.</returns>
+    /// <summary>Processes incidents that have opened or resolved.</summary>
+    /// <param name="other">Status of the other instance; null if there is none.</param>
+    /// <param name="clock">Monotonic time.</param>
+    /// <returns>The incidents to alert on, including previously suppressed ones.</returns>
     public List<Incident> Filter(IReadOnlyList<Incident> changed, PairReport? other, TimeSpan clock)
     {
         List<Incident> toSend = [];
@@ -52,8 +55,9 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
             bool isPrimaryReachable = other is { IsSecond: true };
             TimeSpan? last = isPrimaryReachable && other!.Told.Contains(KeyOf(incident)) ? clock : alertedAt;
             _suppressed[incident.Id] = (incident, since, last);
-            bool isSuppressed = isPrimaryReachable && clock - last < GracePeriod       // it may end here a moment later than there
-                || other is not null && clock - since < GracePeriod;  // after a start, nothing was heard of it yet
+            // It may resolve here slightly later than there.
+            bool isSuppressed = isPrimaryReachable && clock - last < GracePeriod
+                || other is not null && clock - since < GracePeriod;  // after startup, no message has arrived yet
             if (!isSuppressed && _suppressed.Remove(incident.Id)) toSend.Add(incident);
         }
 
@@ -62,6 +66,6 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
 
     private static bool IsShared(Incident incident) => incident.Node is not null || SharedChainCodes.Contains(incident.Code);
 
-    /// <summary>Both services give nodes and chains the same names.</summary>
+    /// <summary>Both instances use the same node names and chain ids, so the keys match.</summary>
     private static string KeyOf(Incident incident) => $"{incident.Code} {incident.ChainId} {incident.Node}";
 }

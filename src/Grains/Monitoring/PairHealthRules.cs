@@ -2,7 +2,7 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says what is not well between two services for one fleet.</summary>
+/// <summary>Health rules for the connection between the two instances of an HA pair.</summary>
 internal static class PairHealthRules
 {
     public static IEnumerable<HealthFinding> Evaluate(PairReport? other) => other is not { Problem: { } problem } ? []

@@ -4,13 +4,15 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
 
-/// <summary>Says who is slow. All clients of a chain execute the same blocks, so the others show what a block takes.</summary>
+/// <summary>Detects slow clients. All clients of a chain execute the same blocks, so the others provide the baseline.</summary>
 internal static class SlowNodeRules
 {
-    /// <summary>A client that takes longer than the others by less than this delays nobody.</summary>
+    /// <summary>Minimum excess over the other clients, in seconds per block. A smaller difference causes no delay.</summary>
     private const double ExcessSecondsMin = 0.1;
 
-    /// <summary>Times the others from which on a client, or all with one version, are slow.</summary>
+    /// <summary>
+    /// Factors over the other clients' execution time above which one client, or all clients of one version, are slow.
+    /// </summary>
     private const double ClientFactor = 3, VersionFactor = 2;
 
     private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(2);
@@ -25,15 +27,19 @@ internal static class SlowNodeRules
         {
             double executionTime = node.BlockSeconds!.Value, others = Median(known.Where(n => n != node));
             string? text = executionTime > blockTime
-                ? $"It takes {FormatSeconds(executionTime)} a block, and one comes every {FormatSeconds(blockTime)}: it cannot keep pace with its chain."
+                ? $"It takes {FormatSeconds(executionTime)} a block, and one comes every {FormatSeconds(blockTime)}: "
+                    + $"it cannot keep pace with its chain."
                 : node.Version == slow && slow is not null
                 ? $"It takes {FormatSeconds(executionTime)} a block, as all nodes with {slow}; those with other versions take "
                     + $"{FormatSeconds(Median(known.Where(n => n.Version != slow)))}."
                 : executionTime > ClientFactor * others && executionTime > others + ExcessSecondsMin
-                ? $"It takes {FormatSeconds(executionTime)} a block, the others {FormatSeconds(others)}: look at its disk and its processor." : null;
+                ? $"It takes {FormatSeconds(executionTime)} a block, the others {FormatSeconds(others)}: "
+                    + $"look at its disk and its processor."
+                : null;
             if (text is not null)
                 yield return new HealthFinding(
-                    executionTime > blockTime ? "nodeTooSlow" : "nodeSlow", executionTime > blockTime ? Severity.Warning : Severity.Notice, text)
+                    executionTime > blockTime ? "nodeTooSlow" : "nodeSlow",
+                    executionTime > blockTime ? Severity.Warning : Severity.Notice, text)
                 {
                     ChainId = chain.ChainId,
                     Node = node.Name,
@@ -51,7 +57,7 @@ internal static class SlowNodeRules
             && with.Min() > VersionFactor * without.Max() && with.Min() > without.Max() + ExcessSecondsMin;
     }
 
-    /// <summary>Infinite if there is none: then nobody is slower than the others.</summary>
+    /// <summary>Returns the median execution time, or infinity for no nodes, so that no client counts as slower.</summary>
     private static double Median(IEnumerable<NodeReport> nodes)
     {
         double[] sorted = [.. nodes.Select(static n => n.BlockSeconds!.Value).Order()];

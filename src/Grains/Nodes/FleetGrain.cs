@@ -6,7 +6,10 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Looks at all nodes, and carries out what <see cref="RollingRestartController"/> and <see cref="StuckClientRestartPolicy"/> decide.</summary>
+/// <summary>
+/// Polls all nodes and executes the decisions of <see cref="RollingRestartController"/> and
+/// <see cref="StuckClientRestartPolicy"/>.
+/// </summary>
 [GrainType("turn")]
 internal sealed class FleetGrain(
     [PersistentState("turn", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink pair, TimeProvider time)
@@ -14,38 +17,38 @@ internal sealed class FleetGrain(
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), TickInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Who takes longer is not waited for.</summary>
+    /// <summary>Timeout for each grain call.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>What the second service said holds for so long.</summary>
+    /// <summary>Time to live of the other instance's restart report.</summary>
     private static readonly TimeSpan RemoteRestartsTtl = TimeSpan.FromSeconds(15);
 
-    /// <summary>A node with so young a block is at the tip, whatever it is doing.</summary>
+    /// <summary>A node that lags by less than this many seconds is considered at the tip, regardless of its state.</summary>
     private const double AtTipLagSecondsMax = 10;
 
     private readonly SteadyTime _steady = new(time);
-    private readonly SteadyTime _bootClock = new(BootTime.Of(time));   // for the pause: it ends also while the machine sleeps
+    private readonly SteadyTime _bootClock = new(BootTime.Of(time));   // boot time: the pause also expires during system suspend
     private readonly Dictionary<string, NodeReport> _known = [];
-    private RollingRestartController _controller = null!;       // both with the document, at activation
+    private RollingRestartController _controller = null!;       // both set on activation, once the document is loaded
     private StuckClientRestartPolicy _stuck = null!;
     private FleetNode[] _fleet = [];
-    private bool _isFleetComplete;                 // nobody is missing in it
+    private bool _isFleetComplete;                 // every node has a report
     private long? _polledAt;
-    private IReadOnlyDictionary<string, Instant> _stored = null!;   // restarts that the document has
+    private IReadOnlyDictionary<string, Instant> _stored = null!;   // restarts as last persisted
     private Instant? _pauseEnd;
-    private (RemoteRestarts Turn, Instant At) _remote = (new RemoteRestarts(), default);   // at the second service
+    private (RemoteRestarts Turn, Instant At) _remote = (new RemoteRestarts(), default);   // on the other instance
 
     private Instant Now => _steady.Now;
 
     private RemoteRestarts Remote => Now - _remote.At < RemoteRestartsTtl ? _remote.Turn : new RemoteRestarts();
 
-    /// <summary>Nodes that come during a pause of all are paused, too.</summary>
+    /// <summary>Keeps the grain active during a fleet-wide pause, so that newly added nodes are paused too.</summary>
     protected override (string Name, bool IsNeeded)? Reminder => ("turn", Document.Pause is not null);
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        // A restart that has yet to come was written by a clock that was ahead. It says nothing about this hour. Times are
-        // translated to within a second.
+        // Ignore restarts dated in the future: they were written by a clock that was ahead and are irrelevant to the current
+        // hour. Time conversion is accurate to a second.
         _stored = Document.Restarts.Where(r => r.Value < time.GetUtcNow() + TimeSpan.FromSeconds(1))
             .ToDictionary(static r => r.Key, r => _steady.RestoreStart(r.Value));
         (_controller, _stuck) = (new RollingRestartController(Document.Order, Now), new StuckClientRestartPolicy(_stored));
@@ -59,8 +62,8 @@ internal sealed class FleetGrain(
         await PollNodesAsync();
         RollingRestartOptions defaults = new();
 
-        // A second service may begin at the same time. Within the usual time to drain, each hears that the other one did, and one
-        // gives way.
+        // The other instance may start at the same time. Within the default drain time, each learns of the other's restart and
+        // one of them yields.
         RollingRestartSpec spec = new(post.Command, post.Nodes, new RollingRestartOptions
         {
             AtOnce = post.AtOnce ?? defaults.AtOnce,
@@ -111,7 +114,7 @@ internal sealed class FleetGrain(
     public async Task PauseAll(DateTimeOffset until, string reason)
     {
         DateTimeOffset begun = time.GetUtcNow();
-        bool isSeparate = Document.Pause is not { IsApart: false };   // nodes still have the pause that an older version began
+        bool isSeparate = Document.Pause is not { IsApart: false };   // nodes may still have an older version's pause
         await ReplaceAsync(Document with { Pause = new FleetPause(until, reason, [], begun, isSeparate) });
         _pauseEnd = _bootClock.RestoreEnd(begun, until);
         await PauseNewAsync();
@@ -132,7 +135,7 @@ internal sealed class FleetGrain(
         if (_controller.State is { IsHeld: true }) await AdvanceAsync();
         if (Document.Pause is null) return;
         if (_pauseEnd > _bootClock.Now) await PauseNewAsync();
-        else await ReplaceAsync(Document with { Pause = null });   // each node ends its own
+        else await ReplaceAsync(Document with { Pause = null });   // each node expires its own copy
     }
 
     private async Task PauseNewAsync()
@@ -140,7 +143,8 @@ internal sealed class FleetGrain(
         if (Document.Pause is not { } pause) return;
         string[] names = await GrainFactory.GetNodeRegistry().List(), news = [.. names.Except(pause.Names)];
         if (news.Length == 0) return;
-        DateTimeOffset until = _pauseEnd is { } end ? _bootClock.TimeOfDay(end) : pause.Until;   // the clock may have been set
+        // The clock may have been adjusted.
+        DateTimeOffset until = _pauseEnd is { } end ? _bootClock.TimeOfDay(end) : pause.Until;
         await Task.WhenAll(news.Select(n => GrainFactory.GetNode(n).PauseWithFleet(until, pause.Why)));
         await ReplaceAsync(Document with { Pause = pause with { Names = names } });
     }
@@ -154,7 +158,7 @@ internal sealed class FleetGrain(
         await StoreAsync();
     }
 
-    /// <summary>Writes down what was decided, before anybody acts on it.</summary>
+    /// <summary>Persists decisions before they are acted on.</summary>
     private async Task StoreAsync()
     {
         IReadOnlyDictionary<string, Instant> restarts = _stuck.Restarts;
@@ -183,7 +187,7 @@ internal sealed class FleetGrain(
         _polledAt = time.GetTimestamp();
     }
 
-    /// <summary>An answer, or null where there is none in time.</summary>
+    /// <summary>Returns the node's report, or null on a timeout or transient error.</summary>
     private async Task<NodeReport?> TryGetReportAsync(string name)
     {
         try
@@ -196,7 +200,7 @@ internal sealed class FleetGrain(
         }
     }
 
-    /// <param name="isFresh">False if this is an earlier answer: nobody knows where it is now.</param>
+    /// <param name="isFresh">False if the report is from an earlier poll, so the node's current status is unknown.</param>
     private static FleetNode ToFleetNode(NodeReport node, bool isFresh) => new(node.Name, node.ChainId)
     {
         IsAtTip = isFresh && node.KeptAt is null && IsInPlace(node),

@@ -1,8 +1,8 @@
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Says which silo of a cluster feeds which node, so that each has its share.</summary>
+/// <summary>Assigns nodes to the silos of a cluster so that the load is balanced.</summary>
 public interface INodePlacement
 {
-    /// <summary>The silo that is to take a node over from this one; null if it stays.</summary>
+    /// <summary>Returns the silo to which a node should migrate; null if it stays on this one.</summary>
     SiloAddress? FindOther(string node);
 }

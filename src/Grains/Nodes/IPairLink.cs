@@ -2,12 +2,12 @@ using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>The way to the second service for the same fleet.</summary>
+/// <summary>Connection to the other instance of the HA pair.</summary>
 public interface IPairLink
 {
-    /// <summary>Its scheme, host and port; null if the configuration names none.</summary>
+    /// <summary>Scheme, host and port of the other instance; null if none is configured.</summary>
     string? Address { get; }
 
-    /// <summary>Tells it something, and gives its answer, or why there is none.</summary>
+    /// <summary>Sends a sync message and returns the response, or the reason for the failure.</summary>
     Task<(PairSyncMessage? Answer, string? Problem)> SendAsync(PairSyncMessage message);
 }

@@ -5,7 +5,7 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>What the grain of a node persists.</summary>
+/// <summary>Persisted state of a node grain.</summary>
 internal sealed record NodeDocument : IDocument
 {
     private bool _hasIndividualPause;   // written by this version or a later one
@@ -27,32 +27,32 @@ internal sealed record NodeDocument : IDocument
 
     public bool IsConfigured { get; set; }
 
-    /// <summary>What its setup lacks, for people; null if nothing.</summary>
+    /// <summary>Human-readable description of what the setup is missing; or null.</summary>
     public string? Lacks { get; set; }
 
-    /// <summary>The ordinary RPC of an execution client, or null.</summary>
+    /// <summary>The regular JSON-RPC URL of an execution client, or null.</summary>
     public string? Rpc { get; set; }
 
-    /// <summary>Where it is kept, as the setting says; null for the tip.</summary>
+    /// <summary>The configured lagging head at which the node is held; null for the tip.</summary>
     public string? KeptAt { get; set; }
 
-    /// <summary>True if somebody has paused it by itself.</summary>
+    /// <summary>True if an operator has paused the node individually.</summary>
     [JsonIgnore]
     public bool IsPaused { get; set; }
 
-    /// <summary>When it was paused or resumed last.</summary>
+    /// <summary>When the node was last paused or resumed.</summary>
     [JsonIgnore]
     public DateTimeOffset PausedAt { get; set; }
 
-    /// <summary>When it goes on by itself; null for never.</summary>
+    /// <summary>When the node resumes automatically; null for never.</summary>
     [JsonIgnore]
     public DateTimeOffset? PausedUntil { get; set; }
 
-    /// <summary>Why it was paused, if somebody said so.</summary>
+    /// <summary>Reason for the pause, if one was given.</summary>
     [JsonIgnore]
     public string PausedFor { get; set; } = "";
 
-    /// <summary>The former four as they are written down.</summary>
+    /// <summary>Persisted form of the four properties above.</summary>
     public IndividualPause? Own
     {
         get => new IndividualPause(IsPaused, PausedAt, PausedUntil, PausedFor);
@@ -63,7 +63,7 @@ internal sealed record NodeDocument : IDocument
         }
     }
 
-    /// <summary>What silos of a former version read: they know no other reason to leave a node alone.</summary>
+    /// <summary>Pause state for older silos, for which a pause is the only reason not to drive a node.</summary>
     [JsonPropertyName("IsPaused")]
     public bool FormerIsPaused { get => IsHalted || HasSupernode; set => IsPaused = _hasIndividualPause ? IsPaused : value; }
 
@@ -88,17 +88,17 @@ internal sealed record NodeDocument : IDocument
     [JsonPropertyName("PausedFor")]
     public string FormerPausedFor { get => PausedFor; set => PausedFor = _hasIndividualPause ? PausedFor : value; }
 
-    /// <summary>True if it was resumed by itself, and not only when a pause ran out.</summary>
+    /// <summary>True if the node was resumed explicitly, rather than by the expiry of a pause.</summary>
     public bool IsResumed { get; set; }
 
-    /// <summary>The pause of all nodes, as long as it counts for this one; or null.</summary>
+    /// <summary>The fleet-wide pause, while it applies to this node; or null.</summary>
     public NodePause? PausedWithAll { get; set; }
 
-    /// <summary>True if it is to get nothing.</summary>
+    /// <summary>True if the node must not be sent anything.</summary>
     [JsonIgnore]
     public bool IsHalted => IsPaused || PausedWithAll is not null;
 
-    /// <summary>How long it is paused, and why, for people.</summary>
+    /// <summary>Human-readable end time and reason of the pause.</summary>
     [JsonIgnore]
     public string PauseText => (IsPaused, PausedUntil, PausedWithAll) switch
     {
@@ -109,35 +109,40 @@ internal sealed record NodeDocument : IDocument
         _ => "",
     };
 
-    /// <summary>Its head when this was written: for people, while it does not answer. Where to go on, the node says.</summary>
+    /// <summary>
+    /// The node's head at the time of writing, displayed while it is unreachable. Sync resumes from the head that the node
+    /// reports.
+    /// </summary>
     public BlockId? Head { get; set; }
 
-    /// <summary>The block that it called invalid.</summary>
+    /// <summary>The block for which the node returned INVALID.</summary>
     public BlockId? Refused { get; set; }
 
-    /// <summary>How often it came back after it could not be reached.</summary>
+    /// <summary>Number of times the node recovered after being unreachable.</summary>
     public int Returns { get; set; }
 
-    /// <summary>True if nobody else drove it when this was written: the next start looks on for a shorter time.</summary>
+    /// <summary>
+    /// True if the node had no other driver at the time of writing, which shortens the standby period on the next start.
+    /// </summary>
     public bool IsAlone { get; set; }
 
-    /// <summary>True if an op-supernode drives it: then nobody else may.</summary>
+    /// <summary>True if the node is driven by an op-supernode, which must be its only driver.</summary>
     public bool HasSupernode { get; set; }
 
-    /// <summary>Rises with each activation that commands the node.</summary>
+    /// <summary>Fencing epoch: increases with each activation that drives the node.</summary>
     public long Epoch { get; set; }
 
     private static string FormatPause(DateTimeOffset until, string reason) =>
         string.Create(CultureInfo.InvariantCulture, $"Until {until.UtcDateTime:yyyy-MM-dd HH:mm} UTC. {reason}").TrimEnd();
 }
 
-/// <summary>A pause by name, or the end of one.</summary>
+/// <summary>An individual node's pause, or its end.</summary>
 internal sealed record IndividualPause(bool IsPaused, DateTimeOffset At, DateTimeOffset? Until, string Why);
 
-/// <summary>A pause that ends by itself.</summary>
+/// <summary>A pause with an expiry time.</summary>
 internal sealed record NodePause(DateTimeOffset Begun, DateTimeOffset Until, string Why);
 
-/// <summary>What the grain with the names of all nodes persists.</summary>
+/// <summary>Persisted state of the node registry grain.</summary>
 internal sealed class NodeRegistryDocument : IDocument
 {
     public static int CurrentVersion => 1;

@@ -3,10 +3,10 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>What is known of a node, as others hear it.</summary>
+/// <summary>Maps observations about a node to their report form.</summary>
 internal static class NodeFactsMapper
 {
-    /// <param name="clockOffset">How far the time of day is ahead of the clock of the facts.</param>
+    /// <param name="clockOffset">Offset of the wall clock from the monotonic clock of the observations.</param>
     public static NodeFactsReport Map(NodeFacts facts, TimeSpan clockOffset)
     {
         return new NodeFactsReport

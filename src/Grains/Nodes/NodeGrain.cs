@@ -15,28 +15,30 @@ using Orleans.Runtime.Placement;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Keeps the settings of one node, and gives its <see cref="NodeRunner"/> what it needs. The silo makes the
-/// calls.</summary>
-/// <remarks>Where to go on is no state of this grain: the node says which blocks it has. So after a crash another silo goes on
-/// there.</remarks>
+/// <summary>Stores the settings of one node and hosts its <see cref="NodeRunner"/>. The silo makes the RPC calls.</summary>
+/// <remarks>
+/// The sync position is not grain state: the node reports which blocks it has. After a crash, another silo resumes from there.
+/// </remarks>
 [GrainType("node")]
 internal sealed class NodeGrain(
     [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    SecretBox box, INodeLinks links, SyncTargetWatcher targets, INodePlacement placement, IHeadSourcePoller poller, TimeProvider time,
+    SecretBox box, INodeLinks links, SyncTargetWatcher targets,
+    INodePlacement placement, IHeadSourcePoller poller, TimeProvider time,
     ILogger<NodeGrain> log)
     : GrainWithDocument<NodeDocument>(state, new FencingEpoch(time)), INodeGrain, IRemindable, INodeRunnerHost
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
 
-    /// <summary>It moves to another silo no more often than this.</summary>
+    /// <summary>Minimum time between migrations to another silo.</summary>
     private static readonly TimeSpan MigrationIntervalMin = TimeSpan.FromMinutes(5);
 
     private NodeDriver? _driver;
-    private (NodeAddress Node, ChainSpec Chain) _driven;   // by this feed
+    private (NodeAddress Node, ChainSpec Chain) _driven;   // the target of the current driver
     private NodeSyncTarget? _tip;
     private HeadsReport? _heads;
     private readonly SteadyTime _steady = new(time);
-    private readonly PauseDeadline _individualPause = new(new SteadyTime(BootTime.Of(time)));   // they end also while the machine sleeps
+    // Boot time: pauses also expire during system suspend.
+    private readonly PauseDeadline _individualPause = new(new SteadyTime(BootTime.Of(time)));
     private readonly PauseDeadline _fleetPause = new(new SteadyTime(BootTime.Of(time)));
     private (NodeStep Step, Instant Since)? _pendingCall;
     private string? _fault;
@@ -50,19 +52,20 @@ internal sealed class NodeGrain(
 
     private string Name => this.GetPrimaryKeyString();
 
-    /// <summary>For the feed: nobody is left alone for longer when the machine's clock is set.</summary>
+    /// <summary>Monotonic time for the driver, so that adjusting the wall clock does not extend its delays.</summary>
     public Instant Now => _steady.Now;
 
     private bool IsKnown => Document.ChainId != 0;
 
-    private NodeFollowDistance? FollowDistance => Document.KeptAt is { } text && NodeFollowDistance.TryParse(text, out NodeFollowDistance distance) ? distance : null;
+    private NodeFollowDistance? FollowDistance =>
+        Document.KeptAt is { } text && NodeFollowDistance.TryParse(text, out NodeFollowDistance distance) ? distance : null;
 
     protected override (string Name, bool IsNeeded)? Reminder => ("node", IsKnown);
 
-    /// <summary>The document has the node's secret, and passwords may stand in its URL.</summary>
+    /// <summary>The document is encrypted: it contains the node's JWT secret, and the URL may contain a password.</summary>
     protected override SecretBox? Box => box;
 
-    /// <summary>A trusted source says which blocks are dead. Without one, L1 says which heads it supports.</summary>
+    /// <summary>A trusted source identifies non-canonical blocks. Without one, the node's heads are checked against L1.</summary>
     private bool ChecksHeads => Document.Kind == NodeKind.Engine
         && poller.Find(Document.ChainId) is { Following.Source: null } && links.HasL1(Document.ChainId);
 
@@ -83,7 +86,7 @@ internal sealed class NodeGrain(
         {
             bool isSameNode = (previous.ChainId, previous.Kind, previous.Url) == (setup.ChainId, setup.Kind, setup.Url);
 
-            // While its file is missing, the former secret is as good as any.
+            // Keep the previous secret while the secret file is missing.
             bool keepsSecret =
                 (isSameNode && setup.Lacks is not null) || previous.JwtSecret.AsSpan().SequenceEqual(setup.JwtSecret);
             return previous with
@@ -203,8 +206,9 @@ internal sealed class NodeGrain(
 
     public Task<NodeReport?> GetReport() => Task.FromResult(IsKnown ? BuildReport() : IsLocked ? BuildLockedReport() : null);
 
-    /// <summary>Writes other settings down and begins anew with them. If they cannot be written, it goes on with the former
-    /// ones.</summary>
+    /// <summary>
+    /// Persists new settings and restarts the driver with them. If the write fails, restarts with the previous settings.
+    /// </summary>
     private async Task ChangeAsync(Func<NodeDocument, NodeDocument> change)
     {
         await StopAsync();
@@ -226,7 +230,7 @@ internal sealed class NodeGrain(
         _stop = new CancellationTokenSource();
         _running = RunAsync(_stop.Token);
 
-        // Keeps the activation, and begins again after a fault.
+        // The timer keeps the activation alive and restarts the runner after a failure.
         _timer = this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions { DueTime = RetryAfter, Period = RetryAfter, KeepAlive = true });
     }
@@ -234,17 +238,19 @@ internal sealed class NodeGrain(
     private async Task OnTick()
     {
         if (_fleetPause.HasExpired) await ResumeWithFleet();
-        if (_individualPause.HasExpired) await ChangeAsync(d => d with { IsPaused = false, PausedAt = time.GetUtcNow(), PausedUntil = null });
+        if (_individualPause.HasExpired)
+            await ChangeAsync(d => d with { IsPaused = false, PausedAt = time.GetUtcNow(), PausedUntil = null });
         if (_running.IsCompleted && IsKnown && !_stop.IsCancellationRequested) _running = RunAsync(_stop.Token);
 
-        if (_pendingCall is null && time.GetElapsedTime(_activatedAt) >= MigrationIntervalMin && placement.FindOther(Name) is { } targetSilo)
+        if (_pendingCall is null && time.GetElapsedTime(_activatedAt) >= MigrationIntervalMin
+            && placement.FindOther(Name) is { } targetSilo)
         {
             RequestContext.Set(IPlacementDirector.PlacementHintKey, targetSilo);
             MigrateOnIdle();
             return;
         }
 
-        // While a node works or is silent, the chain goes on, and the node falls behind.
+        // Refresh the heads during a long call, because the chain keeps advancing while the node is busy or unresponsive.
         if (_pendingCall is { } pending && Now - pending.Since >= PendingCallStatus.ResponseGracePeriod)
             _heads = await GrainFactory.GetHeads(Document.ChainId).GetReport();
     }
@@ -280,11 +286,11 @@ internal sealed class NodeGrain(
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // Stopped on purpose.
+            // Expected when stopping.
         }
         catch (Exception e)
         {
-            Log.CallFailed(log, $"node {Name}", e);   // nobody awaits this task, and the next tick begins again
+            Log.CallFailed(log, $"node {Name}", e);   // this task is not awaited; the next tick restarts it
             _fault = $"OpSync cannot go on with it for now: {e.GetBaseException().Message}";
         }
     }
@@ -299,7 +305,9 @@ internal sealed class NodeGrain(
 
     async Task INodeRunnerHost.WaitAsync(NodeStep.Wait wait, CancellationToken stop)
     {
-        using IDisposable? early = wait.Delivered is { } taken && FollowDistance is null ? links.ExpectBlock(_driven.Node, taken, stop) : null;
+        using IDisposable? early = wait.Delivered is { } taken && FollowDistance is null
+            ? links.ExpectBlock(_driven.Node, taken, stop)
+            : null;
         await (wait.WakesOnUpdate
             ? targets.WaitAsync(Document.ChainId, _heads!.Sequence, wait.Timeout, stop) : Task.Delay(wait.Timeout, time, stop));
     }
@@ -318,23 +326,27 @@ internal sealed class NodeGrain(
         try
         {
             await GrainFactory.GetHeads(Document.ChainId).ReportClientHead(
-                new ClientHeadUpdate(status.Node, status.Client, status.Machine, status.Executed, status.Refused, status.Run, status.IsWitness));
+                new ClientHeadUpdate(
+                    status.Node, status.Client, status.Machine, status.Executed, status.Refused, status.Run, status.IsWitness));
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            // It is said again soon. The node gets its blocks meanwhile.
+            // The report is resent soon. Keep driving the node in the meantime.
         }
     }
 
-    /// <summary>How far a client may go that is kept behind. While nobody knows that, it stays where it is.</summary>
-    private async Task<NodeSyncTarget?> FindTipAsync(NodeFollowDistance distance, NodeSyncTarget? tip, ChainSpec chain, CancellationToken stop) =>
+    /// <summary>
+    /// Returns the sync target of a client held at a lagging head. While that target is unknown, the previous one is kept.
+    /// </summary>
+    private async Task<NodeSyncTarget?> FindTipAsync(
+        NodeFollowDistance distance, NodeSyncTarget? tip, ChainSpec chain, CancellationToken stop) =>
         tip is { } newest && newest.HeightOf(distance, chain) is { } height
             ? await links.FindTipAsync(Document.ChainId, newest, height, stop)
             : _tip is { } before ? new NodeSyncTarget(before.Top) : null;
 
     private async Task<NodeStepResult> ExecuteStepAsync(NodeAddress node, NodeStep step, CancellationToken stop)
     {
-        // Of two activations, the write of the earlier one fails, also if it has slept: so a node never has two masters.
+        // Fencing: the write of a replaced activation fails, even after a freeze, so a node never has two drivers.
         if (!Epoch.IsHeld) await WriteAsync();
         Epoch.Renew();
         _pendingCall = (step, Now);
@@ -342,7 +354,8 @@ internal sealed class NodeGrain(
         {
             NodeStepResult reply = await links.DoAsync(node, step, stop);
             _failedCalls += reply.FailedCalls;
-            if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed) _executionTime.Add(pushed.Count, pushed.ExecutionTime);
+            if (reply is NodeStepResult.Pushed { ExecutionTime.Ticks: > 0 } pushed)
+                _executionTime.Add(pushed.Count, pushed.ExecutionTime);
             return reply;
         }
         finally
@@ -370,7 +383,7 @@ internal sealed class NodeGrain(
             Now);
     }
 
-    /// <summary>Has the chain fetch what the node needs. Ranges of several nodes share what they have in common.</summary>
+    /// <summary>Requests a backfill of the blocks that the node needs. Overlapping ranges share their downloads.</summary>
     private async Task<NodeStepResult> RequestBackfillAsync(NodeStep.Fetch fetch)
     {
         IChainGrain chain = GrainFactory.GetChain(Document.ChainId);
@@ -403,14 +416,18 @@ internal sealed class NodeGrain(
         Since = time.GetUtcNow(),
     };
 
-    /// <summary>How the node stands, with the time of day since when.</summary>
+    /// <summary>Returns the node's status, with its start time converted to wall-clock time.</summary>
     private NodeStatusView StatusOf(NodeDriver driver)
     {
-        NodeStatus status = _pendingCall is { } pending ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, Now) : driver.Status;
+        NodeStatus status = _pendingCall is { } pending
+            ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, Now)
+            : driver.Status;
         return new NodeStatusView(status.State, status.Text, _steady.TimeOfDay(status.Since));
     }
 
-    /// <summary>What it is worth meanwhile is looked at. One that does not answer says so, too.</summary>
+    /// <summary>
+    /// Returns the status of a paused node. The node is still polled, so the text also shows whether it is unreachable.
+    /// </summary>
     private NodeStatusView PausedStatus(NodeStatusView? seen)
     {
         string unreachableText = seen?.State == NodeState.Unreachable ? " " + seen.Value.Text : "";
@@ -431,11 +448,11 @@ internal sealed class NodeGrain(
         if (Document.Lacks is { } lacks && status.State == NodeState.Refusing) status = status with { Text = lacks };
         BlockId? head = _driver?.Head ?? Document.Head, top = _heads?.Stored ?? _tip?.Top;
         (FollowState chain, ulong? newest) = (_heads?.State ?? FollowState.Off, _heads?.Unsafe?.Id.Number);
-        ulong? due = newest ?? top?.Number;   // it should have this block
+        ulong? due = newest ?? top?.Number;   // the block the node is expected to have
         if (FollowDistance is { } distance)
         {
             newest ??= top?.Number;
-            (top, chain, due) = (_tip?.Top, FollowState.Off, _tip?.Top.Number);   // newer blocks are not for it
+            (top, chain, due) = (_tip?.Top, FollowState.Off, _tip?.Top.Number);   // newer blocks are not sent to this node
             if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"It is kept {distance}." };
         }
 

@@ -4,7 +4,7 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>The names of all nodes.</summary>
+/// <summary>Registry of all node names.</summary>
 [GrainType("nodebook")]
 internal sealed class NodeRegistryGrain(
     [PersistentState("nodebook", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, TimeProvider time)

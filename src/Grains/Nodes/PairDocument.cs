@@ -3,12 +3,12 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>What two services for one fleet have decided, as it is written down: with times of day.</summary>
+/// <summary>Persisted operator decisions of an HA pair, with wall-clock times.</summary>
 internal sealed record PairDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
-    /// <summary>Says which of the two services is the first; null before it was written.</summary>
+    /// <summary>Determines which of the two instances is the primary; null before the first write.</summary>
     public string? Id { get; init; }
 
     public PairDecisionDocument[] Decisions { get; init; } = [];

@@ -7,10 +7,13 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Tells the second service for the same fleet what operators decided here, and carries out what they decided there:
-/// pauses, and nodes that were added or removed by command. <see cref="PairDecisionReplica"/> says what counts.</summary>
-/// <remarks>Nobody who decides something has to know of this: every other second it is compared with what was known
-/// before.</remarks>
+/// <summary>
+/// Replicates operator decisions between the two instances of an HA pair: pauses, and nodes added or removed by command.
+/// <see cref="PairDecisionReplica"/> resolves conflicts.
+/// </summary>
+/// <remarks>
+/// Code that makes a decision need not notify this grain: every 2 seconds it compares the current state with the last known one.
+/// </remarks>
 [GrainType("pair")]
 internal sealed class PairGrain(
     [PersistentState("pair", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state, IPairLink link, TimeProvider time)
@@ -18,19 +21,22 @@ internal sealed class PairGrain(
 {
     private const string All = "all", Node = "node/", Pause = "pause/", Paused = "paused ", Resumed = "on";
 
-    /// <summary>The mark of a node that the configuration names here: it counts more than any command.</summary>
+    /// <summary>Marks a node defined in the local configuration, which takes precedence over any command.</summary>
     private const string Configured = "configured";
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
-    /// <summary>What the other one said holds for so long.</summary>
+    /// <summary>Time to live of the other instance's last message.</summary>
     private static readonly TimeSpan MessageTtl = TimeSpan.FromSeconds(15);
 
-    private string _runId = "";                                                // another one after each start, in the same order
+    // Changes on each start; its prefix keeps the sort order.
+    private string _runId = "";
     private readonly SteadyTime _steady = new(time);
-    private readonly Dictionary<string, (long, long)> _acknowledged = [];            // decisions that the other one has taken
+    // Versions the other instance has acknowledged.
+    private readonly Dictionary<string, (long, long)> _acknowledged = [];
     private readonly Dictionary<string, NodeSetup> _setups = [];
-    private PairDecisionReplica _replica = null!;                                          // with the document, at activation
+    // Set on activation, once the document is loaded.
+    private PairDecisionReplica _replica = null!;
     private long _stored = -1;
     private (PairSyncMessage News, Instant At)? _lastReceived;
     private (Task<(PairSyncMessage? Answer, string? Problem)> Answer, PairEntry[] Sent)? _pendingSend;
@@ -55,7 +61,8 @@ internal sealed class PairGrain(
         await DetectLocalChangesAsync();
         await OnMessageAsync(message);
         List<PairEntry> due = [];
-        foreach (PairEntry entry in message.Decisions.OrderBy(static d => d.Key, StringComparer.Ordinal))   // nodes before pauses
+        // Nodes sort before pauses.
+        foreach (PairEntry entry in message.Decisions.OrderBy(static d => d.Key, StringComparer.Ordinal))
         {
             if (entry.Key != All && !NodeGrainKey.IsValidName(NameOf(entry.Key))) continue;
             PairDecision theirs = new(entry.Key, entry.Value, entry.Others, entry.Own, Now + TimeSpan.FromSeconds(-entry.Age))
@@ -67,7 +74,7 @@ internal sealed class PairGrain(
                 _acknowledged[theirs.Key] = (known.Own, known.Others);
         }
 
-        // Written down first: after a crash in between, it would look as if somebody had decided it here.
+        // Persist before applying: otherwise, after a crash in between, the change would appear to be a local decision.
         await StoreAsync();
         foreach (PairEntry entry in due) await ApplyDecisionAsync(entry.Key, entry.Setup);
         await StoreAsync();
@@ -101,7 +108,7 @@ internal sealed class PairGrain(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            _pendingSend = null;   // a grain is away for a moment: the next tick tries again
+            _pendingSend = null;   // a grain is temporarily unavailable; the next tick retries
         }
     }
 
@@ -115,28 +122,31 @@ internal sealed class PairGrain(
 
     private async Task OnMessageAsync(PairSyncMessage message)
     {
-        if (_lastReceived?.News.Run != message.Run) _acknowledged.Clear();   // it may have lost what it knew
+        // The other instance restarted and may have lost its state.
+        if (_lastReceived?.News.Run != message.Run) _acknowledged.Clear();
         bool isIdle = message.Turn.IsIdle() && _lastReceived?.News.Turn.IsIdle() != false;
         _lastReceived = (message, Now);
         if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsFirst(message) });
     }
 
-    /// <summary>Finds out what was decided here.</summary>
+    /// <summary>Detects decisions made on this instance.</summary>
     private async Task DetectLocalChangesAsync()
     {
         RollingRestartReport restart = await GrainFactory.GetFleet().GetReport();
-        _replica.RecordLocal(All, Fingerprint(restart.Pause), restart.Pause is { } all ? Paused + all.Why : "", Now + restart.Pause?.Left, Now);
+        _replica.RecordLocal(
+            All, Fingerprint(restart.Pause), restart.Pause is { } all ? Paused + all.Why : "", Now + restart.Pause?.Left, Now);
         string[] names = await GrainFactory.GetNodeRegistry().List();
         NodeOverrides?[] overrides = await Task.WhenAll(names.Select(n => GrainFactory.GetNode(n).GetOverrides()));
         _setups.Clear();
         foreach ((string name, NodeOverrides? node) in names.Zip(overrides))
         {
-            if (node is null) continue;   // its keys are lost
+            if (node is null) continue;   // its encryption keys are lost
             string setup = Fingerprint(node.Setup), pause = Pause + name;
             _setups[name] = node.Setup;
             if (!node.Setup.IsConfigured) _replica.RecordLocal(Node + name, setup, setup, null, Now);
             PairDecision? known = _replica.Find(pause);
-            bool isBack = node is { Setup.IsConfigured: true } && node.At == default;   // in the file again: nobody decided that
+            // re-added to the file: not an operator decision
+            bool isBack = node is { Setup.IsConfigured: true } && node.At == default;
             if (known is { Mark: null } || isBack && known is not null) await ApplyDecisionAsync(pause, null);
             else _replica.RecordLocal(pause, Fingerprint(node), ValueOf(node), Now + node.Left, Now);
         }
@@ -145,24 +155,30 @@ internal sealed class PairGrain(
             if (gone.Mark != Configured) _replica.RecordLocal(gone.Key, "", "", null, Now);
     }
 
-    /// <summary>Does here what was decided there. What cannot be done yet stays open. The mark is that of this very act: what
-    /// somebody decides a moment later shows as another one.</summary>
+    /// <summary>
+    /// Applies a decision from the other instance. A decision that cannot be applied yet stays pending. The recorded fingerprint
+    /// is that of this exact change, so a local decision made right afterward is detected as a new one.
+    /// </summary>
     private async Task ApplyDecisionAsync(string key, NodeSetup? setup)
     {
-        if (_replica.Find(key) is not { } decision) return;   // forgotten for the sake of newer ones
+        if (_replica.Find(key) is not { } decision) return;   // evicted in favor of newer decisions
         TimeSpan? remaining = decision.End - Now;
-        bool isResumed = decision.Value == Resumed, isOn = decision.Value.Length > 0 && !isResumed && !(remaining <= TimeSpan.Zero);
+        bool isResumed = decision.Value == Resumed,
+            isOn = decision.Value.Length > 0 && !isResumed && !(remaining <= TimeSpan.Zero);
         string reason = decision.Value.Length > Paused.Length ? decision.Value[Paused.Length..] : "";
         if (key == All)
         {
-            _replica.MarkApplied(key, Fingerprint(await GrainFactory.GetFleet().ApplyPairPause(isOn ? remaining ?? default(TimeSpan) : null, reason)));
+            _replica.MarkApplied(
+                key,
+                Fingerprint(await GrainFactory.GetFleet().ApplyPairPause(isOn ? remaining ?? default(TimeSpan) : null, reason)));
             return;
         }
 
         INodeGrain node = GrainFactory.GetNode(NameOf(key));
         if (!IsNode(decision))
         {
-            if (await node.ApplyPairPause(isOn, isResumed, remaining, reason) is { } overrides) _replica.MarkApplied(key, Fingerprint(overrides));
+            if (await node.ApplyPairPause(isOn, isResumed, remaining, reason) is { } overrides)
+                _replica.MarkApplied(key, Fingerprint(overrides));
         }
         else if (await node.GetOverrides() is { Setup.IsConfigured: true })
         {
@@ -236,7 +252,7 @@ internal sealed class PairGrain(
 
     private static string Fingerprint(NodeOverrides node) => $"{node.IsPaused} {node.At:O}";
 
-    /// <summary>Tells one setup from another, and nothing of its secret.</summary>
+    /// <summary>Returns a fingerprint that distinguishes setups without revealing the secret.</summary>
     private static string Fingerprint(NodeSetup setup) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(
         $"{setup.ChainId} {setup.Kind} {setup.Url} {Convert.ToHexStringLower(setup.JwtSecret ?? [])} {setup.SyncMode} "
             + $"{setup.SkipsStartCheck} {setup.Rpc} {setup.Head} {setup.HasSupernode}")));

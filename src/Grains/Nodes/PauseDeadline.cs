@@ -1,17 +1,17 @@
 namespace OpSync.Grains.Nodes;
 
-/// <summary>When a pause ends, by a clock that nobody sets. It is written down as a time of day.</summary>
+/// <summary>Tracks the end of a pause on a monotonic clock. The end is persisted as wall-clock time.</summary>
 internal sealed class PauseDeadline(SteadyTime clock)
 {
     private (DateTimeOffset Until, Instant End)? _known;
 
-    /// <summary>True once the pause is over.</summary>
+    /// <summary>True once the pause has expired.</summary>
     public bool HasExpired => _known?.End <= clock.Now;
 
-    /// <summary>How long it still lasts; null for no end.</summary>
+    /// <summary>Remaining duration; null for indefinite.</summary>
     public TimeSpan? Remaining => _known?.End - clock.Now;
 
-    /// <summary>Takes what is written down; null for no end.</summary>
+    /// <summary>Loads the persisted start and end times; the end is null for an indefinite pause.</summary>
     public void Restore(DateTimeOffset begun, DateTimeOffset? until)
     {
         if (until is not { } end) _known = null;

@@ -1,13 +1,14 @@
 namespace OpSync.Grains.Nodes;
 
-/// <summary>Puts one question for all who have it at the same time. Nobody gets an answer that was begun before he
-/// asked.</summary>
-/// <param name="send">Puts the question. Called on a thread of the pool.</param>
+/// <summary>
+/// Coalesces concurrent callers into one request. A caller never receives the result of a request that started before its call.
+/// </summary>
+/// <param name="send">Sends the request. Called on a thread pool thread.</param>
 internal sealed class RequestCoalescer<TAnswer>(Func<Task<TAnswer>> send)
 {
     private readonly Lock _lock = new();
     private Task _running = Task.CompletedTask;
-    private Task<TAnswer>? _next;   // begins when the running one has ended
+    private Task<TAnswer>? _next;   // starts when the running request completes
 
     public Task<TAnswer> RequestAsync()
     {

@@ -5,19 +5,20 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Grains.Nodes;
 
-/// <summary>How far the nodes of a silo can be brought. Asked once for all nodes of a chain that ask at the same time.</summary>
+/// <summary>Provides the sync target for a silo's nodes. Concurrent queries for the same chain are coalesced.</summary>
 public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, TimeProvider time)
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<ulong, ChainWatcher> _chains = new();
 
-    /// <summary>What the chain's head grain says now, and how far the store goes: null if nothing is
-    /// stored.</summary>
+    /// <summary>
+    /// Returns the head grain's current report and the sync target in the store, which is null if nothing is stored.
+    /// </summary>
     public Task<(HeadsReport Heads, NodeSyncTarget? Tip)> FindAsync(ulong chainId) => GetWatcher(chainId).Tip.RequestAsync();
 
-    /// <summary>Waits until the chain has newer news, or until the time is over.</summary>
-    /// <param name="after">Sequence of the last ones.</param>
+    /// <summary>Waits until the chain's heads change or the timeout elapses.</summary>
+    /// <param name="after">Sequence number of the last known report.</param>
     public async Task WaitAsync(ulong chainId, long after, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
@@ -26,11 +27,12 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
         }
         catch (TimeoutException)
         {
-            // No news.
+            // No update within the timeout.
         }
     }
 
-    private ChainWatcher GetWatcher(ulong chainId) => _chains.GetOrAdd(chainId, id => new ChainWatcher(id, grains.GetHeads(id), links));
+    private ChainWatcher GetWatcher(ulong chainId) =>
+        _chains.GetOrAdd(chainId, id => new ChainWatcher(id, grains.GetHeads(id), links));
 
     private sealed class ChainWatcher
     {
@@ -43,8 +45,8 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
             _heads = heads;
             Tip = new RequestCoalescer<(HeadsReport, NodeSyncTarget?)>(async () =>
             {
-                // What the trusted source said a moment ago may be dead by now. While it is silent, or names no safe head, nobody
-                // knows.
+                // A head that the trusted source reported earlier may have been reorged out. While the source is unresponsive or
+                // reports no safe head, the safe head is unknown.
                 HeadsReport now = await heads.GetReport().ConfigureAwait(false);
                 if (now.IsUnsure) return (now, null);
                 BlockId? safe = now.Source?.Safe == now.Safe?.Id ? now.Safe?.Id : null;

@@ -3,7 +3,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>What the grain of the whole cluster persists.</summary>
+/// <summary>Persisted state of the cluster grain.</summary>
 internal sealed class ClusterDocument : IDocument
 {
     public static int CurrentVersion => 1;

@@ -9,7 +9,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>Shell of the <see cref="ClusterBlocklist"/>: whom every silo keeps out, and which silos ask for it.</summary>
+/// <summary>Hosts the <see cref="ClusterBlocklist"/> and tracks the silos that poll it.</summary>
 [GrainType("cluster")]
 internal sealed class ClusterGrain(
     [PersistentState("cluster", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
@@ -17,20 +17,22 @@ internal sealed class ClusterGrain(
     TimeProvider time,
     ILogger<ClusterGrain> log) : GrainWithDocument<ClusterDocument>(state, new FencingEpoch(time)), IClusterGrain
 {
-    /// <summary>Silos remembered; the one that asked longest ago is forgotten first.</summary>
+    /// <summary>Maximum number of tracked silos; the one that polled least recently is evicted first.</summary>
     private const int SilosMax = 256;
 
-    /// <summary>Most characters of a peer id and of an IP address, and most addresses of one peer. What exceeds them is not
-    /// kept.</summary>
+    /// <summary>
+    /// Maximum lengths of a peer id and an IP address, and maximum number of addresses per peer. Anything over these limits is
+    /// dropped.
+    /// </summary>
     private const int PeerIdLengthMax = 128, AddressLengthMax = 64, AddressesMax = 16;
 
-    /// <summary>Most notices that wait for the next write. With one more, the write comes at once.</summary>
+    /// <summary>Maximum number of updates waiting for the next write. One more triggers the write immediately.</summary>
     private const int PendingUpdatesMax = 1_024;
 
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, (SiloPresence Silo, long AskedAt)> _silos = new(StringComparer.Ordinal);   // by peer id
-    private readonly List<PeerBanUpdate> _pendingUpdates = [];   // in the order in which they came
+    private readonly List<PeerBanUpdate> _pendingUpdates = [];   // in arrival order
     private ClusterBlocklist _blocklist = null!;
     private IGrainTimer? _timer;
     private long? _writtenAt;
@@ -57,7 +59,11 @@ internal sealed class ClusterGrain(
     public Task<BlockedList> List()
     {
         DateTimeOffset now = time.GetUtcNow();
-        return Task.FromResult(new BlockedList([.. _blocklist.Entries.Where(e => !e.HasEnded(now)).OrderBy(e => e.Subject, StringComparer.Ordinal).Select(ToMessage)]));
+        return Task.FromResult(new BlockedList(
+            [
+                .. _blocklist.Entries.Where(e => !e.HasEnded(now))
+                    .OrderBy(e => e.Subject, StringComparer.Ordinal).Select(ToMessage)
+            ]));
     }
 
     public async Task<BlockVerdict> BlockNetwork(string network, DateTimeOffset? until)
@@ -65,7 +71,8 @@ internal sealed class ClusterGrain(
         if (!NetworkText.TryParse(network, out IPNetwork parsed)) return BlockVerdict.Malformed;
         string subject = NetworkText.Write(parsed);
         bool hasCapacity = await ChangeAsync(now => _blocklist.TryBlockNetwork(subject, until, now));
-        if (hasCapacity) Log.NetworkBlocked(log, subject, until?.ToString("u", CultureInfo.InvariantCulture) ?? "it is unblocked");
+        if (hasCapacity)
+            Log.NetworkBlocked(log, subject, until?.ToString("u", CultureInfo.InvariantCulture) ?? "it is unblocked");
         return hasCapacity ? BlockVerdict.Done : BlockVerdict.Full;
     }
 
@@ -86,7 +93,8 @@ internal sealed class ClusterGrain(
         if (isDecision || _pendingUpdates.Count > PendingUpdatesMax || _writtenAt is not { } at) return FlushUpdatesAsync();
         TimeSpan left = BlocklistOptions.BanWritePeriod - time.GetElapsedTime(at);
         if (left <= TimeSpan.Zero) return FlushUpdatesAsync();
-        _timer ??= this.RegisterGrainTimer(FlushUpdatesAsync, new GrainTimerCreationOptions { DueTime = left, Period = Timeout.InfiniteTimeSpan });
+        _timer ??= this.RegisterGrainTimer(
+            FlushUpdatesAsync, new GrainTimerCreationOptions { DueTime = left, Period = Timeout.InfiniteTimeSpan });
         return Task.CompletedTask;
     }
 
@@ -94,16 +102,22 @@ internal sealed class ClusterGrain(
     {
         RemoveExpiredSilos();
         return Task.FromResult(new SiloPresenceList(
-            [.. _silos.Values.Select(s => s.Silo).OrderBy(s => s.Name, StringComparer.Ordinal).ThenBy(s => s.PeerId, StringComparer.Ordinal)]));
+            [
+                .. _silos.Values.Select(s => s.Silo).OrderBy(s => s.Name, StringComparer.Ordinal)
+                    .ThenBy(s => s.PeerId, StringComparer.Ordinal)
+            ]));
     }
 
     private static BlockedEntry ToMessage(BlocklistEntry e) => new(e.Subject, e.IsPeer, e.Until, [.. e.From], e.ByOperator);
 
     private static BlocklistEntry ToEntry(PeerBanUpdate update) => new(
-        update.PeerId, IsPeer: true, update.Until, [.. update.From.Where(a => a.Length <= AddressLengthMax).Take(AddressesMax)], update.ByOperator, Sequence: update.Sequence);
+        update.PeerId, IsPeer: true, update.Until, [.. update.From.Where(a => a.Length <= AddressLengthMax).Take(AddressesMax)],
+        update.ByOperator, Sequence: update.Sequence);
 
-    /// <summary>True if the notice tells what somebody decided, which is written at once. Bans begin and end by themselves, but
-    /// only a decision ends one before its time.</summary>
+    /// <summary>
+    /// True if the update reflects an operator's decision, which is persisted immediately. Bans start and expire automatically;
+    /// only a decision ends one early.
+    /// </summary>
     private bool IsDecision(PeerBanUpdate update)
     {
         BlocklistEntry? known = _blocklist.Find(update.PeerId);
@@ -121,14 +135,18 @@ internal sealed class ClusterGrain(
             return;
         }
 
-        if (_blocklist.TryBlockPeer(ToEntry(update), now) || (_fullLoggedAt is { } loggedAt && time.GetElapsedTime(loggedAt) < FullWarningInterval)) return;
+        if (_blocklist.TryBlockPeer(ToEntry(update), now)
+            || (_fullLoggedAt is { } loggedAt && time.GetElapsedTime(loggedAt) < FullWarningInterval))
+            return;
         _fullLoggedAt = time.GetTimestamp();
         Log.BanListFull(log, options.Value.BannedPeersMax, update.PeerId);
     }
 
-    /// <summary>Brings the waiting notices and then a change into the book, and writes the book if that changed it.</summary>
-    /// <remarks>Silos must not hear what was not written. So if the write fails, the activation ends, and the next one starts
-    /// from the stored book. The grains of the peers repeat their notices.</remarks>
+    /// <summary>Applies the pending updates and then a change to the blocklist, and persists it if it changed.</summary>
+    /// <remarks>
+    /// Silos must not see unpersisted changes. If the write fails, the grain deactivates, and the next activation starts from the
+    /// stored blocklist. Peer grains resend their updates.
+    /// </remarks>
     private async Task<bool> ChangeAsync(Func<DateTimeOffset, bool> change)
     {
         long before = _blocklist.Version;
@@ -156,6 +174,8 @@ internal sealed class ClusterGrain(
 
     private void RemoveExpiredSilos()
     {
-        foreach (string expired in _silos.Where(s => time.GetElapsedTime(s.Value.AskedAt) > BlocklistOptions.SiloSilenceMax).Select(s => s.Key).ToArray()) _silos.Remove(expired);
+        foreach (string expired in _silos.Where(s => time.GetElapsedTime(s.Value.AskedAt) > BlocklistOptions.SiloSilenceMax)
+            .Select(s => s.Key).ToArray())
+            _silos.Remove(expired);
     }
 }

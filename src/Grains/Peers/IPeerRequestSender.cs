@@ -2,12 +2,16 @@ using OpSync.Contracts.Fetching;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>The silo's way to ask a source. Only the source's grain uses it: the grain decides whether the source may be
-/// asked.</summary>
+/// <summary>
+/// Sends requests to data sources on behalf of the silo. Only a data source's grain uses it, because that grain controls
+/// admission.
+/// </summary>
 public interface IPeerRequestSender
 {
-    /// <summary>Asks, checks the answer, and reports its end to the source's grain. Throws nothing for what the source or the
-    /// network does.</summary>
-    /// <param name="epoch">Epoch of the activation that asks. One that has been replaced gets no answer.</param>
+    /// <summary>
+    /// Sends a request, verifies the response, and reports the outcome to the data source's grain. Never throws for failures of
+    /// the data source or the network.
+    /// </summary>
+    /// <param name="epoch">Epoch of the requesting activation. A replaced activation gets no response.</param>
     Task<PeerResponse> SendAsync(PeerKey source, ulong chainId, PeerRequest request, long epoch);
 }

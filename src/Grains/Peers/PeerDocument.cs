@@ -3,7 +3,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>What a peer's grain persists.</summary>
+/// <summary>Persisted state of a peer grain.</summary>
 internal sealed class PeerDocument : IDocument
 {
     public static int CurrentVersion => 1;
@@ -14,13 +14,13 @@ internal sealed class PeerDocument : IDocument
 
     public bool Configured { get; set; }
 
-    /// <summary>True while nobody but discovery has named the peer.</summary>
+    /// <summary>True while the peer is known only through discovery.</summary>
     public bool Found { get; set; }
 
-    /// <summary>IP addresses that are kept out together with the peer while it is banned or blocked.</summary>
+    /// <summary>IP addresses that are blocked together with the peer while it is banned or blocked.</summary>
     public List<string> KeptOutFrom { get; set; } = [];
 
-    /// <summary>Epoch of the latest activation that commanded a silo's links.</summary>
+    /// <summary>Epoch of the latest activation that controlled a silo's link.</summary>
     public long Epoch { get; set; }
 
     public PeerState? Policy { get; set; }

@@ -6,11 +6,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Peers;
 
-// Charges, and what has to be known before they count.
+// Penalties, and the evidence required before they are applied.
 internal sealed partial class PeerGrain
 {
-    /// <summary>This often the store is asked for final blocks that decide the charges held back. While it has none, the pause
-    /// doubles up to the second value: if the rules are wrong, such blocks never come.</summary>
+    /// <summary>
+    /// Interval for checking the store for finalized blocks that resolve pending penalties. While there are none, the interval
+    /// doubles up to the maximum: with wrong chain rules, such blocks never arrive.
+    /// </summary>
     private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(2), ResolveIntervalMax = TimeSpan.FromMinutes(1);
 
     private TimeSpan _resolveAt, _resolveInterval = ResolveInterval;
@@ -27,7 +29,8 @@ internal sealed partial class PeerGrain
             return;
         }
 
-        // Whatever is not final may have been replaced since the range began, and the peer gives what the chain has now.
+        // A block that is not finalized may have been reorged out since the range started, and the peer may be serving the new
+        // one.
         try
         {
             if (stores.Find(report.ChainId) is not { } store || !await IsFinalAsync(store, report.Sent.Number)) return;
@@ -42,8 +45,9 @@ internal sealed partial class PeerGrain
         await ResolvePenaltiesAsync();
     }
 
-    /// <summary>If the rules of a chain have changed, drops what the peer was charged with under the old ones, and the ban that
-    /// came of it.</summary>
+    /// <summary>
+    /// If a chain's rules have changed, clears the penalties incurred under the old rules and any resulting ban.
+    /// </summary>
     private void SyncChainRules()
     {
         long pardons = _policy.Snapshot(Now, time.GetUtcNow()).Pardons;
@@ -60,12 +64,14 @@ internal sealed partial class PeerGrain
         links.Unblock(Key);
     }
 
-    /// <summary>True if the chain cannot change any more at a height, whether its block is known here or not.</summary>
+    /// <summary>True if a height is finalized, whether or not its block is stored.</summary>
     private static async Task<bool> IsFinalAsync(IBlockStore store, ulong number) =>
         await store.GetHeadAsync(TrustRank.Finalized, CancellationToken.None) is { } final && number <= final.Number;
 
-    /// <summary>The final block of a height; null if there is none yet, or if what is stored there does not reach the final
-    /// head.</summary>
+    /// <summary>
+    /// Returns the finalized block at a height; null if there is none yet or the stored block is not contiguous with the
+    /// finalized head.
+    /// </summary>
     private static async Task<BlockId?> FindFinalAsync(IBlockStore store, ulong number)
     {
         if (await store.GetHeadAsync(TrustRank.Finalized, CancellationToken.None) is not { } final || number > final.Number)
@@ -77,17 +83,20 @@ internal sealed partial class PeerGrain
         return entry is { } block ? new BlockId(number, block.Hash) : null;
     }
 
-    /// <summary>Decides the charges held back at those heights whose final block is known by now.</summary>
+    /// <summary>Resolves the pending penalties at heights whose finalized block is known.</summary>
     private async Task ResolvePenaltiesAsync()
     {
         PendingPenalty last = _policy.PendingPenalties[^1];
-        _resolveInterval = last == _resolvedLast && _resolveInterval * 2 < ResolveIntervalMax ? _resolveInterval * 2 : last == _resolvedLast ? ResolveIntervalMax : ResolveInterval;
+        _resolveInterval = last == _resolvedLast && _resolveInterval * 2 < ResolveIntervalMax ? _resolveInterval * 2
+            : last == _resolvedLast ? ResolveIntervalMax
+            : ResolveInterval;
         _resolvedLast = last;
         _resolveAt = Now + _resolveInterval;
         PeerSanction worst = PeerSanction.None;
         try
         {
-            foreach ((ulong chain, ulong number) in _policy.PendingPenalties.Select(h => (h.ChainId, h.Number)).Distinct().ToArray())
+            foreach ((ulong chain, ulong number) in _policy.PendingPenalties.Select(h => (h.ChainId, h.Number))
+                .Distinct().ToArray())
             {
                 if (stores.Find(chain) is not { } store || await FindFinalAsync(store, number) is not { } final) continue;
                 PeerSanction sanction = _policy.ResolvePending(chain, final, Now, time.GetUtcNow());

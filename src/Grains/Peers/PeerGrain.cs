@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Contracts.Fetching;
@@ -12,14 +11,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Peers;
 
-/// <summary>Turn-based shell of <see cref="PeerPolicy"/>: decides who may ask this peer and how much, and keeps its score. The
-/// sockets belong to the silo (<see cref="IPeerLinks"/>).</summary>
+/// <summary>
+/// Grain host for <see cref="PeerPolicy"/>: admits requests to this peer and tracks its score. The silo owns the sockets
+/// (<see cref="IPeerLinks"/>).
+/// </summary>
 /// <remarks>
 /// <code>
-/// Fetch (a range, blocks) ──► PeerPolicy ──► refused: another source is asked
-/// Ask (anybody, anything) ──►     │ └──────► granted: IPeerLinks, IAsker ──► source
-///                                 │                          │
-///                score, rest, ban ◄─────────── Report ◄──────┴──► the answer
+/// a range's block requests ──► PeerPolicy ──► rejected: another data source is tried
+/// any other request ─────────►     │ └──────► granted: link or request sender ──► data source
+///                                  │                          │
+///             score, cooldown, ban ◄─────────── Report ◄──────┴──► response
 /// </code>
 /// </remarks>
 [GrainType("peer")]
@@ -36,34 +37,38 @@ internal sealed partial class PeerGrain(
     private const int AddressesMax = 8;
     private const int ChainsMax = 64;
 
-    /// <summary>Most characters of a problem that chains are told.</summary>
-    private const int ProblemLengthMax = 160;
-
-    /// <summary>The <see cref="LinkState.Problem"/> of a peer that is kept out.</summary>
+    /// <summary>The <see cref="LinkState.Problem"/> of a banned or blocked peer.</summary>
     private const string BannedProblem = "banned";
 
-    /// <summary>A refused caller may ask again after this time, if the reason has no time of its own.</summary>
+    /// <summary>Default retry delay for a rejected request.</summary>
     private static readonly TimeSpan RetrySoon = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A changed score is written this often, and at once on a ban.</summary>
+    /// <summary>Interval for persisting a changed score. A ban is persisted immediately.</summary>
     private static readonly TimeSpan FlushPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>Chains hear of this peer this often even if nothing changed: a notice may be lost.</summary>
+    /// <summary>
+    /// Interval for resending the peer's status to its chains even if unchanged, because an update may be lost.
+    /// </summary>
     private static readonly TimeSpan UpdateInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>After a ban, and after the grain woke, the cluster is told this many times that the peer is not kept out: a
-    /// notice may be lost.</summary>
+    /// <summary>
+    /// Number of "not banned" updates sent to the cluster after a ban ends and after activation, because an update may be lost.
+    /// </summary>
     private const int UnbanUpdateCount = 3;
 
-    /// <summary>While its peer is kept out, the grain stays active to see the end, but no longer than this. No ban is longer, and
-    /// an operator's longer block holds without the grain.</summary>
+    /// <summary>
+    /// Maximum time that the grain stays active to observe the end of a ban. No ban is longer, and a longer operator block stays
+    /// in effect without the grain.
+    /// </summary>
     private static readonly TimeSpan KeepActiveMax = TimeSpan.FromHours(25);
 
     private readonly long _start = time.GetTimestamp();
-    private PeerPolicyOptions _options = null!;   // with the state, at activation
+    private PeerPolicyOptions _options = null!;   // set on activation, once the state is loaded
 
-    /// <summary>Number of the last notice. It starts at the wall clock, above the numbers of all former activations: their
-    /// notices may still arrive.</summary>
+    /// <summary>
+    /// Sequence number of the last update. Starts at the wall-clock time, above the numbers of previous activations, whose
+    /// updates may still arrive.
+    /// </summary>
     private long _updateSequence = time.GetUtcNow().ToUnixTimeMilliseconds();
 
     private PeerPolicy _policy = null!;
@@ -71,11 +76,11 @@ internal sealed partial class PeerGrain(
     private LinkState _link = new(false, "not connected yet", false, [], "");
     private IGrainTimer? _timer;
     private (Guid Sender, long Sequence) _lastBatch;
-    private int _otherRequestsInFlight;   // open questions of ranges that are not for blocks
+    private int _otherRequestsInFlight;   // in-flight range requests that are not for blocks
     private bool _dirty;
     private bool _isBanned;
     private bool _isDeactivating;
-    private bool _isDialed;   // if not, each tick tries: a write that must come first may have failed
+    private bool _isDialed;   // if false, each tick retries: the preceding write may have failed
     private int _unbanUpdatesLeft = UnbanUpdateCount;
     private DateTimeOffset? _bannedUntil;
     private ulong[]? _usableLastSent;
@@ -102,7 +107,7 @@ internal sealed partial class PeerGrain(
     {
         _isDeactivating = true;
 
-        // An idle activation has no open requests. Its link stays, and wakes the grain when the connection changes.
+        // An idle activation has no in-flight requests. Its link stays and reactivates the grain when the connection changes.
         if (reason.ReasonCode != DeactivationReasonCode.ActivationIdle) links.Release(Key, Epoch.Value);
         return _dirty ? TryAsync(FlushAsync()) : Task.CompletedTask;
     }
@@ -136,10 +141,13 @@ internal sealed partial class PeerGrain(
         if (!await ConfirmEpochAsync()) return Refuse(RefusalReason.NotConnected, RetrySoon);
         bool ready = _link.Connected && Serves(fetch.Range.ChainId);
         PeerRequester requester = new(NameOf(fetch.Range), fetch.Priority);
-        RequestGrant grant = _policy.Admit(ready ? fetch.Items.Length : 0, Now, time.GetUtcNow(), links.CountOpen(Key), requester);
+        RequestGrant grant = _policy.Admit(
+            ready ? fetch.Items.Length : 0, Now, time.GetUtcNow(), links.CountOpen(Key), requester);
         if (!ready && grant.Reason != RefusalReason.Banned)
         {
-            return _link.Connected ? Refuse(RefusalReason.Unsupported, UpdateInterval) : Refuse(RefusalReason.NotConnected, RetrySoon);
+            return _link.Connected
+                ? Refuse(RefusalReason.Unsupported, UpdateInterval)
+                : Refuse(RefusalReason.NotConnected, RetrySoon);
         }
 
         if (grant.Granted > 0)
@@ -158,7 +166,7 @@ internal sealed partial class PeerGrain(
 
     public async Task<PeerResponse> Send(ulong chainId, PeerRequest request)
     {
-        // After a freeze, another activation may have taken over. The next tick finds out: ask nothing before.
+        // After a freeze, another activation may have taken over. Send nothing until the next tick has checked.
         bool canSend = Epoch.IsHeld && _link.Connected && !_isBanned && (!request.IsForBlocks || TryAdmit(chainId));
         if (!canSend) return new PeerResponse(FetchOutcome.NotAsked);
         if (request.IsForBlocks || request.Range is not { } range)
@@ -178,7 +186,7 @@ internal sealed partial class PeerGrain(
 
     public async Task Report(OutcomeBatch batch)
     {
-        // A silo that got no answer sends the batch again. It must count once.
+        // A silo resends a batch if it got no response. Apply each batch only once.
         if (batch.Sender != Guid.Empty)
         {
             if (batch.Sender == _lastBatch.Sender && batch.Sequence <= _lastBatch.Sequence) return;
@@ -191,7 +199,8 @@ internal sealed partial class PeerGrain(
         foreach (CompletedRequest end in batch.Items)
         {
             PeerSanction sanction = _policy.Report(
-                end.Outcome, end.Bytes, end.Elapsed, now, wall, end.FirstByteAfter, end.Late, end.ChainId, end.Number, end.RulesMismatch,
+                end.Outcome, end.Bytes, end.Elapsed, now, wall, end.FirstByteAfter,
+                end.Late, end.ChainId, end.Number, end.RulesMismatch,
                 end.AwaitsVerification);
             if (sanction > worst) worst = sanction;
         }
@@ -227,8 +236,8 @@ internal sealed partial class PeerGrain(
 
     public Task<long> LinkChanged(LinkState link, long epoch)
     {
-        // Another activation commands this link: one that went idle, or one on a silo that was frozen. The link of this
-        // activation will tell the same.
+        // The link belongs to another activation: one that went idle, or one on a frozen silo. This activation's link will report
+        // the same change.
         if (epoch != Epoch.Value) return Task.FromResult(Epoch.Value);
         bool sameHeaders = (_link.HeaderChains ?? []).AsSpan().SequenceEqual(link.HeaderChains ?? []);
         bool sameProblem = link.Problem == _link.Problem && link.Limit == _link.Limit;
@@ -248,8 +257,9 @@ internal sealed partial class PeerGrain(
     public Task<PeerReport> Unblock()
     {
         _policy.Unblock(time.GetUtcNow());
-        _unbanUpdatesLeft = UnbanUpdateCount;   // the cluster may have missed earlier notices
-        if (_link.Problem == BannedProblem) _link = _link with { Problem = Document.Addresses.Count == 0 ? "no address is known" : "" };
+        _unbanUpdatesLeft = UnbanUpdateCount;   // the cluster may have missed earlier updates
+        if (_link.Problem == BannedProblem)
+            _link = _link with { Problem = Document.Addresses.Count == 0 ? "no address is known" : "" };
         return ApplyOperatorActionAsync(LedgerAction.Unblocked);
     }
 
@@ -269,7 +279,7 @@ internal sealed partial class PeerGrain(
         Document.Chains.Clear();
         if (!_isBanned)
         {
-            // Together these close the connection and stop the dialling, and keep nobody out afterwards.
+            // Together, these calls close the connection and stop dialing without leaving the peer blocked.
             links.Block(Key, time.GetUtcNow(), []);
             links.Unblock(Key);
             (_link, _isDialed) = (_link with { Connected = false, Problem = "removed" }, false);
@@ -285,7 +295,8 @@ internal sealed partial class PeerGrain(
         Epoch.Renew();
         if (_options != CurrentOptions) RenewPolicy();
         if (_isBanned || (!_isDialed && Document.Addresses.Count > 0)) await ConnectAsync();
-        if (_policy.PendingPenalties.Count > 0 && (Now >= _resolveAt || _policy.PendingPenalties[^1] != _resolvedLast)) await ResolvePenaltiesAsync();
+        if (_policy.PendingPenalties.Count > 0 && (Now >= _resolveAt || _policy.PendingPenalties[^1] != _resolvedLast))
+            await ResolvePenaltiesAsync();
         NotifyChains(force: Now - _sentAt >= UpdateInterval);
         if (_dirty && Now - _flushedAt >= FlushPeriod) await TryAsync(FlushAsync());
     }
@@ -302,7 +313,13 @@ internal sealed partial class PeerGrain(
     {
         _timer?.Dispose();
         _timer = this.RegisterGrainTimer(
-            OnTick, new GrainTimerCreationOptions { DueTime = TimeSpan.FromSeconds(1), Period = TimeSpan.FromSeconds(1), KeepAlive = Document.Configured });
+            OnTick,
+            new GrainTimerCreationOptions
+            {
+                DueTime = TimeSpan.FromSeconds(1),
+                Period = TimeSpan.FromSeconds(1),
+                KeepAlive = Document.Configured
+            });
     }
 
     private async Task<PeerReport> ApplyOperatorActionAsync(LedgerAction action)
@@ -328,8 +345,7 @@ internal sealed partial class PeerGrain(
         if (banned) await TryAsync(FlushAsync());
     }
 
-    /// <summary>Keeps the peer connected, or keeps it out while it is banned or blocked. The tick notices when that
-    /// ends.</summary>
+    /// <summary>Keeps the peer connected, or disconnected while it is banned or blocked. The timer detects the expiry.</summary>
     private async Task ConnectAsync()
     {
         DateTimeOffset wall = time.GetUtcNow();
@@ -346,7 +362,7 @@ internal sealed partial class PeerGrain(
                 Document.KeptOutFrom = [.. from];
             }
 
-            // Nobody asks a banned peer for blocks, so nothing would wake its grain when the ban ends.
+            // A banned peer gets no requests, so nothing would reactivate its grain when the ban expires.
             TimeSpan left = end - wall;
             DelayDeactivation(left < KeepActiveMax ? left + UpdateInterval : KeepActiveMax);
         }
@@ -359,16 +375,17 @@ internal sealed partial class PeerGrain(
                 _dirty = true;
             }
 
-            bool isFirst = Epoch.Value == 0;   // the first write dials by itself
+            bool isFirst = Epoch.Value == 0;   // the first write triggers the dial
             if (Document.Addresses.Count > 0 && await ConfirmEpochAsync() && !isFirst) Dial();
         }
 
         _bannedUntil = until;
     }
 
-    /// <summary>To be called before this activation commands the link. If a later one may have taken over, writes the state to
-    /// find out.</summary>
-    /// <returns>False if one has, or if that cannot be known now.</returns>
+    /// <summary>
+    /// Call before this activation uses the link. If a later activation may have taken over, checks by writing the state.
+    /// </summary>
+    /// <returns>False if one has taken over, or if the check failed.</returns>
     private async Task<bool> ConfirmEpochAsync() => Epoch.IsHeld || await TryAsync(FlushAsync());
 
     private void Dial()
@@ -377,7 +394,7 @@ internal sealed partial class PeerGrain(
         if (_isDialed) links.Connect(Key, Document.Addresses, Epoch.Value);
     }
 
-    /// <summary>A range as the policy knows it.</summary>
+    /// <summary>Returns the name that identifies a range in the policy.</summary>
     private static string NameOf(in RangeKey range) => $"{range.ChainId}/{range.RangeId}";
 
     private static FetchBatchResult Refuse(RefusalReason reason, TimeSpan retryAfter) => new(0, retryAfter, reason);
@@ -391,19 +408,20 @@ internal sealed partial class PeerGrain(
         bool isFirst = Epoch.Value == 0;
         await WriteAsync();
         _dirty = false;
-        if (isFirst) Dial();   // the link must know the new epoch before it tells anything
+        if (isFirst) Dial();   // the link needs the new epoch before it reports anything
     }
 
-    /// <summary>Takes one request of the peer's rate for somebody who is no range.</summary>
+    /// <summary>Acquires one request from the peer's rate limit for a caller that is not a range.</summary>
     private bool TryAdmit(ulong chainId) =>
         Serves(chainId)
-            && _policy.Admit(1, Now, time.GetUtcNow(), links.CountOpen(Key), new PeerRequester($"{chainId}/served", 0)).Granted == 1;
+            && _policy.Admit(1, Now, time.GetUtcNow(), links.CountOpen(Key), new PeerRequester($"{chainId}/served", 0)).Granted
+                == 1;
 
-    private bool Serves(ulong chainId) => !_link.Identified || Array.IndexOf(_link.Chains, chainId) >= 0;
+    private bool Serves(ulong chainId) => PeerStatus.Serves(_link, chainId);
 
     private bool ServesHeaders(ulong chainId) => _link.HeaderChains is { } chains && Array.IndexOf(chains, chainId) >= 0;
 
-    /// <summary>One-way: a chain that misses a notice hears the next one.</summary>
+    /// <summary>Sends one-way updates: a chain that misses one receives the next.</summary>
     private void NotifyChains(bool force)
     {
         PeerSnapshot snapshot = _policy.Snapshot(Now, time.GetUtcNow());
@@ -420,13 +438,15 @@ internal sealed partial class PeerGrain(
             _ = GrainFactory.GetChain(chain).PeerChanged(
                 new PeerAvailabilityUpdate(
                     Key.Value, usableFor.Contains(chain), _options.InFlightMax, snapshot.BannedUntil, ServesHeaders(chain),
-                    DescribeProblem(chain, snapshot), _updateSequence,
+                    new PeerStatus(_link, snapshot).DescribeProblem(chain), _updateSequence,
                     _link.Site, Document.Configured || snapshot.Protected, snapshot.Pardons, _link.Order));
         }
     }
 
-    /// <summary>One-way. While the peer is kept out, repeated with each notice to the chains, and a few times
-    /// afterwards.</summary>
+    /// <summary>
+    /// Sends a one-way update to the cluster. Repeated with each update to the chains while the peer is banned, and a few times
+    /// afterward.
+    /// </summary>
     private void NotifyCluster(PeerSnapshot snapshot)
     {
         bool isBanned = snapshot.BannedUntil is not null;
@@ -438,62 +458,6 @@ internal sealed partial class PeerGrain(
             new PeerBanUpdate(Key.Value, isBanned, until, [.. Document.KeptOutFrom], snapshot.Blocked, _updateSequence));
     }
 
-    /// <summary>What slows down an endpoint that is asked all the same; empty if nothing does.</summary>
-    private string Limits =>
-        _link.Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"limited to {limit:0} calls a second") : "";
-
-    /// <summary>Why the peer is not asked for blocks of a chain, or not asked for more, and what comes next. Empty if nothing
-    /// holds it up.</summary>
-    private string DescribeProblem(ulong chain, PeerSnapshot snapshot)
-    {
-        string text = snapshot.BannedUntil == DateTimeOffset.MaxValue ? "is blocked until an operator unblocks it"
-            : snapshot.BannedUntil is { } end ? $"is {(snapshot.Blocked ? "blocked" : "banned")} until {FormatTime(end)}{FormatReason(snapshot)}"
-            : snapshot.CooldownUntil is { } cooldownEnd ? $"rests until {FormatTime(cooldownEnd)}{FormatReason(snapshot)}"
-            : !_link.Connected ? $"{(_link.Problem.Length > 0 ? _link.Problem : "is not connected")}, is dialled again"
-            : !Serves(chain) ? PeerAvailabilityUpdate.OtherChain
-            : Limits.Length > 0 ? $"is {Limits}"
-            : "";
-        return text.Length <= ProblemLengthMax ? text : text[..ProblemLengthMax];
-
-        static string FormatReason(PeerSnapshot snapshot) =>
-            snapshot.Blocked ? "" : snapshot.Offense.Length > 0 ? $": it {snapshot.Offense}" : ": it did not answer in time";
-
-        static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-    }
-
-    private PeerReport BuildReport()
-    {
-        PeerSnapshot snapshot = _policy.Snapshot(Now, time.GetUtcNow());
-        return new PeerReport
-        {
-            PeerId = Key.Value,
-            Addresses = [.. Document.Addresses],
-            Chains = [.. Document.Chains],
-            Configured = Document.Configured,
-            Found = Document.Found,
-            Connected = _link.Connected,
-            Problem = _link.Problem.Length > 0 || !_link.Identified ? _link.Problem
-                : Document.Chains.Exists(Serves) ? Limits : "does not serve the chain",
-            Agent = _link.Agent,
-            Score = snapshot.Score,
-            BannedUntil = snapshot.BannedUntil,
-            RestingUntil = snapshot.CooldownUntil,
-            InFlight = links.CountOpen(Key),
-            Requests = snapshot.Requests,
-            Ok = snapshot.Count(FetchOutcome.Good),
-            NotFound = snapshot.Count(FetchOutcome.NotFound),
-            RateLimited = snapshot.Count(FetchOutcome.RateLimited),
-            Timeouts = snapshot.Count(FetchOutcome.Timeout),
-            Failed = snapshot.Count(FetchOutcome.Failed),
-            Malformed = snapshot.Count(FetchOutcome.Malformed),
-            Rejected = snapshot.Count(FetchOutcome.HashMismatch),
-            Bytes = snapshot.Bytes,
-            Ledger = [.. snapshot.Ledger.Select(e => new PeerLedgerEntry(e.When, e.Reason, e.Amount))],
-            Blocked = snapshot.Blocked,
-            Protected = snapshot.Protected,
-            Rate = snapshot.Rate,
-            InFlightMax = snapshot.InFlightLimit,
-            Ranges = _work.GetRecent(Now),
-        };
-    }
+    private PeerReport BuildReport() => new PeerStatus(_link, _policy.Snapshot(Now, time.GetUtcNow()))
+        .ToReport(Key, Document, links.CountOpen(Key), _work.GetRecent(Now));
 }

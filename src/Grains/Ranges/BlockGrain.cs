@@ -6,11 +6,11 @@ using Orleans.Placement;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Quarantine of one height: holds candidate payloads by hash until one is proven.</summary>
+/// <summary>Quarantine for one height: holds candidate payloads by hash until one is verified.</summary>
 /// <remarks>
 /// <code>
-/// Hold     candidate waits
-/// Promote  proven: goes to the store writer, the others are dropped
+/// Hold     the candidate waits
+/// Promote  verified: passed to the store writer; the others are dropped
 /// Reject   dropped
 /// </code>
 /// Nothing is persisted: a lost candidate is fetched again. The grain is placed on the silo that fetched the payload, so that the
@@ -21,10 +21,12 @@ namespace OpSync.Grains.Ranges;
 [GrainType("block")]
 internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockStores stores) : Grain, IBlockGrain
 {
-    /// <summary>Most candidates of one height.</summary>
-    /// <remarks>If a range brings a further one, it replaces the oldest, which may belong to another range and never be decided.
-    /// If that range still needs it, it hears <see cref="PromoteVerdict.Missing"/> and fetches the block again. A block handed in
-    /// from outside replaces none.</remarks>
+    /// <summary>Maximum number of candidates per height.</summary>
+    /// <remarks>
+    /// A further candidate from a range evicts the oldest, which may belong to another range and never be resolved. If that range
+    /// still needs it, it gets <see cref="PromoteVerdict.Missing"/> and fetches the block again. An externally submitted block
+    /// never evicts a candidate.
+    /// </remarks>
     private const int CandidatesMax = 4;
 
     private readonly List<(HeldPayload Payload, BudgetLease Paid)> _candidates = new(1);
@@ -33,7 +35,7 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     {
         if (Find(payload.Hash) >= 0) return Task.FromResult(HoldVerdict.HeldBefore);
 
-        // If the caller gave up waiting, it has the bytes again.
+        // If the caller stopped waiting, it has reclaimed the lease.
         BudgetLease? lease = payload.Lease is BudgetLease sent
             ? sent.TryMove() : BudgetLease.TryTake(budget, payload.Wire.Length, urgent: false);
         if (lease is null) return Task.FromResult(HoldVerdict.Refused);
@@ -56,7 +58,7 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
             return PromoteVerdict.Busy;
         }
 
-        // The writer accounts for the bytes now. Whatever else was held for this height is wrong or no longer needed.
+        // The writer owns the lease from here. Other candidates for this height are wrong or no longer needed.
         _candidates.RemoveAt(index);
         DropAll();
         DeactivateOnIdle();
@@ -84,12 +86,15 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
             if (own.Rank >= rank) return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number, own.Hash));
         }
 
-        StoredBlock? above = number == ulong.MaxValue ? null : await store.GetAsync(number + 1, TrustRank.Signed, CancellationToken.None);
+        StoredBlock? above = number == ulong.MaxValue
+            ? null
+            : await store.GetAsync(number + 1, TrustRank.Signed, CancellationToken.None);
         TrustRank rankAbove = above is null ? TrustRank.None : await RankOfAsync(store, above.Id);
         if (rankAbove >= rank && above is not null)
         {
-            // Trust passes from child to parent, so the stored child decides: for this block or against it.
-            if (above.ParentHash != block.Hash) return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number, above.ParentHash));
+            // Trust passes from child to parent, so the stored child either confirms or rejects this block.
+            if (above.ParentHash != block.Hash)
+                return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number, above.ParentHash));
             rank = rankAbove;
         }
 
@@ -100,7 +105,8 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         }
 
         if (rank == TrustRank.None) return Quarantine(block);
-        if (number > 0 && await store.GetCanonicalAsync(number - 1, CancellationToken.None) is { } below && below.Rank >= rank && below.Hash != block.ParentHash)
+        if (number > 0 && await store.GetCanonicalAsync(number - 1, CancellationToken.None) is { } below
+            && below.Rank >= rank && below.Hash != block.ParentHash)
         {
             return new BlockPostResult(BlockPostOutcome.Contradicted, new BlockId(number - 1, below.Hash));
         }
@@ -120,13 +126,17 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
         return Task.CompletedTask;
     }
 
-    /// <summary>Answers a promotion whose payload is not here. If the promotion is a repeated one, the payload may be with the
-    /// store writer, or stored.</summary>
+    /// <summary>
+    /// Handles a promotion whose payload is not held here. For a repeated promotion, the payload may be queued in the store
+    /// writer or already stored.
+    /// </summary>
     private async Task<PromoteVerdict> PromoteAbsentAsync(ulong chainId, BlockId block)
     {
         if (_candidates.Count == 0) DeactivateOnIdle();
         if (writer.IsQueued(chainId, block.Hash)) return PromoteVerdict.Queued;
-        CanonicalEntry? canonical = stores.Find(chainId) is { } store ? await store.GetCanonicalAsync(block.Number, CancellationToken.None) : null;
+        CanonicalEntry? canonical = stores.Find(chainId) is { } store
+            ? await store.GetCanonicalAsync(block.Number, CancellationToken.None)
+            : null;
         return canonical?.Hash == block.Hash ? PromoteVerdict.Stored : PromoteVerdict.Missing;
     }
 
@@ -140,7 +150,9 @@ internal sealed class BlockGrain(IByteBudget budget, IStoreQueue writer, IBlockS
     }
 
     private static async Task<TrustRank> RankOfAsync(IBlockStore store, BlockId block) =>
-        await store.GetCanonicalAsync(block.Number, CancellationToken.None) is { } entry && entry.Hash == block.Hash ? entry.Rank : TrustRank.None;
+        await store.GetCanonicalAsync(block.Number, CancellationToken.None) is { } entry && entry.Hash == block.Hash
+            ? entry.Rank
+            : TrustRank.None;
 
     private int Find(Hash32 hash) => _candidates.FindIndex(c => c.Payload.Hash == hash);
 

@@ -5,15 +5,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>What a chain's grain trusts: its anchors, and the stored blocks that have their rank from them.</summary>
-/// <param name="document">Where the anchors are kept.</param>
+/// <summary>Manages a chain's anchors and propagates their trust ranks to stored blocks.</summary>
+/// <param name="document">The document that holds the anchors.</param>
 /// <param name="store">Blocks of the chain, or null if this silo does not serve it.</param>
 internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
 {
     private readonly AnchorSet _set = new(document.Anchors.Select(a => a.ToAnchor()));
     private ChainDocument.AnchorEntry? _raising;
     private Task _raised = Task.CompletedTask;
-    private bool _hasRaised;   // the last anchor's block stands at its height, with that rank
+    private bool _hasRaised;   // the last anchor's block is canonical, with the anchor's rank
     private CancellationTokenSource _raiseStop = new();
     private bool _raiseAgain;
 
@@ -23,20 +23,21 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     /// <summary>The anchor of a height, or null.</summary>
     public Anchor? At(ulong number) => _set.At(number);
 
-    /// <summary>Sets, confirms or contradicts an anchor. The caller writes the document.</summary>
-    /// <param name="isHead">True for a head of the trusted source. It takes the place of the former one of its rank.</param>
-    /// <param name="conflict">The evidence, if there was another hash.</param>
+    /// <summary>Adds or confirms an anchor, or rejects it as conflicting. The caller persists the document.</summary>
+    /// <param name="isHead">True for a head of the trusted source, which replaces the previous head of the same rank.</param>
+    /// <param name="conflict">The conflict, if a different hash was known.</param>
     public AnchorPostResult Post(Anchor anchor, string source, bool isHead, out HashConflict? conflict)
     {
-        // L1 may take back what the source called safe, never what is final.
+        // An L1 reorg can revert a safe head, but never a finalized one.
         if (isHead && anchor.Rank < TrustRank.Finalized && document.Anchors.Exists(
             a => a.IsHead && a.Number == anchor.Number && a.Rank == anchor.Rank && a.Hash != anchor.Hash))
             _set.Remove(anchor.Number);
         AnchorAddResult result = _set.Add(anchor, source, out conflict);
-        if (result is AnchorAddResult.Contradicted or AnchorAddResult.Full) return new AnchorPostResult(false, conflict?.Expected);
+        if (result is AnchorAddResult.Contradicted or AnchorAddResult.Full)
+            return new AnchorPostResult(false, conflict?.Expected);
         if (isHead)
         {
-            // One former head stays: below it nothing needs to be walked over again.
+            // Keep one previous head, so that the blocks below it need not be walked again.
             ChainDocument.AnchorEntry[] previous = [.. document.Anchors.Where(
                 a => a.IsHead && a.Rank == anchor.Rank && a.Number != anchor.Number)];
             ulong kept = previous.Where(static a => a.Raised).Select(static a => a.Number).DefaultIfEmpty().Max();
@@ -53,8 +54,10 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         return new AnchorPostResult(true, null);
     }
 
-    /// <summary>The anchor of a posted range, or null. If the caller names a block that is an anchor of the chain too, the higher
-    /// rank counts. Without a name, a stored block that the chain vouches for is as good as an anchor.</summary>
+    /// <summary>
+    /// Returns the anchor for a posted range, or null. If the caller's anchor is also an anchor of the chain, the higher rank
+    /// applies. If the caller gives none, a trusted stored block can serve as the anchor.
+    /// </summary>
     public async Task<Anchor?> ChooseAsync(RangePost post)
     {
         if (post.Anchor is { } given)
@@ -73,13 +76,13 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         CanonicalEntry? lowest = await store.GetCanonicalAsync(nearest.Range.First, CancellationToken.None);
         if (lowest is not { Rank: >= TrustRank.Signed } entry) return null;
 
-        // The stored block names its parent, so the range needs to fetch no block that is there.
+        // The stored block references its parent, so anchor there and avoid fetching a stored block.
         return nearest.Range.First > post.Last
             ? new Anchor(nearest.Range.First - 1, nearest.FirstParentHash, entry.Rank)
             : new Anchor(entry.Number, entry.Hash, entry.Rank);
     }
 
-    /// <summary>Whether the chain has a block; null while it has nothing at that height.</summary>
+    /// <summary>Returns whether a block is canonical; null if nothing is known at that height.</summary>
     public async Task<bool?> IsCanonicalAsync(BlockId block)
     {
         if (store is null || block.Number >= long.MaxValue) return null;
@@ -90,15 +93,17 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
             ? run.FirstParentHash == block.Hash : null;
     }
 
-    /// <summary>The newest block that the chain vouches for, or null.</summary>
+    /// <summary>Returns the chain's latest trusted block, or null.</summary>
     public async Task<BlockId?> FindHeadAsync()
     {
         BlockId? stored = store is null ? null : await store.GetHeadAsync(TrustRank.Signed, CancellationToken.None);
         return _set.Head(TrustRank.Signed)?.Block is { } anchor && !(stored?.Number >= anchor.Number) ? anchor : stored;
     }
 
-    /// <summary>A range has stored blocks on a caller's word. Anchors of the chain may confirm them: walk below those
-    /// again.</summary>
+    /// <summary>
+    /// Called when a range has stored blocks with caller rank. The chain's anchors may confirm them, so the walks below those
+    /// anchors are repeated.
+    /// </summary>
     public void OnStored(BlockRange heights)
     {
         _raiseAgain = true;
@@ -108,9 +113,11 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         }
     }
 
-    /// <summary>Takes rank away from stored blocks. What anchors of these heights gave them counts no more: heads of the source
-    /// are forgotten, and so is every anchor that is refused with its block.</summary>
-    /// <returns>True if the document is to be written.</returns>
+    /// <summary>
+    /// Lowers the rank of stored blocks and revokes what anchors at these heights gave them. Removes the trusted source's heads,
+    /// and every anchor whose block is rejected.
+    /// </summary>
+    /// <returns>True if the document must be persisted.</returns>
     public async Task<bool> LowerAsync(BlockRange range, TrustRank maxRank)
     {
         if (store is null) return false;
@@ -118,7 +125,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         if (first > range.Last) return false;
         range = new BlockRange(first, range.Last);
 
-        // A walk under way would raise again what is lowered.
+        // Cancel any running walk, which would raise the ranks again.
         await _raiseStop.CancelAsync();
         await _raised.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         (_raising, _raised, _raiseStop) = (null, Task.CompletedTask, new CancellationTokenSource());
@@ -129,7 +136,7 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
             anchor.Raised = false;
             if (!range.Contains(anchor.Number)) continue;
 
-            // A newer head of the source may be in the same place, and its block not stored yet: that one stays.
+            // Keep an anchor whose block is not stored yet: it may be a newer head of the trusted source at the same height.
             bool isStored = await store.GetCanonicalAsync(anchor.Number, CancellationToken.None) is { } entry
                 && entry.Hash == anchor.Hash;
             if (isStored && (anchor.IsHead || maxRank == TrustRank.None)) removed.Add(anchor);
@@ -141,8 +148,10 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         return true;
     }
 
-    /// <summary>The lowest height above all blocks that an operator has named for good: nobody but the operator takes the rank of
-    /// these, and of what lies below them.</summary>
+    /// <summary>
+    /// Returns the lowest height above all blocks that an operator has pinned as anchors. Only the operator can lower the rank of
+    /// those blocks and their ancestors.
+    /// </summary>
     private async Task<ulong> FindFirstUnpinnedAsync(BlockRange range)
     {
         foreach (Anchor anchor in HighestFirst.Where(a => a.Rank == TrustRank.Configured && a.Number >= range.First))
@@ -155,10 +164,14 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         return range.First;
     }
 
-    /// <summary>Gives the stored blocks below an anchor its rank, one anchor at a time.</summary>
-    /// <remarks>Nothing waits for the walk over the blocks: on a long chain it takes longer than a call may. An unfinished walk
-    /// begins again after a restart.</remarks>
-    /// <returns>True if the document is to be written. A failed walk leaves its reason in <paramref name="failed"/>.</returns>
+    /// <summary>Propagates each anchor's rank to the stored blocks below it, one anchor at a time.</summary>
+    /// <remarks>
+    /// The walk is not awaited, because on a long chain it exceeds the call timeout. An unfinished walk starts again after a
+    /// restart.
+    /// </remarks>
+    /// <returns>
+    /// True if the document must be persisted. A failed walk passes its exception to <paramref name="failed"/>.
+    /// </returns>
     public bool Raise(Action<Exception> failed)
     {
         if (!_raised.IsCompleted || store is null) return false;
@@ -168,7 +181,8 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
         {
             if (_raised.IsFaulted) failed(_raised.Exception);
 
-            // The chain may still have another block where the source's head belongs. Others are walked over in between.
+            // A different block may still be canonical at the height of the source's head. Walk the other anchors before
+            // retrying.
             bool isDone = _raised.IsCompletedSuccessfully && !_raiseAgain && (_hasRaised || !walked.IsHead);
             walked.Raised = hasChanged = isDone;
             next = document.Anchors.IndexOf(walked) + 1;
@@ -184,12 +198,15 @@ internal sealed class ChainAnchors(ChainDocument document, IBlockStore? store)
     {
         await store!.RaiseRankAsync(anchor, lowest, stop);
 
-        // Only the rank shows it: the chain may have gone over to the block since the walk.
+        // Check the rank as well as the hash: the block may have become canonical after the walk.
         _hasRaised = await store.GetCanonicalAsync(anchor.Number, stop) is { } entry && entry.Hash == anchor.Hash
             && entry.Rank >= anchor.Rank;
     }
 
-    /// <summary>Where the walk below an anchor may end: what lies below a lower one of the same rank has it already.</summary>
+    /// <summary>
+    /// Returns the height at which an anchor's walk can stop: blocks below a lower anchor of at least the same rank already have
+    /// that rank.
+    /// </summary>
     private ulong LowestOf(ChainDocument.AnchorEntry anchor) =>
         document.Anchors.Where(a => a.Raised && a.Rank >= anchor.Rank && a.Number < anchor.Number).Select(
             a => a.Number).DefaultIfEmpty().Max();

@@ -4,7 +4,7 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>What a chain's grain persists.</summary>
+/// <summary>Persisted state of a chain grain.</summary>
 internal sealed class ChainDocument : IDocument
 {
     public static int CurrentVersion => 1;
@@ -15,17 +15,19 @@ internal sealed class ChainDocument : IDocument
 
     public List<string> Peers { get; set; } = [];
 
-    /// <summary>Those of <see cref="Peers"/> that are banned or blocked. A silo that starts wakes their grains before anybody can
-    /// connect, since only they know whom to refuse.</summary>
+    /// <summary>
+    /// The subset of <see cref="Peers"/> that is banned or blocked. A starting silo activates their grains before it accepts
+    /// connections, because only those grains know what to block.
+    /// </summary>
     public List<string> BannedPeers { get; set; } = [];
 
     /// <summary>Identities of the silos that serve the chain, or did, oldest first.</summary>
     public List<string> Silos { get; set; } = [];
 
-    /// <summary>Epoch of the latest activation that commanded ranges.</summary>
+    /// <summary>Epoch of the latest activation that controlled ranges.</summary>
     public long Epoch { get; set; }
 
-    /// <summary>Ranges that people ordered and that ended, oldest first.</summary>
+    /// <summary>Ended user-requested ranges, oldest first.</summary>
     public List<string> Ended { get; set; } = [];
 
     public sealed class AnchorEntry
@@ -54,7 +56,7 @@ internal sealed class ChainDocument : IDocument
 
         public bool Paused { get; set; }
 
-        /// <summary>What the service wants it for; null if people ordered it, or a former version.</summary>
+        /// <summary>Purpose of an internal range; null if a user or an older version requested it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public string? Wish { get; set; }
 

@@ -3,17 +3,18 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-// What becomes of ranges whose anchors do not hold.
+// Handling of ranges whose anchors are not canonical.
 internal sealed partial class ChainGrain
 {
-    private readonly HashSet<string> _onChain = [];   // ranges whose anchors the chain had when it was last looked at
+    private readonly HashSet<string> _onChain = [];   // ranges whose anchors were canonical at the last check
 
-    /// <summary>Where the chain has left the anchor of a range that it chose itself, gives the range the one that it has by
-    /// now.</summary>
-    /// <remarks>Who names an anchor wants the blocks below that one and no others. So such a range ends, and the service orders
-    /// its own ones anew. But the anchor may also be a block that the chain never had, which is to replace what is stored: then
-    /// peers say whether it exists.</remarks>
-    /// <returns>Why the range ends, in words for a person; null if it goes on.</returns>
+    /// <summary>If the anchor that the chain selected for a range was reorged out, gives the range a current one.</summary>
+    /// <remarks>
+    /// A caller that specifies an anchor wants only that anchor's ancestors, so such a range ends instead, and internal ranges
+    /// are requested again. An anchor that was never canonical may be meant to replace the stored blocks; in that case the peers
+    /// determine whether it exists.
+    /// </remarks>
+    /// <returns>Human-readable reason why the range must end; null if it continues.</returns>
     private async Task<string?> FollowAnchorAsync(ChainDocument.OpenRange range)
     {
         RangeTarget target = range.Target.ToTarget();
@@ -27,8 +28,10 @@ internal sealed partial class ChainGrain
 
         if (range.Wish is not null || previous.Rank is not (TrustRank.Signed or TrustRank.Safe))
         {
-            return !_onChain.Contains(range.Id) ? null : $"The chain has left the anchor {previous.Number}, {previous.Hash}: another "
-                + "block stands there by now. Order the range again, without an anchor or with that one.";
+            return !_onChain.Contains(range.Id)
+                ? null
+                : $"The chain has left the anchor {previous.Number}, {previous.Hash}: another "
+                    + "block stands there by now. Order the range again, without an anchor or with that one.";
         }
 
         RangePost post = new(target.Range.First, target.Range.Last, null, TrustRank.None, null, range.Priority);
@@ -40,10 +43,13 @@ internal sealed partial class ChainGrain
         return null;
     }
 
-    /// <summary>If range A waits for range B, and B is stuck above the height that A waits for, puts B behind A: A can go on
-    /// alone.</summary>
-    /// <remarks>Of many ranges over the same heights, each may have an anchor that nobody knows. So all that waited for B try
-    /// their anchors at once. Otherwise the next one would hold the others up for as long as B did.</remarks>
+    /// <summary>
+    /// If range A waits for range B, and B is stuck above the height that A needs, moves B behind A so that A can proceed.
+    /// </summary>
+    /// <remarks>
+    /// Several ranges over the same heights may each have an anchor that no peer knows. All ranges that waited for B therefore
+    /// try their anchors immediately. Otherwise the next one would block the others for as long as B did.
+    /// </remarks>
     private bool ReorderStuckRanges(Dictionary<string, RangeReport> reports)
     {
         RangeReport[] waiting =
@@ -65,8 +71,8 @@ internal sealed partial class ChainGrain
             : [.. Overlaps.Before(range.RangeId).Select(static r => r.Id).Where(
                 id => reports.GetValueOrDefault(id) is { } other && IsStuckAbove(other, cursor, IsInternal(range.RangeId)))];
 
-        // With a wrong anchor, B is also stuck at a height whose block A may well get. If nobody is left to be asked for B, they
-        // may all rest for B alone: what the chain needs itself does not wait for that.
+        // With a wrong anchor, B is also stuck at a height whose block A may be able to fetch. If B has no peers left, they may
+        // all be in cooldown for B only, so internal ranges do not wait for it.
         bool IsStuckAbove(RangeReport other, ulong cursor, bool isInternal) => other.Stall switch
         {
             StallReason.HashMismatch => other.Cursor >= cursor,

@@ -4,38 +4,42 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Ranges;
 
-// The peers of a chain: which of them its ranges may ask.
+// Tracks which of a chain's peers are available to its ranges.
 internal sealed partial class ChainGrain
 {
-    /// <summary>Peers a chain remembers; the one heard of longest ago is forgotten first.</summary>
+    /// <summary>Maximum number of peers per chain; the least recently updated one is evicted first.</summary>
     private const int PeersMax = 1_024;
 
-    /// <summary>Most unusable peers that a range hears of by name.</summary>
+    /// <summary>Maximum number of unusable peers listed by name in a range's context.</summary>
     private const int ProblemsListedMax = 8;
 
-    /// <summary>A notice whose number is behind the last one by less than this was overtaken. If it is further behind, the clock
-    /// of the peer's silo was set back. In milliseconds.</summary>
+    /// <summary>
+    /// An update whose sequence number is behind the last one by less than this many milliseconds arrived out of order. If it is
+    /// further behind, the clock of the peer's silo was set back.
+    /// </summary>
     private const long ReorderWindowMs = 30_000;
 
-    /// <summary>The grain of a peer tells how that stands every ten seconds. After this time without a word, its silo may have
-    /// died. Nobody asks a peer that was away then, so nothing else would wake its grain.</summary>
+    /// <summary>
+    /// A peer grain sends an update every 10 seconds. After this long without one, its silo may have died. An unavailable peer
+    /// gets no requests, so nothing else would reactivate its grain.
+    /// </summary>
     private static readonly TimeSpan UpdateTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Grains of peers that are woken in one review, the longest silent first.</summary>
+    /// <summary>Maximum number of peer grains activated per review, least recently updated first.</summary>
     private const int WokenMax = 16;
 
     private readonly Dictionary<string, AvailablePeer> _usable = [];
     private readonly SortedDictionary<string, PeerProblem> _problems = new(StringComparer.Ordinal);   // by peer id
     private readonly HashSet<string> _unconfirmed = [];
     private readonly Dictionary<string, long> _lastSequence = [];
-    private readonly Dictionary<string, long> _receivedAt = [];   // by peer id: when it was heard of last, or woken
+    private readonly Dictionary<string, long> _receivedAt = [];   // by peer id: time of the last update or activation
     private readonly long _since = time.GetTimestamp();
 
     public async Task<PeerReport> AddPeer(string peerId, string[] addresses, bool configured)
     {
         PeerReport report = await GrainFactory.GetPeer(peerId).Configure(new PeerSetup(ChainId, addresses, configured));
 
-        // The peer's own notice may be lost in a crash. Then nobody would ever wake its grain.
+        // Persist the peer here: its own update may be lost in a crash, and then its grain would never be activated.
         Touch(peerId);
         await WriteAsync();
         return report;
@@ -52,7 +56,7 @@ internal sealed partial class ChainGrain
 
     public async Task PeerChanged(PeerAvailabilityUpdate update)
     {
-        // An overtaken notice tells what is no longer true.
+        // Ignore an out-of-order update, which is stale.
         long last = _lastSequence.GetValueOrDefault(update.PeerId);
         if (update.Sequence != 0 && update.Sequence < last && last - update.Sequence < ReorderWindowMs) return;
         _lastSequence[update.PeerId] = update.Sequence;
@@ -76,8 +80,8 @@ internal sealed partial class ChainGrain
         if (changed) await NotifyRangesAsync();
     }
 
-    /// <summary>Notes a peer as the one that was heard of last.</summary>
-    /// <returns>True if it was known before.</returns>
+    /// <summary>Marks a peer as the most recently updated one.</summary>
+    /// <returns>True if it was already known.</returns>
     private bool Touch(string peerId)
     {
         _receivedAt[peerId] = time.GetTimestamp();
@@ -87,7 +91,7 @@ internal sealed partial class ChainGrain
         return known;
     }
 
-    /// <returns>True if ranges knew of the peer.</returns>
+    /// <returns>True if the peer was part of the ranges' context.</returns>
     private bool Drop(string peerId)
     {
         Document.Peers.Remove(peerId);
@@ -97,13 +101,14 @@ internal sealed partial class ChainGrain
         return _usable.Remove(peerId) | _unconfirmed.Remove(peerId) | _problems.Remove(peerId);
     }
 
-    /// <summary>Wakes the grains of peers that were away when they were heard of last, and that is long ago.</summary>
+    /// <summary>Activates the grains of unavailable peers that have sent no update for a long time.</summary>
     private async Task WakePeersAsync()
     {
         long now = time.GetTimestamp();
         string[] stale =
         [
-            .. UnavailablePeers.Where(id => time.GetElapsedTime(ReceivedAt(id), now) >= UpdateTimeout).OrderBy(ReceivedAt).Take(WokenMax),
+            .. UnavailablePeers.Where(id => time.GetElapsedTime(ReceivedAt(id), now) >= UpdateTimeout)
+                .OrderBy(ReceivedAt).Take(WokenMax),
         ];
         foreach (string id in stale) _receivedAt[id] = now;
         await Task.WhenAll(stale.Select(WakeAsync));
@@ -123,13 +128,19 @@ internal sealed partial class ChainGrain
         }
     }
 
-    /// <summary>Known peers that cannot be asked now, and may be later.</summary>
+    /// <summary>Known peers that are temporarily unavailable.</summary>
     private IEnumerable<string> UnavailablePeers =>
         Document.Peers.Where(id => !_usable.ContainsKey(id) && !_unconfirmed.Contains(id) && !Document.BannedPeers.Contains(id));
 
-    /// <summary>Who may be asked. Of some nothing was heard since this activation began: asking wakes them.</summary>
+    /// <summary>
+    /// The peers that ranges may use. Includes peers with no update since this activation started; a request activates their
+    /// grains.
+    /// </summary>
     private AvailablePeer[] AvailablePeers =>
-        [.. _usable.Values.Concat(_unconfirmed.Select(static id => new AvailablePeer(new PeerKey(id), 1))).OrderBy(static o => o.Peer)];
+    [
+        .. _usable.Values.Concat(_unconfirmed.Select(static id => new AvailablePeer(new PeerKey(id), 1)))
+            .OrderBy(static o => o.Peer)
+    ];
 
     private string DescribePeerProblems()
     {

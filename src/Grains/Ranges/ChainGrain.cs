@@ -8,8 +8,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Keeps the anchors, open ranges and peers of one chain. Decides which range fetches which heights, and makes sure that
-/// every unfinished range runs.</summary>
+/// <summary>
+/// Manages the anchors, open ranges and peers of one chain. Assigns heights to ranges and ensures that every unfinished range is
+/// running.
+/// </summary>
 [GrainType("chain")]
 internal sealed partial class ChainGrain(
     [PersistentState("chain", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
@@ -18,22 +20,26 @@ internal sealed partial class ChainGrain(
     TimeProvider time,
     ILogger<ChainGrain> log) : GrainWithDocument<ChainDocument>(state, new FencingEpoch(time)), IChainGrain, IRemindable
 {
-    /// <summary>Silos that are remembered; the one that joined longest ago is forgotten first.</summary>
+    /// <summary>Maximum number of recorded silos; the one that joined first is evicted first.</summary>
     private const int SilosMax = 256;
 
-    /// <summary>Most ended ranges that are still listed.</summary>
+    /// <summary>Maximum number of ended ranges that are listed.</summary>
     private const int EndedMax = 256;
 
-    /// <summary>This often the chain asks each range for its state and sends it its context, even if nothing changed: any message
-    /// to the chain may be lost.</summary>
+    /// <summary>
+    /// Interval for polling each range and resending its context, even if nothing changed, because any message to the chain may
+    /// be lost.
+    /// </summary>
     private static readonly TimeSpan ReviewPeriod = TimeSpan.FromSeconds(2);
 
-    /// <summary>Low bits of a message's number, which count the messages of one epoch. The epoch is above them.</summary>
+    /// <summary>
+    /// Number of low bits of a sequence number that count the messages within an epoch. The high bits hold the epoch.
+    /// </summary>
     private const int SequenceBits = 32;
 
     private readonly Dictionary<string, (long Generation, long Sequence)> _lastStateChange = [];
-    private readonly HashSet<string> _tryAnchor = [];   // ranges that ask for their anchor, whoever else fetches that height
-    private ChainAnchors _anchors = null!;   // with the state, at activation
+    private readonly HashSet<string> _tryAnchor = [];   // ranges that fetch their anchor even if another range has that height
+    private ChainAnchors _anchors = null!;   // set on activation, once the state is loaded
     private long _sequence;
 
     private ulong ChainId => ChainGrainKey.Parse(this);
@@ -44,10 +50,11 @@ internal sealed partial class ChainGrain(
     {
         _anchors = new ChainAnchors(Document, stores.Find(ChainId));
 
-        // The grain of a peer known from before may sleep, and only a request wakes it. So ranges may ask such a peer until its
-        // first notice tells whether it is usable.
+        // The grain of a previously known peer may be inactive, and only a request activates it. Ranges may therefore use such a
+        // peer until its first update shows whether it is usable.
         _unconfirmed.UnionWith(Document.Peers);
-        this.RegisterGrainTimer(ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
+        this.RegisterGrainTimer(
+            ReviewAsync, new GrainTimerCreationOptions { DueTime = ReviewPeriod, Period = ReviewPeriod, KeepAlive = true });
         return Task.CompletedTask;
     }
 
@@ -68,7 +75,8 @@ internal sealed partial class ChainGrain(
 
         if (_anchors.At(anchor.Number) is { } own && own.Hash != anchor.Hash && own.Rank >= anchor.Rank)
         {
-            return Refuse($"The chain's own anchor at height {anchor.Number} is {own.Hash}, of equal or higher rank than the one given.");
+            return Refuse(
+                $"The chain's own anchor at height {anchor.Number} is {own.Hash}, of equal or higher rank than the one given.");
         }
 
         if (RangePostRules.CheckTarget(post, anchor) is { } problem) return Refuse(problem);
@@ -79,7 +87,7 @@ internal sealed partial class ChainGrain(
                 + $"If that is wrong too, give an anchor at height {above.Number} or above.");
         }
 
-        // What the service wants itself was signed, or named by the trusted source.
+        // Internal ranges skip this check: their anchors were signed or reported by the trusted source.
         if (post.Purpose is null && stores.SpecOf(ChainId) is { } spec && RangePostRules.CheckTime(
             anchor.Number, spec, (await _anchors.FindHeadAsync())?.Number, time.GetUtcNow()) is { } early) return Refuse(early);
 
@@ -90,7 +98,8 @@ internal sealed partial class ChainGrain(
             return new RangePostResult(same.Id, true, null);
         }
 
-        if (post.Purpose is { } purpose && Document.Ranges.Find(r => r.Wish == purpose) is { } previous) await CancelRange(previous.Id);
+        if (post.Purpose is { } purpose && Document.Ranges.Find(r => r.Wish == purpose) is { } previous)
+            await CancelRange(previous.Id);
         if (RangePostRules.CheckCapacity(post, Document.Ranges) is { } full) return Refuse(full);
 
         ChainDocument.OpenRange range = new()
@@ -98,10 +107,11 @@ internal sealed partial class ChainGrain(
             Id = nextId(),
             Priority = post.Priority,
             Wish = post.Purpose,
-            Target = RangeDocument.From(ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
+            Target = RangeDocument.From(
+                ToStartRequest(target, post.PreferredPeer, post.Deadline, Context([], post.Priority, null))),
         };
 
-        // Write first. Once the caller has its answer, no crash can lose the range.
+        // Persist first, so that a crash after the response cannot lose the range.
         Document.Ranges.Add(range);
         try
         {
@@ -109,7 +119,7 @@ internal sealed partial class ChainGrain(
         }
         catch
         {
-            // The caller hears that the post failed, so the range must not run.
+            // The caller gets an error, so the range must not run.
             Document.Ranges.Remove(range);
             throw;
         }
@@ -147,7 +157,7 @@ internal sealed partial class ChainGrain(
         if (Document.Ranges.Find(r => r.Id == rangeId) is not { } range) return false;
         await ConfirmEpochAsync();
         ISyncRangeGrain grain = GrainFactory.GetRange(ChainId, rangeId);
-        if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post has failed halfway
+        if ((await grain.GetReport()).State == RangeState.Unknown) await StartAsync(range);   // its post failed halfway
         await PersistPauseAsync(range, on);
         await grain.Pause(on);
         await NotifyRangesAsync();
@@ -209,8 +219,10 @@ internal sealed partial class ChainGrain(
         if (change.State.HasEnded()) await CloseAsync(change.RangeId);
     }
 
-    /// <summary>Asks every open range for its state. Starts the ones that never started, gives those a new anchor whose chain has
-    /// left the former one, and closes the ones whose end was not heard.</summary>
+    /// <summary>
+    /// Polls every open range. Starts those that never started, replaces anchors that were reorged out, and closes ranges whose
+    /// end notification was lost.
+    /// </summary>
     private async Task ReviewAsync()
     {
         await ConfirmEpochAsync();
@@ -223,7 +235,7 @@ internal sealed partial class ChainGrain(
             }
             catch (Exception e) when (TransientErrors.IsTransient(e))
             {
-                // If one range cannot run, the others still must.
+                // One failing range must not block the others.
                 Log.CallFailed(log, "range", e);
             }
         }
@@ -231,7 +243,7 @@ internal sealed partial class ChainGrain(
         if (ReorderStuckRanges(reports)) await NotifyRangesAsync();
         if (Document.Ranges.Count > 0) await WakePeersAsync();
         await RaiseAsync();
-        if (HasFailedWrite) await TryAsync(WriteAsync());   // else a peer that is known by now is never written down
+        if (HasFailedWrite) await TryAsync(WriteAsync());   // otherwise a newly known peer would never be persisted
     }
 
     private async Task<RangeReport> ReviewAsync(ChainDocument.OpenRange range)
@@ -239,14 +251,14 @@ internal sealed partial class ChainGrain(
         RangeReport report = await StartAsync(range, await FollowAnchorAsync(range));
         bool isPaused = report.State == RangeState.Paused;
         if (report.State.HasEnded()) await CloseAsync(range.Id);
-        else if (isPaused != range.Paused) await PersistPauseAsync(range, isPaused);   // an order failed before the range had it
+        else if (isPaused != range.Paused) await PersistPauseAsync(range, isPaused);   // a command never reached the range
         else if (Overlaps.Before(range.Id).Any()) await GrainFactory.GetRange(ChainId, range.Id).OthersStored(ended: false);
         return report;
     }
 
     private Task PersistPauseAsync(ChainDocument.OpenRange range, bool on)
     {
-        if (range.Paused && !on) PutLast(range);   // those that took over from it keep what they have begun
+        if (range.Paused && !on) PutLast(range);   // ranges that took over its heights keep them
         range.Paused = on;
         return WriteAsync();
     }
@@ -256,10 +268,12 @@ internal sealed partial class ChainGrain(
         if (_anchors.Raise(e => Log.CallFailed(log, "store", e))) await WriteAsync();
     }
 
-    /// <summary>True if an open range already does all that is asked.</summary>
-    /// <remarks>If the chain vouches for the open range's anchor, the range also serves a caller who only names that anchor: its
-    /// blocks are visible to everybody. The deadlines must be equal, or one caller's deadline could end what the other still
-    /// wants.</remarks>
+    /// <summary>True if an open range already covers the request.</summary>
+    /// <remarks>
+    /// If the open range's anchor is trusted by the chain, the range also serves a caller that supplies the same anchor with
+    /// caller rank, because its blocks are visible to all readers. The deadlines must be equal, or one caller's deadline could
+    /// end a range that the other still needs.
+    /// </remarks>
     private static bool IsSame(RangeDocument open, RangeTarget target, DateTimeOffset? deadline)
     {
         RangeTarget existing = open.ToTarget();
@@ -268,7 +282,7 @@ internal sealed partial class ChainGrain(
             && (existing.Anchor.Number, existing.Anchor.Hash) == (target.Anchor.Number, target.Anchor.Hash);
     }
 
-    /// <summary>If an open range is posted again, it takes the priority and the preferred peer that the new post names.</summary>
+    /// <summary>Applies the priority and preferred peer of a repeated post to the open range.</summary>
     private async Task AdjustAsync(ChainDocument.OpenRange range, RangePost post)
     {
         int priority = post.AnyPriority ? range.Priority : post.Priority;
@@ -280,8 +294,8 @@ internal sealed partial class ChainGrain(
         await NotifyRangesAsync();
     }
 
-    /// <summary>Makes sure that a range runs, under the anchor that it has here.</summary>
-    /// <param name="anchorReorgReason">Why its anchor is of no use any more; null if it is.</param>
+    /// <summary>Ensures that a range is running with the anchor recorded in this grain.</summary>
+    /// <param name="anchorReorgReason">Reason why the anchor is no longer usable; null if it is usable.</param>
     private Task<RangeReport> StartAsync(ChainDocument.OpenRange range, string? anchorReorgReason = null) =>
         GrainFactory.GetRange(ChainId, range.Id).Start(
             ToStartRequest(range.Target.ToTarget(), range.Target.PreferredPeer, range.Target.Deadline, ContextOf(range))
@@ -290,7 +304,7 @@ internal sealed partial class ChainGrain(
 
     private async Task CloseAsync(string rangeId)
     {
-        // Those that wait for its blocks look for them in the store.
+        // Notify the ranges that were waiting for its blocks, so that they check the store.
         foreach (RangeDemand waiting in Overlaps.Behind(rangeId))
             await GrainFactory.GetRange(ChainId, waiting.Id).OthersStored(ended: true);
         _tryAnchor.Remove(rangeId);
@@ -306,9 +320,11 @@ internal sealed partial class ChainGrain(
         await NotifyRangesAsync();
     }
 
-    /// <summary>To be called before this activation commands ranges. If a later one may have taken over, writes the state to find
-    /// out.</summary>
-    /// <exception cref="OrleansException">Another activation has taken over, or that cannot be known now.</exception>
+    /// <summary>
+    /// Call before this activation sends commands to ranges. If a later activation may have taken over, checks by writing the
+    /// state.
+    /// </summary>
+    /// <exception cref="OrleansException">Another activation has taken over, or the check failed.</exception>
     private async Task ConfirmEpochAsync()
     {
         Epoch.Renew();
@@ -324,7 +340,7 @@ internal sealed partial class ChainGrain(
         }
     }
 
-    /// <summary>The open ranges, the earliest first: who fetches what follows from their order.</summary>
+    /// <summary>The open ranges, earliest first. Their order determines which range fetches overlapping heights.</summary>
     private RangeOverlapAssignment Overlaps => new(Document.Ranges.Select(DemandOf));
 
     private static RangeDemand DemandOf(ChainDocument.OpenRange range) =>
@@ -348,7 +364,7 @@ internal sealed partial class ChainGrain(
         static BlockRange[] CutTop(BlockRange span) => span.Count == 1 ? [] : [new BlockRange(span.First, span.Last - 1)];
     }
 
-    /// <remarks>The epoch lifts the numbers above those of all former activations, whose messages may still arrive.</remarks>
+    /// <remarks>The epoch keeps sequence numbers above those of previous activations, whose messages may still arrive.</remarks>
     private RangeContext Context(IReadOnlyList<BlockRange> withheld, int priority, string? preferredPeer) => new(
         (Epoch.Value << SequenceBits) + ++_sequence,
         AvailablePeers,
@@ -358,13 +374,15 @@ internal sealed partial class ChainGrain(
         [.. UnavailablePeers],
         preferredPeer);
 
-    private static StartRangeRequest ToStartRequest(RangeTarget target, string? preferredPeer, DateTimeOffset? deadline, RangeContext context) => new(
-        target.Range.First,
-        target.Range.Last,
-        target.Anchor.Block,
-        target.Anchor.Rank,
-        target.LowerLink,
-        context,
-        preferredPeer,
-        deadline);
+    private static StartRangeRequest ToStartRequest(
+        RangeTarget target, string? preferredPeer, DateTimeOffset? deadline, RangeContext context) =>
+        new(
+            target.Range.First,
+            target.Range.Last,
+            target.Anchor.Block,
+            target.Anchor.Rank,
+            target.LowerLink,
+            context,
+            preferredPeer,
+            deadline);
 }

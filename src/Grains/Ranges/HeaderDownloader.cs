@@ -6,19 +6,24 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Walks down the headers of a range ahead of its blocks, within the turns of the range's grain: one question after the
-/// other. If no peer gives headers, it does nothing, and the range links its blocks in quarantine.</summary>
-/// <param name="onHashesKnown">Tells the range core which hashes are known.</param>
+/// <summary>
+/// Downloads a range's headers in descending order ahead of its blocks, one request at a time, within the turns of the range's
+/// grain. If no peer serves headers, it does nothing, and the range links its blocks in quarantine.
+/// </summary>
+/// <param name="onHashesKnown">Reports verified hashes to the range core.</param>
 internal sealed class HeaderDownloader(
-    RangeKey range, HeaderSyncCursor headerCursor, SourceFailoverClient failoverClient, TimeProvider time, Action<RangeEvent> onHashesKnown)
+    RangeKey range, HeaderSyncCursor headerCursor, SourceFailoverClient failoverClient,
+    TimeProvider time, Action<RangeEvent> onHashesKnown)
 {
-    /// <summary>Fewer headers in an answer, though there are more, are a crumb: whoever gives one at a time must not be asked in
-    /// a loop.</summary>
+    /// <summary>
+    /// A response with fewer headers than this, although more are available, triggers a backoff. This avoids a tight loop with a
+    /// peer that serves one header at a time.
+    /// </summary>
     private const int SmallResponseThreshold = 32;
 
     private const int DoublingsMax = 3;
 
-    /// <summary>If nobody has the next headers, they are asked for again after this time, doubling to eight times.</summary>
+    /// <summary>Initial backoff if no peer has the next headers. Doubles up to 8 times this value.</summary>
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
     private static readonly SourceRetryOptions s_retryOptions = new(TimeSpan.FromSeconds(5))
@@ -28,30 +33,33 @@ internal sealed class HeaderDownloader(
         TimeMax = TimeSpan.FromSeconds(30),
     };
 
-    private List<PeerKey> _sources = [];   // whoever gives headers stays in front
+    private List<PeerKey> _sources = [];   // peers that serve headers stay in front
     private bool _isRequesting;
     private int _failures;
 
     /// <summary>Headers linked so far.</summary>
     public long Linked { get; private set; }
 
-    /// <summary>Takes the whole set of peers. Those known before keep their places.</summary>
+    /// <summary>Replaces the set of peers. Previously known peers keep their order.</summary>
     public void SetSources(AvailablePeer[] peers)
     {
         PeerKey[] serving = [.. peers.Where(static p => p.Headers).Select(static p => p.Peer)];
         _sources = [.. _sources.Intersect(serving), .. serving.Except(_sources)];
     }
 
-    /// <summary>Asks for the next headers, unless that is under way or they are not needed yet.</summary>
-    /// <param name="cursor">The highest block that the range lacks; null if there is none.</param>
+    /// <summary>Requests the next headers, unless a request is in flight or they are not needed yet.</summary>
+    /// <param name="cursor">The highest block that the range is missing; null if there is none.</param>
     public async Task ContinueAsync(BlockId? cursor)
     {
-        if (_isRequesting || _sources.Count == 0 || cursor is not { } missing || headerCursor.Next(missing) is not var (from, count)) return;
+        if (_isRequesting || _sources.Count == 0 || cursor is not { } missing
+            || headerCursor.Next(missing) is not var (from, count))
+            return;
         _isRequesting = true;
         HeadersResponse? found = null;
         bool isTooSmall = false;
         GetHeadersRequest request = new(from.Number, from.Hash, count) { Range = range };
-        await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(range.ChainId, request, s_retryOptions, [.. _sources]))
+        await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(
+            range.ChainId, request, s_retryOptions, [.. _sources]))
         {
             found = response.Value as HeadersResponse;
             isTooSmall = found is { HasMore: true, Hashes.Length: < SmallResponseThreshold };
@@ -63,7 +71,7 @@ internal sealed class HeaderDownloader(
         if (found is null || isTooSmall) await Task.Delay(InitialBackoff * (1 << Math.Min(_failures++, DoublingsMax)), time);
         else _failures = 0;
         _isRequesting = false;
-        if (found is null) return;   // the range's next step asks again
+        if (found is null) return;   // the range's next step retries
 
         Linked += found.Hashes.Length;
         Hash32[] hashes = [.. found.Hashes, found.BottomParent];

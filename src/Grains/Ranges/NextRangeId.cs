@@ -1,5 +1,7 @@
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Gives a name that no range has had. It is the only chance in the grains of ranges, so a simulation can repeat
-/// them.</summary>
+/// <summary>
+/// Generates a unique range id. This is the only source of randomness in the range grains, so a simulation can replace it to be
+/// deterministic.
+/// </summary>
 public delegate string NextRangeId();

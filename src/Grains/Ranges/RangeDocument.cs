@@ -6,7 +6,9 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>What a range's grain persists: above all its target. Which blocks it has is not kept here: the store knows.</summary>
+/// <summary>
+/// Persisted state of a range grain, mainly its target. Progress is derived from the store and is not persisted here.
+/// </summary>
 internal sealed class RangeDocument : IDocument
 {
     public static int CurrentVersion => 1;
@@ -31,17 +33,19 @@ internal sealed class RangeDocument : IDocument
 
     public RangeState State { get; set; }
 
-    /// <summary>True if the service ordered it for itself.</summary>
+    /// <summary>True for an internal range.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsOwn { get; set; }
 
-    /// <summary>When the range was ordered. Documents of earlier versions have neither this nor <see cref="Ended"/>.</summary>
+    /// <summary>When the range was requested. Documents of older versions have neither this nor <see cref="Ended"/>.</summary>
     public DateTimeOffset? Began { get; set; }
 
     public DateTimeOffset? Ended { get; set; }
 
-    /// <summary>For people: why the range ended incomplete, or that other blocks stay canonical at some of its heights. Empty if
-    /// it is complete and canonical.</summary>
+    /// <summary>
+    /// Human-readable reason why the range ended incomplete, or a note that other blocks remain canonical at some of its heights.
+    /// Empty if it is complete and canonical.
+    /// </summary>
     public string EndText { get; set; } = "";
 
     /// <summary>Heights that were durable when it ended.</summary>
@@ -53,11 +57,12 @@ internal sealed class RangeDocument : IDocument
     /// <summary>Bytes received when it ended.</summary>
     public long Bytes { get; set; }
 
-    /// <summary>What each peer had given when the range ended, the most bytes first. As many peers as
-    /// <see cref="RangeStatus.Shares"/> names.</summary>
+    /// <summary>
+    /// Each peer's contribution when the range ended, most bytes first. Limited to the peers in <see cref="RangeStatus.Shares"/>.
+    /// </summary>
     public List<ShareEntry> Shares { get; set; } = [];
 
-    /// <summary>Evidence of disagreement when it ended, newest last: as much as a report shows.</summary>
+    /// <summary>Hash conflicts when the range ended, newest last, limited to the number that a report shows.</summary>
     public List<HashConflict> Contradictions { get; set; } = [];
 
     /// <summary>Epoch of the latest activation; raised by conditional write before its first request.</summary>
@@ -86,7 +91,7 @@ internal sealed class RangeDocument : IDocument
         State = RangeState.Running,
     };
 
-    /// <summary>What one peer gave.</summary>
+    /// <summary>One peer's contribution.</summary>
     internal sealed class ShareEntry
     {
         public string PeerId { get; set; } = "";
@@ -95,7 +100,8 @@ internal sealed class RangeDocument : IDocument
 
         public long Bytes { get; set; }
 
-        public static ShareEntry From(PeerContribution share) => new() { PeerId = share.Peer.Value, Blocks = share.Blocks, Bytes = share.Bytes };
+        public static ShareEntry From(PeerContribution share) =>
+            new() { PeerId = share.Peer.Value, Blocks = share.Blocks, Bytes = share.Bytes };
 
         public PeerContribution ToShare() => new(new PeerKey(PeerId), Blocks, Bytes);
     }

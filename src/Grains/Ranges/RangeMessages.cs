@@ -3,7 +3,9 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Translates between the messages of Contracts, which are versioned, and the types of the core, which are not.</summary>
+/// <summary>
+/// Translates between the messages of Contracts, which are versioned, and the types of the core, which are not.
+/// </summary>
 internal static class RangeMessages
 {
     public static RangeEvent.PeersChanged ToPeers(this RangeContext context) => new(

@@ -4,37 +4,43 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Says in words why a posted range is refused.</summary>
+/// <summary>Validates range requests and returns human-readable rejection reasons.</summary>
 internal static class RangePostRules
 {
-    /// <summary>Most characters of a peer id in base58. Those of op-node have 53.</summary>
+    /// <summary>Maximum length of a base58 peer id. Those of op-node have 53 characters.</summary>
     private const int PeerIdLengthMax = 128;
 
-    /// <summary>Most open ranges of a chain that people ordered, paused ones too. A further one is refused.</summary>
+    /// <summary>
+    /// Maximum number of open user-requested ranges per chain, including paused ones. Further requests are rejected.
+    /// </summary>
     private const int UserRangesMax = 256;
 
-    /// <summary>The same for what the service wants itself: a few ranges for each chain, and one for each node.</summary>
+    /// <summary>Maximum number of open internal ranges: a few per chain, plus one per node.</summary>
     private const int InternalRangesMax = 512;
 
-    /// <summary>Our clock may be behind by so much.</summary>
+    /// <summary>Tolerance for the local clock being behind.</summary>
     private static readonly TimeSpan ClockSkewTolerance = TimeSpan.FromMinutes(1);
 
-    /// <summary>What is wrong with the heights, or null.</summary>
+    /// <summary>Returns the reason why the heights are invalid, or null.</summary>
     public static string? Check(RangePost post)
     {
         if (post.First > post.Last) return $"The first height {post.First} is above the last {post.Last}.";
         if (post.Anchor is not { } anchor) return null;
         if (anchor.Number < post.Last) return $"The anchor's height {anchor.Number} is below the last height {post.Last}.";
         return anchor.Number - post.Last > RangeTarget.AnchorDistanceMax
-            ? $"The anchor's height {anchor.Number} is more than {RangeTarget.AnchorDistanceMax} above the last height {post.Last}."
+            ? $"The anchor's height {anchor.Number} is more than {RangeTarget.AnchorDistanceMax} "
+                + $"above the last height {post.Last}."
             : null;
     }
 
-    /// <summary>What breaks one of the other rules of <see cref="RangeTarget.Validate"/>, or null. Such a range must never be
-    /// persisted.</summary>
+    /// <summary>
+    /// Returns a violation of the other rules of <see cref="RangeTarget.Validate"/>, or null. Such a range must never be
+    /// persisted.
+    /// </summary>
     public static string? CheckTarget(RangePost post, Anchor anchor)
     {
-        if (anchor.Rank == TrustRank.None || !Enum.IsDefined(anchor.Rank)) return $"There is no rank {(byte)anchor.Rank} that an anchor could have.";
+        if (anchor.Rank == TrustRank.None || !Enum.IsDefined(anchor.Rank))
+            return $"There is no rank {(byte)anchor.Rank} that an anchor could have.";
         if (anchor.Number - post.First >= 1UL << 62) return "The range is too long.";
         if (post.PreferredPeer is { Length: > PeerIdLengthMax }) return "The preferred peer is no peer id.";
         return post.LowerLink is { } link && (post.First == 0 || link.Number != post.First - 1)
@@ -42,9 +48,12 @@ internal static class RangePostRules
             : null;
     }
 
-    /// <summary>Why a height cannot exist yet by our clock and the chain's block time, or null.</summary>
-    /// <param name="known">The newest block of the chain that is known; null for none. What is there can exist, whatever the
-    /// clock says.</param>
+    /// <summary>
+    /// Returns the reason why a height cannot exist yet according to the local clock and the chain's block time, or null.
+    /// </summary>
+    /// <param name="known">
+    /// Height of the chain's latest known block; null for none. Heights up to it are accepted regardless of the clock.
+    /// </param>
     public static string? CheckTime(ulong height, ChainSpec chain, ulong? known, DateTimeOffset now)
     {
         ulong seconds = (ulong)Math.Max(0, (now + ClockSkewTolerance).ToUnixTimeSeconds());
@@ -57,8 +66,10 @@ internal static class RangePostRules
             + $"highest that can. {advice}";
     }
 
-    /// <summary>Why no further range has room, or null. What people order never takes the room of what the service
-    /// needs.</summary>
+    /// <summary>
+    /// Returns the reason why no further range can be opened, or null. User-requested and internal ranges have separate limits,
+    /// so users cannot starve internal ranges.
+    /// </summary>
     public static string? CheckCapacity(RangePost post, IEnumerable<ChainDocument.OpenRange> open)
     {
         int max = post.Purpose is null ? UserRangesMax : InternalRangesMax;

@@ -2,15 +2,17 @@ using System.Diagnostics;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Records the life of a range in one activation as a span. The span has a trace of its own, linked to the request that
-/// started the range.</summary>
-/// <remarks>Costs nothing unless somebody listens to <see cref="SourceName"/>.</remarks>
+/// <summary>
+/// Records a range's lifetime within one activation as a span. The span has its own trace, linked to the request that started the
+/// range.
+/// </summary>
+/// <remarks>Has no cost unless a listener is attached to <see cref="SourceName"/>.</remarks>
 internal sealed class RangeTrace
 {
     /// <summary>Name of the activity source.</summary>
     public const string SourceName = "OpSync.Grains";
 
-    /// <summary>Events of one span; further ones are left out.</summary>
+    /// <summary>Maximum number of events per span; further events are dropped.</summary>
     private const int EventsMax = 64;
 
     private static readonly ActivitySource Source = new(SourceName);
@@ -19,13 +21,16 @@ internal sealed class RangeTrace
     private bool _anyDurable;
     private int _events;
 
-    /// <summary>The range starts, or goes on in a new activation.</summary>
+    /// <summary>Starts the span when the range starts or resumes in a new activation.</summary>
     public void Begin(ulong chainId, string rangeId, ulong first, ulong last, int generation)
     {
         Activity? request = Activity.Current;
         Activity.Current = null;
-        _activity = Source.StartActivity("range", ActivityKind.Internal, parentContext: default, links: request is null ? [] : [new ActivityLink(request.Context)])
-            ?.SetTag("opsync.chain", (long)chainId).SetTag("opsync.range", rangeId).SetTag("opsync.first", (long)first).SetTag("opsync.last", (long)last)
+        _activity = Source.StartActivity(
+            "range", ActivityKind.Internal, parentContext: default,
+            links: request is null ? [] : [new ActivityLink(request.Context)])
+            ?.SetTag("opsync.chain", (long)chainId).SetTag("opsync.range", rangeId)
+            .SetTag("opsync.first", (long)first).SetTag("opsync.last", (long)last)
             .SetTag("opsync.generation", generation);
         Activity.Current = request;   // the span outlives this turn, and must not become the parent of others
     }
@@ -38,13 +43,13 @@ internal sealed class RangeTrace
         AddEvent("first block durable");
     }
 
-    /// <summary>Something happened to the range.</summary>
+    /// <summary>Adds an event to the span.</summary>
     public void AddEvent(string name)
     {
         if (_activity is not null && _events++ < EventsMax) _activity.AddEvent(new ActivityEvent(name));
     }
 
-    /// <summary>The range ended, or its activation did.</summary>
+    /// <summary>Ends the span when the range or its activation ends.</summary>
     public void End(string outcome, ulong? stored)
     {
         _activity?.SetTag("opsync.end", outcome).SetTag("opsync.stored", stored is { } count ? (long)count : null);

@@ -12,17 +12,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Makes one chain complete up to blocks that somebody vouches for.</summary>
+/// <summary>Syncs one chain up to trusted target blocks.</summary>
 /// <remarks>
 /// <code>
 /// stored    missing            target
-/// ====|     near: by hash, held until one attaches, then stored from the oldest up
-/// ====|     far: a range, with headers first
+/// ====|     near: fetched by hash, held until one attaches, then stored oldest first
+/// ====|     far: a range, headers first
 /// </code>
-/// Targets and their ranges are written down before anything is fetched, and a target whose block is stored is complete. So after
-/// a crash the next activation goes on where this one was.
-///
-/// Blocks are asked for by hash for one target at a time. The next one finds what both need in the store.
+/// Targets and their ranges are persisted before anything is fetched, and a target whose block is stored is complete. After a
+/// crash, the next activation therefore resumes where this one stopped.
+/// Blocks are requested by hash for one target at a time. The next target finds shared ancestors in the store.
 /// </remarks>
 [GrainType("syncmanager")]
 internal sealed class SyncManagerGrain(
@@ -31,31 +30,33 @@ internal sealed class SyncManagerGrain(
     ILogger<SyncManagerGrain> log)
     : GrainWithDocument<TargetsDocument>(state, new FencingEpoch(time)), ISyncManagerGrain, IRemindable
 {
-    /// <summary>Most open targets. A further one is refused.</summary>
+    /// <summary>Maximum number of open targets. Further requests are rejected.</summary>
     private const int OpenMax = 64;
 
-    /// <summary>Most ended targets that are still listed.</summary>
+    /// <summary>Maximum number of ended targets that are listed.</summary>
     private const int EndedMax = 64;
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>After a fault of ours, a target is taken up again after this time.</summary>
+    /// <summary>Delay before retrying a target after an internal error.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
 
-    /// <summary>Farther than this, a range is faster than questions by hash.</summary>
+    /// <summary>Beyond this distance in blocks, a range is faster than requests by hash.</summary>
     private const ulong NearMax = 32;
 
-    /// <summary>Most blocks held. Where they do not attach, the fork is deep and left to a range, and so it is after so many
-    /// bytes.</summary>
+    /// <summary>
+    /// Maximum number and total size of held blocks. If they have not attached by then, the fork is deep and a range takes over.
+    /// </summary>
     private const int HeldMax = 256, HeldBytesMax = 16 << 20;
 
-    private static readonly SourceRetryOptions s_retryOptions = new(TimeSpan.FromSeconds(1)) { DoublingsMax = 4, RetryRoundsMax = 6 };
+    private static readonly SourceRetryOptions s_retryOptions =
+        new(TimeSpan.FromSeconds(1)) { DoublingsMax = 4, RetryRoundsMax = 6 };
 
-    /// <summary>Ticks that a change of the fork may take.</summary>
+    /// <summary>Maximum number of ticks to wait for a reorg.</summary>
     private const int ReorgTicksMax = 20;
 
     private Task _walking = Task.CompletedTask;
-    private Hash32[] _lastEnqueued = [];   // blocks that the store writer got last
+    private Hash32[] _lastEnqueued = [];   // blocks last passed to the store writer
     private long _walkAfter;
     private IGrainTimer? _timer;
 
@@ -97,13 +98,13 @@ internal sealed class SyncManagerGrain(
         return new TargetPostResult(ReportOf(target));
     }
 
-    public Task Poke() => Task.CompletedTask;   // the activation was what was needed
+    public Task Poke() => Task.CompletedTask;   // activating the grain is enough
 
     public Task ReceiveReminder(string reminderName, TickStatus status) => OnReminderAsync();
 
     public Task<TargetReport[]> List() => Task.FromResult(Document.Targets.Select(ReportOf).Reverse().ToArray());
 
-    /// <summary>Looks after open targets from now on.</summary>
+    /// <summary>Starts the timer if there are open targets.</summary>
     private void EnsureTimer()
     {
         if (Open.Any())
@@ -125,11 +126,11 @@ internal sealed class SyncManagerGrain(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            Log.CallFailed(log, "target", e);   // the next tick does the same again
+            Log.CallFailed(log, "target", e);   // the next tick retries
         }
     }
 
-    /// <summary>Looks how the range of a target stands.</summary>
+    /// <summary>Polls a target's range and ends the target if the range has ended.</summary>
     private async Task ReviewAsync(TargetsDocument.TargetEntry target)
     {
         RangeReport report = await GrainFactory.GetRange(ChainId, target.RangeId!).GetReport();
@@ -151,17 +152,17 @@ internal sealed class SyncManagerGrain(
         }
         catch (Exception e)
         {
-            Log.CallFailed(log, "target", e);   // nobody awaits this task, and a later tick begins again
+            Log.CallFailed(log, "target", e);   // this task is not awaited; a later tick retries
         }
 
         _walkAfter = time.GetTimestamp() + (long)(RetryAfter.TotalSeconds * time.TimestampFrequency);
     }
 
-    /// <summary>Takes a target to its end, or as far as it gets without a range.</summary>
-    /// <returns>False if the store is full for now: a later tick begins again.</returns>
+    /// <summary>Syncs to a target, or as far as possible without a range.</summary>
+    /// <returns>False if the store is currently full; a later tick retries.</returns>
     private async Task<bool> TryReachAsync(IBlockStore store, TargetsDocument.TargetEntry target)
     {
-        // While the store takes nothing, they wait in memory. To fetch them again would only fill it.
+        // While the store accepts no writes, the blocks wait in memory. Fetching them again would only use more memory.
         if (Array.Exists(_lastEnqueued, b => writer.IsQueued(ChainId, b)))
             return target.Deadline <= time.GetUtcNow() && await EndAsync(target, TargetState.DeadlinePassed);
         using BudgetLease lease = new(budget, urgent: false);
@@ -171,17 +172,17 @@ internal sealed class SyncManagerGrain(
         {
             if (target is { First: { } first, Number: not null }) return await BackfillAsync(target, first);
             ulong? below = await TargetStoreLookup.FindBelowGapAsync(store, null, number);
-            if (below is null && held.Count > 0) break;   // nothing is stored that it could attach to: it stands alone
+            if (below is null && held.Count > 0) break;   // nothing is stored to attach to, so store it unattached
             if (number - below > NearMax || held.Count >= HeldMax || lease.Count > HeldBytesMax)
                 return await BackfillAsync(target, below + 1);
 
-            // On another fork nobody knows how deep it goes: ask for as many blocks as there are already.
+            // On another branch, the depth of the fork is unknown: request as many blocks as are already held.
             ulong count = Math.Min(NearMax, Math.Max(number - below ?? 1, (ulong)held.Count));
             (TargetState end, IReadOnlyList<StoredBlock> blocks) = await RetrieveAsync(store, target, hash, number, (int)count);
             target.Number ??= blocks.Count > 0 ? blocks[0].Number : null;
             if (end == TargetState.DeadlinePassed || target.Number is null) return await EndAsync(target, end);
 
-            // Most peers know blocks by number only, and a range waits for memory.
+            // Fall back to a range: most peers serve blocks by number only, and a range can wait for memory.
             if (blocks.Count == 0 || !lease.TryGrow(blocks.Sum(static b => (long)b.Wire.Length)))
                 return await BackfillAsync(target, below + 1);
             held.AddRange(blocks);
@@ -194,14 +195,14 @@ internal sealed class SyncManagerGrain(
         if (await TargetStoreLookup.FindOnChainAsync(store, target.Hash) is not { } top)
             return await EndAsync(target, TargetState.Contradicted);
 
-        // Gossip and ranges store the newest blocks first: there may be a gap below.
+        // Gossip and ranges store the latest blocks first, so there may be a gap below.
         target.Number = top.Number;
         ulong? lowest = target.First ?? await TargetStoreLookup.FindBelowGapAsync(store, top, null) + 1;
         return lowest < top.Number ? await BackfillAsync(target, lowest) : await EndAsync(target, TargetState.Complete);
     }
 
-    /// <summary>Has a range fetch what is missing, like any other.</summary>
-    /// <param name="first">Null for the target's block alone.</param>
+    /// <summary>Backfills the missing blocks with an ordinary range.</summary>
+    /// <param name="first">Null to fetch only the target block.</param>
     private async Task<bool> BackfillAsync(TargetsDocument.TargetEntry target, ulong? first)
     {
         BlockId top = new(target.Number!.Value, target.Hash);
@@ -219,20 +220,24 @@ internal sealed class SyncManagerGrain(
         return await EndAsync(target, TargetState.SourcesFailed);
     }
 
-    /// <summary>Asks for a block and some of its ancestors: first whoever named it, then the others at random.</summary>
+    /// <summary>
+    /// Requests a block and some of its ancestors: first from the data source that reported it, then from the others in random
+    /// order.
+    /// </summary>
     private async Task<(TargetState End, IReadOnlyList<StoredBlock> Blocks)> RetrieveAsync(
         IBlockStore store, TargetsDocument.TargetEntry target, Hash32 hash, ulong? number, int count)
     {
         IReadOnlyList<StoredBlock> stored = await TargetStoreLookup.ReadOffChainAsync(store, hash, count);
         if (stored.Count > 0) return (TargetState.Running, stored);
         Random random = new(BitConverter.ToInt32(hash.Bytes));
-        SourceRetryOptions retryOptions = s_retryOptions with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
+        SourceRetryOptions retryOptions =
+            s_retryOptions with { TimeMax = target.Deadline - time.GetUtcNow() ?? TimeSpan.MaxValue };
         await foreach ((PeerKey source, PeerResponse response) in failoverClient.SendAsync(
             ChainId, new GetAncestorsRequest(hash, number, count), retryOptions, FindSourcesAsync))
         {
             if (!target.Asked.Contains(source.Value)) target.Asked.Add(source.Value);
             if (response.Value is not (CheckedBlock[] and { Length: > 0 } blocks)) continue;
-            target.Source = source.Value;   // who had this block has its parents too
+            target.Source = source.Value;   // a source that has this block also has its ancestors
             return (TargetState.Running, Array.ConvertAll(
                 blocks, static b => new StoredBlock(b.Id.Number, b.Id.Hash, b.ParentHash, b.Timestamp, b.Wire)));
         }
@@ -242,16 +247,17 @@ internal sealed class SyncManagerGrain(
         async Task<IEnumerable<PeerKey>> FindSourcesAsync(SourceRetryPolicy retryPolicy)
         {
             ChainReport chain = await GrainFactory.GetChain(ChainId).GetReport();
-            if (chain.UsablePeerIds.Length < chain.PeerIds.Length) retryPolicy.AllowRetry();   // the others connect, or rest
+            // The others are connecting or in cooldown.
+            if (chain.UsablePeerIds.Length < chain.PeerIds.Length) retryPolicy.AllowRetry();
             string[] others = [.. chain.UsablePeerIds.Where(p => p != target.Source)];
             random.Shuffle(others);
             return (target.Source is { } named ? others.Prepend(named) : others).Select(static p => new PeerKey(p));
         }
     }
 
-    /// <summary>Has the store writer store blocks, and waits until all are durable.</summary>
+    /// <summary>Passes blocks to the store writer and waits until all are durable.</summary>
     /// <param name="blocks">Newest first. The oldest is stored first.</param>
-    /// <returns>False if the writer takes no more now.</returns>
+    /// <returns>False if the writer's queue is full.</returns>
     private async Task<bool> TryStoreAsync(List<StoredBlock> blocks, TrustRank rank, BudgetLease lease)
     {
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -260,7 +266,8 @@ internal sealed class SyncManagerGrain(
         for (int i = blocks.Count - 1; i >= 0; i--)
         {
             BudgetLease part = lease.Split(blocks[i].Wire.Length);
-            StoreJob job = new(ChainId, new AppendItem(blocks[i], rank), null, part, OnAppended);   // all in one queue: none overtakes
+            // One queue preserves the order.
+            StoreJob job = new(ChainId, new AppendItem(blocks[i], rank), null, part, OnAppended);
             if (writer.TryEnqueue(job)) continue;
             part.Dispose();
             return false;
@@ -276,8 +283,9 @@ internal sealed class SyncManagerGrain(
         }
     }
 
-    /// <summary>Has the chain's head move to a stored block, and waits until the block is on the chain: a fork takes a
-    /// moment.</summary>
+    /// <summary>
+    /// Moves the chain's head to a stored block and waits until the block is canonical, because a reorg takes a moment.
+    /// </summary>
     private async Task ReportReachedAsync(IBlockStore store, Hash32 hash)
     {
         if (await store.GetAsync(hash, CancellationToken.None) is not { } block) return;
@@ -287,7 +295,7 @@ internal sealed class SyncManagerGrain(
             await Task.Delay(TickPeriod, time);
     }
 
-    /// <returns>True: the next target need not wait.</returns>
+    /// <returns>Always true: the next target need not wait.</returns>
     private async Task<bool> EndAsync(TargetsDocument.TargetEntry target, TargetState outcome)
     {
         if (outcome == TargetState.Complete)

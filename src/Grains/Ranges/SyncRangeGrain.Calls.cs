@@ -8,7 +8,7 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Grains.Ranges;
 
-// What the runner orders: calls to peers and blocks, each bounded in time.
+// Executes the runner's commands: calls to peer and block grains, each with a timeout.
 internal sealed partial class SyncRangeGrain
 {
     TimeSpan IRangeRunnerHost.Now => Now;
@@ -18,8 +18,9 @@ internal sealed partial class SyncRangeGrain
 
     void IRangeRunnerHost.Promote(BlockId[] blocks) => _ = PromoteAsync(blocks);
 
-    void IRangeRunnerHost.ReportMisbehavior(MisbehaviorReport report) => _ = NotifyAsync("peer", () => GrainFactory.GetPeer(report.Peer.Value).ReportHashMismatch(
-        new HashMismatchReport(_key.ChainId, report.Sent, report.Trusted, Document.AnchorRank)));
+    void IRangeRunnerHost.ReportMisbehavior(MisbehaviorReport report) =>
+        _ = NotifyAsync("peer", () => GrainFactory.GetPeer(report.Peer.Value).ReportHashMismatch(
+            new HashMismatchReport(_key.ChainId, report.Sent, report.Trusted, Document.AnchorRank)));
 
     void IRangeRunnerHost.CreditVerified(PeerKey peer, int blocks) =>
         _ = NotifyAsync("peer", () => GrainFactory.GetPeer(peer.Value).ReportVerified(blocks));
@@ -42,14 +43,16 @@ internal sealed partial class SyncRangeGrain
     void IRangeRunnerHost.Finish(RangeResult result) => _ = FinishAsync(result);
 
     /// <inheritdoc/>
-    /// <remarks>If the call is lost, the payload only stays a few minutes longer, until its idle grain is collected. If the range
-    /// ended in a former activation, <see cref="_key"/> was never set in this one.</remarks>
+    /// <remarks>
+    /// If the call is lost, the payload only stays in memory for a few more minutes, until its idle grain is collected. If the
+    /// range ended in a previous activation, <see cref="_key"/> was never set in this one.
+    /// </remarks>
     public void Reject(BlockId block) =>
         _ = NotifyAsync("block", () => GrainFactory.GetBlock(RangeGrainKey.Parse(this).ChainId, block.Number).Reject(block.Hash));
 
     private async Task FetchAsync(PeerKey peer, FetchBatch batch)
     {
-        // If this activation may have been frozen, another one may have replaced it. The next tick finds out: ask nothing before.
+        // If this activation was frozen, another one may have replaced it. Send nothing until the next tick has checked.
         FetchBatchResult? response = null;
         if (Epoch.IsHeld) response = await CallAsync("peer", () => GrainFactory.GetPeer(peer.Value).Fetch(batch));
         response ??= new FetchBatchResult(0, CallRetryDelay, RefusalReason.Unreachable);
@@ -60,9 +63,10 @@ internal sealed partial class SyncRangeGrain
     {
         TrustRank rank = Document.AnchorRank;
         PromoteVerdict[] verdicts = await Task.WhenAll(Array.ConvertAll(blocks, block => CallAsync(
-            "block", () => GrainFactory.GetBlock(_key.ChainId, block.Number).Promote(new PromoteRequest(block.Hash, rank, _key)))));
+            "block",
+            () => GrainFactory.GetBlock(_key.ChainId, block.Number).Promote(new PromoteRequest(block.Hash, rank, _key)))));
 
-        // Others stored some of these blocks, perhaps with a lower rank than this range's anchor gives.
+        // Some of these blocks were already stored, possibly with a lower rank than this range's anchor gives.
         _raiseRank |= verdicts.Contains(PromoteVerdict.Stored);
         Step(new RangeEvent.PromoteAnswered(
             [.. blocks.Zip(verdicts, static (block, verdict) => new PromoteReply(block, ToOutcome(verdict)))]));
@@ -77,7 +81,7 @@ internal sealed partial class SyncRangeGrain
         };
     }
 
-    /// <returns>The default if the call failed: other work goes on.</returns>
+    /// <returns>The default value if the call failed, so that other work continues.</returns>
     private async Task<T?> CallAsync<T>(string grain, Func<Task<T>> call)
     {
         try

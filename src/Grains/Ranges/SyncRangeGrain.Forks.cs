@@ -5,12 +5,17 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-// What happens where the chain has other blocks of the same heights.
+// Handling of different canonical blocks at the range's heights.
 internal sealed partial class SyncRangeGrain
 {
-    /// <summary>The chain has left the anchor: the range goes on under another one, with what is stored. What was fetched for the
-    /// former one is given up.</summary>
-    /// <remarks>The next activation begins with it. So no answer to a question of this one can be taken for another.</remarks>
+    /// <summary>
+    /// Replaces an anchor that was reorged out. The range keeps its stored blocks and discards the unstored ones fetched for the
+    /// previous anchor.
+    /// </summary>
+    /// <remarks>
+    /// The new anchor takes effect in the next activation, so responses to this activation's requests cannot be mistaken for new
+    /// ones.
+    /// </remarks>
     private async Task ReplaceAnchorAsync(Anchor anchor)
     {
         RangeRunner? previous = _runner;
@@ -22,16 +27,19 @@ internal sealed partial class SyncRangeGrain
         await WriteAsync();
     }
 
-    /// <summary>An operator who names another block than before has seen the chain replaced: the later word counts. What the
-    /// range has stored beside the chain takes over in one step. Where it was posted for the newest blocks, the head's grain
-    /// decides.</summary>
-    /// <returns>For a person: what stays as it was, and what can be done; empty if nothing does.</returns>
+    /// <summary>
+    /// Makes the range's non-canonical blocks canonical in one step if its anchor comes from an operator: an operator who
+    /// specifies a different block has seen a reorg, so the later anchor wins. For ranges posted for the latest blocks, the head
+    /// grain decides.
+    /// </summary>
+    /// <returns>Human-readable description of what remains unchanged and the suggested action; empty if nothing does.</returns>
     private async Task<string> ResolveBranchConflictAsync(IBlockStore store, RangeStatus end)
     {
         if (end.HighestOther is not { } top) return end.StallText;
         TrustRank rank = Document.AnchorRank;
         SetCanonicalResult outcome = new(top, SetCanonicalOutcome.Forbidden);
-        if (rank >= TrustRank.Configured) outcome = await ReorgExecutor.MakeCanonicalAsync(store, new Anchor(top, rank), Document.First);
+        if (rank >= TrustRank.Configured)
+            outcome = await ReorgExecutor.MakeCanonicalAsync(store, new Anchor(top, rank), Document.First);
         if (outcome.Kind is SetCanonicalOutcome.Done or SetCanonicalOutcome.Same) return "";
 
         CanonicalEntry? canonical = await store.GetCanonicalAsync(top.Number, CancellationToken.None);

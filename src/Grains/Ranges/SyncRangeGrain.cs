@@ -10,15 +10,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Turn-based shell of <see cref="RangeSync"/>: feeds it events, carries out its commands.</summary>
+/// <summary>Grain host for <see cref="RangeSync"/>: passes it events and executes its commands.</summary>
 /// <remarks>
 /// <code>
 /// chain, peers, store ──► event ──► RangeRunner ──► commands ──► call a peer or a block
 ///                           ▲                                            │
-///                           └── in a later turn ◄── answer ◄─────────────┘
+///                           └── in a later turn ◄── response ◄───────────┘
 /// </code>
-/// A turn starts calls to peers and blocks, but does not wait for them. Each answer is an event in a turn of its own, so that a
-/// slow peer never holds up the others. The core bounds how many calls can be open.
+/// A turn starts calls to peer and block grains but does not await them. Each response is an event in its own turn, so that a
+/// slow peer never delays the others. The core limits the number of in-flight calls.
 /// </remarks>
 [GrainType("syncrange")]
 internal sealed partial class SyncRangeGrain(
@@ -28,9 +28,10 @@ internal sealed partial class SyncRangeGrain(
     SourceFailoverClient failoverClient,
     IOptions<RangeSyncOptions> options,
     TimeProvider time,
-    ILogger<SyncRangeGrain> log) : GrainWithDocument<RangeDocument>(state, new FencingEpoch(time)), ISyncRangeGrain, IRangeRunnerHost
+    ILogger<SyncRangeGrain> log)
+    : GrainWithDocument<RangeDocument>(state, new FencingEpoch(time)), ISyncRangeGrain, IRangeRunnerHost
 {
-    /// <summary>If a call got no answer, it is tried again after this time.</summary>
+    /// <summary>Delay before retrying a call that got no response.</summary>
     private static readonly TimeSpan CallRetryDelay = TimeSpan.FromSeconds(1);
 
     private const int ConflictsMax = 16;
@@ -52,13 +53,17 @@ internal sealed partial class SyncRangeGrain(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    /// <summary>People hear of what they ordered. The service's own ranges come and go every few seconds.</summary>
+    /// <summary>
+    /// Log level for range events. Internal ranges start and end every few seconds, so they are logged at debug level.
+    /// </summary>
     private LogLevel RangeLogLevel => Document.IsOwn ? LogLevel.Debug : LogLevel.Information;
 
-    /// <summary>True once the range was ordered, until it has ended.</summary>
+    /// <summary>True from the start of the range until it ends.</summary>
     private bool IsOpen => Document.State != RangeState.Unknown && !Document.State.HasEnded();
 
-    /// <summary>Nobody hears of an end before it is written: the chain would forget the range for good.</summary>
+    /// <summary>
+    /// The reported state. An end is not reported before it is persisted, because the chain would permanently remove the range.
+    /// </summary>
     private RangeState WrittenState => _endWrite.IsCompletedSuccessfully ? Document.State : _beforeEnd;
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
@@ -69,11 +74,11 @@ internal sealed partial class SyncRangeGrain(
             Log.RangeInterrupted(log, RangeLogLevel, _key.RangeId, _key.ChainId, status.Unlinked, status.InFlight);
         _trace.End(isStop ? "Interrupted" : "Deactivated", status?.Stored);
 
-        // Calls still under way will come back, but this activation must not act any more: without a runner it does not.
+        // In-flight calls will still complete, but this activation must not act on them. Clearing the runner ensures that.
         _runner = null;
         shares.Release(_key);
 
-        // The service orders ranges for itself all day: what became of one interests nobody after its end.
+        // Internal ranges are created continuously and are not needed after they end, so delete their state.
         return Document.IsOwn && WrittenState.HasEnded() ? TryAsync(ClearAsync()) : Task.CompletedTask;
     }
 
@@ -124,7 +129,7 @@ internal sealed partial class SyncRangeGrain(
             if (reply.Block is not { } block) continue;
             _bytes += block.Size;
 
-            // If the range has ended, its core rejects late blocks. Without one, nobody else would.
+            // The core of an ended range rejects late blocks. Without a core, they must be rejected here.
             if (_runner is null && !reply.IsQueued) Reject(block.Id);
         }
 
@@ -149,11 +154,11 @@ internal sealed partial class SyncRangeGrain(
     {
         if (_runner?.Status.Cursor is not { } cursor || stores.Find(_key.ChainId) is not { } store) return;
 
-        // While the other range runs, only an island that reaches the cursor is of use.
+        // While the other range is running, only a run that reaches the cursor is useful.
         if (!ended && await store.GetCanonicalAsync(cursor, CancellationToken.None) is null) return;
 
-        // Cut islands at the cursor, since trust enters an island only at its top. Do not cut them at the heights that others
-        // fetch: such a piece overlaps the island as it was known before, and its lower part would be fetched again.
+        // Clip runs at the cursor, since trust enters a run only at its top. Do not clip them at the heights that other ranges
+        // fetch: such a piece would overlap the previously known run, and its lower part would be fetched again.
         BlockRange reach = new(Document.First, cursor);
         foreach (BlockRun run in await store.GetIslandsAsync(reach, TrustRank.Caller, CancellationToken.None))
         {
@@ -175,7 +180,7 @@ internal sealed partial class SyncRangeGrain(
     {
         Step(new RangeEvent.Cancel());
 
-        // It is still open if it has no core, or if that has ended already and the store is being put in order.
+        // The range is still open if it has no core, or if the core has ended and the store is still being updated.
         if (IsOpen && !await TryAsync(WriteEndAsync(RangeState.Cancelled))) DeactivateOnIdle();
         await _endWrite;
     }
@@ -186,17 +191,20 @@ internal sealed partial class SyncRangeGrain(
     {
         if (!IsOpen) return;
         await (_runner is null ? BeginAsync(context) : SetContext(context));
-        if (IsOpen && HasFailedWrite) await TryAsync(WriteAsync());   // else a restart takes back a pause or its end
+        if (IsOpen && HasFailedWrite) await TryAsync(WriteAsync());   // otherwise a restart would revert a pause or resume
     }
 
-    /// <summary>Starts the core. Before anything is asked, raises the generation by conditional write, so that only one of two
-    /// activations can go on.</summary>
+    /// <summary>
+    /// Starts the core. Increments the generation with a conditional write before sending any request, so that only one of two
+    /// activations can continue.
+    /// </summary>
     private async Task BeginAsync(RangeContext context)
     {
         RangeDocument document = Document;
         (ulong chainId, string rangeId) = RangeGrainKey.Parse(this);
         IBlockStore store = stores.Find(chainId)
-            ?? throw new InvalidOperationException($"This silo has no store for chain {chainId}; add the chain to its configuration.");
+            ?? throw new InvalidOperationException(
+                $"This silo has no store for chain {chainId}; add the chain to its configuration.");
         await WriteAsync();
         _key = new RangeKey(chainId, rangeId, document.Generation);
 
@@ -211,7 +219,8 @@ internal sealed partial class SyncRangeGrain(
         int seed = unchecked((int)(this.GetGrainId().GetUniformHashCode() + document.Generation));
         RangeSync core = new(target, options.Value, runs, seed, stores.SpecOf(chainId)?.Network);
         _runner = new RangeRunner(core, this);
-        _headers = new HeaderDownloader(_key, new HeaderSyncCursor(target.Anchor.Block, target.Range.First, runs), failoverClient, time, Step);
+        _headers = new HeaderDownloader(
+            _key, new HeaderSyncCursor(target.Anchor.Block, target.Range.First, runs), failoverClient, time, Step);
         _timer = this.RegisterGrainTimer(
             OnTick, new GrainTimerCreationOptions(RangeRunner.TickPeriod, RangeRunner.TickPeriod) { KeepAlive = true });
         if (document.Deadline is { } deadline) Step(new RangeEvent.Deadline(Now + (deadline - time.GetUtcNow())));
@@ -227,8 +236,8 @@ internal sealed partial class SyncRangeGrain(
         _runner?.Tick();
     }
 
-    /// <summary>After too long a sleep, writes the state to find out whether a later activation has taken over.</summary>
-    /// <returns>False if one has, or if that cannot be known now.</returns>
+    /// <summary>After a possible freeze, writes the state to check whether a later activation has taken over.</summary>
+    /// <returns>False if one has, or if the check failed.</returns>
     private async Task<bool> ConfirmAsync()
     {
         if (Now < _confirmAt) return false;
@@ -256,7 +265,7 @@ internal sealed partial class SyncRangeGrain(
                 if (_raiseRank) await store.RaiseRankAsync(document.ToTarget().Anchor, document.First, CancellationToken.None);
             }
 
-            if (!IsOpen) return;   // cancelled meanwhile
+            if (!IsOpen) return;   // canceled in the meantime
 
             // After a crash before this write, the next poke starts the range again. It finds its blocks in the store and ends.
             document.Ended = time.GetUtcNow();
@@ -266,13 +275,13 @@ internal sealed partial class SyncRangeGrain(
             document.Contradictions = [.. _conflicts];
             (document.Priority, document.Bytes) = (_runner?.Priority ?? 0, _bytes);
             await WriteEndAsync(result.ToState());
-            if (_runner is not null) NotifyChain();   // an activation that ended meanwhile can call nobody; the chain will ask
+            if (_runner is not null) NotifyChain();   // a deactivated grain cannot make calls; the chain will poll
         }
         catch (Exception e)
         {
-            // Catch everything, since nobody awaits this task: a range whose end is not written would count as running for ever.
-            // The next activation starts from what was written, and ends the range again.
-            if (_runner is null) return;   // this one has ended already
+            // Catch everything, since this task is not awaited: a range whose end is not persisted would appear to run forever.
+            // The next activation starts from the persisted state and ends the range again.
+            if (_runner is null) return;   // already deactivated
             Log.EndNotWritten(log, _key.RangeId, e);
             DeactivateOnIdle();
         }
@@ -284,15 +293,19 @@ internal sealed partial class SyncRangeGrain(
         return _endWrite = WriteAsync();
     }
 
-    /// <summary>Tells the chain the range's state. One-way: if the chain misses it, it asks for a report by itself.</summary>
+    /// <summary>
+    /// Reports the range's state to the chain. One-way: if the message is lost, the chain's polling picks up the state.
+    /// </summary>
     private void NotifyChain() =>
-        _ = GrainFactory.GetChain(_key.ChainId).RangeStateChanged(new RangeStateChange(_key.RangeId, _key.Generation, ++_stateChanges, Document.State));
+        _ = GrainFactory.GetChain(_key.ChainId)
+            .RangeStateChanged(new RangeStateChange(_key.RangeId, _key.Generation, ++_stateChanges, Document.State));
 
     private void RecordConflict(HashConflict found)
     {
-        // What the store has of another branch is one disagreement, at whatever heights it shows.
+        // Another branch in the store is a single conflict, however many heights it affects.
         if (found.Source == "store" && _conflicts.Exists(static c => c.Source == "store")) return;
-        // While the source disagrees, each new range of the service finds the same. The state of the chain tells it once.
+        // While the trusted source diverges, every new internal range finds the same conflict. The chain's status reports it
+        // once.
         if (!Document.IsOwn) Log.HashConflictFound(log, _key.RangeId, found.Number, found.Expected, found.Source, found.Found);
         if (_conflicts.Count == ConflictsMax) _conflicts.RemoveAt(0);
         _conflicts.Add(found);
@@ -316,7 +329,8 @@ internal sealed partial class SyncRangeGrain(
             Cursor = status?.Cursor,
             InFlight = status?.InFlight ?? 0,
             Quarantined = status?.Quarantined ?? 0,
-            Stall = status?.Stall ?? (persistedState == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None),
+            Stall = status?.Stall
+                ?? (persistedState == RangeState.DeadlinePassed ? StallReason.DeadlinePassed : StallReason.None),
             StallText = persistedState.HasEnded() ? Document.EndText : status?.StallText ?? "",
             Missing = status is null ? [] : [.. status.Missing],
             Contradictions = status is null ? [.. Document.Contradictions] : [.. _conflicts],

@@ -3,16 +3,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>Looks up what a sync to one block needs to know of the store.</summary>
+/// <summary>Store lookups for syncing to a target block.</summary>
 internal static class TargetStoreLookup
 {
-    /// <summary>Heights of the first look below a block. Where nothing is stored, the next look is twice as far.</summary>
+    /// <summary>Number of heights in the first lookup below a block. Doubles after each lookup that finds nothing.</summary>
     private const ulong StepFirst = 8_192;
 
-    /// <summary>Looks that find only blocks in a row. Below so many, no gap is searched.</summary>
+    /// <summary>Maximum number of lookups that find only contiguous blocks. The search for a gap stops there.</summary>
     private const int ContiguousLookupsMax = 128;
 
-    /// <summary>A block by its hash, if it is the stored one of its height for everybody.</summary>
+    /// <summary>Returns a block by hash if it is canonical and trusted.</summary>
     public static async Task<StoredBlock?> FindOnChainAsync(IBlockStore store, Hash32 hash)
     {
         if (await store.GetAsync(hash, CancellationToken.None) is not { } block) return null;
@@ -20,7 +20,7 @@ internal static class TargetStoreLookup
         return entry is { Rank: >= TrustRank.Signed } e && e.Hash == hash ? block : null;
     }
 
-    /// <summary>Blocks that are stored on another fork, or on a caller's word only: they need not be asked for.</summary>
+    /// <summary>Returns blocks that are stored on another branch or only with caller rank, which need not be fetched.</summary>
     public static async Task<IReadOnlyList<StoredBlock>> ReadOffChainAsync(IBlockStore store, Hash32 hash, int count)
     {
         List<StoredBlock> found = [];
@@ -34,10 +34,10 @@ internal static class TargetStoreLookup
         return found;
     }
 
-    /// <summary>The highest stored block below the first gap under a block.</summary>
+    /// <summary>Returns the height of the highest stored block below the first gap under a block.</summary>
     /// <param name="top">The block, if it is stored.</param>
-    /// <param name="number">Its height if it is not; null if not known.</param>
-    /// <returns>Null if there is no gap, or nothing below it.</returns>
+    /// <param name="number">Its height if it is not stored; null if unknown.</param>
+    /// <returns>Null if there is no gap, or nothing is stored below it.</returns>
     public static async Task<ulong?> FindBelowGapAsync(IBlockStore store, StoredBlock? top, ulong? number)
     {
         ulong edge = top?.Number ?? number ?? 0;
@@ -56,7 +56,7 @@ internal static class TargetStoreLookup
 
             BlockRun run = runs[^1];
             if (parent is null || run.Range.Last != edge - 1) return run.Range.Last;
-            if (run.LastHash != parent) return null;   // another fork, without a gap
+            if (run.LastHash != parent) return null;   // another branch, without a gap
             (edge, parent) = (run.Range.First, run.FirstParentHash);
             full++;
         }

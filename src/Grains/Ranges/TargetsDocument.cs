@@ -3,7 +3,7 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.Ranges;
 
-/// <summary>What the sync manager of a chain persists.</summary>
+/// <summary>Persisted state of a chain's sync manager.</summary>
 internal sealed class TargetsDocument : IDocument
 {
     public static int CurrentVersion => 1;
@@ -35,7 +35,7 @@ internal sealed class TargetsDocument : IDocument
 
         public DateTimeOffset? Ended { get; set; }
 
-        /// <summary>For people: why it ended so, if the state does not say it.</summary>
+        /// <summary>Human-readable reason for the outcome, if the state alone does not explain it.</summary>
         public string? Text { get; set; }
     }
 }

@@ -3,43 +3,44 @@ using OpSync.Contracts.Receipts;
 
 namespace OpSync.Grains.Receipts;
 
-/// <summary>Has one client after the other asked for the receipts of some blocks, until they are all there.</summary>
+/// <summary>Requests the receipts of some blocks from each client in sequence until all are received.</summary>
 /// <remarks>
 /// <code>
-/// all clients, the best first ──► all there: done
-///    ▲                        └─► one is asked as much as it takes, or may still execute a new block: again after a pause
-///    └── without those that lack an old block
+/// all clients, best first ──► all received: done
+///    ▲                    └─► a client is rate limited, or may still be executing a new block: retry after a delay
+///    └── without the clients that lack an old block
 /// </code>
 /// </remarks>
 /// <param name="isNew">Whether clients may still be executing some of the blocks.</param>
-/// <param name="bytesMax">Once there are so many bytes, nobody is asked for more.</param>
-/// <param name="send">Asks a client.</param>
+/// <param name="bytesMax">Stops requesting once this many bytes have been received.</param>
+/// <param name="send">Sends a request to a client.</param>
 internal sealed class ReceiptDownloader(
-    ReceiptsBlockRef[] blocks, bool isNew, long bytesMax, Func<PeerKey, GetReceiptsRequest, Task<PeerResponse>> send, TimeProvider time)
+    ReceiptsBlockRef[] blocks, bool isNew, long bytesMax,
+    Func<PeerKey, GetReceiptsRequest, Task<PeerResponse>> send, TimeProvider time)
 {
-    /// <summary>Clients whose problems are told.</summary>
+    /// <summary>Maximum number of client errors to report.</summary>
     private const int ProblemsMax = 3;
 
-    /// <summary>Time for one client. A good one needs a few milliseconds.</summary>
+    /// <summary>Timeout per client. A healthy client needs a few milliseconds.</summary>
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>After this time no further client is asked.</summary>
+    /// <summary>Overall deadline, after which no further client is tried.</summary>
     public static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(12);
 
-    /// <summary>A new block is executed within a second by a client that is well.</summary>
+    /// <summary>Maximum wait for a new block to be executed. A healthy client needs less than a second.</summary>
     private static readonly TimeSpan ExecutionMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>Pause after which a client is asked again that does not say when to come back.</summary>
+    /// <summary>Minimum retry delay for a rate-limited client, used if it specifies none.</summary>
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>First pause for a client that executes a block. Each further one is twice as long.</summary>
+    /// <summary>Initial backoff while a client is executing a block. Doubles with each retry.</summary>
     private static readonly TimeSpan ExecutionBackoff = TimeSpan.FromMilliseconds(100);
 
     private readonly byte[]?[] _lists = new byte[]?[blocks.Length];
-    private readonly HashSet<PeerKey> _exhausted = [];   // another question to them would end the same
+    private readonly HashSet<PeerKey> _exhausted = [];   // retrying these clients would give the same result
     private readonly List<string> _problems = [];
     private readonly long _started = time.GetTimestamp();
-    private TimeSpan? _rateLimitDelay;   // when to come back, if somebody was asked as much as it takes
+    private TimeSpan? _rateLimitDelay;   // retry delay, if a client was rate limited
     private long _bytes;
 
     private int[] Missing => [.. Enumerable.Range(0, _lists.Length).Where(i => _lists[i] is null)];
@@ -48,10 +49,10 @@ internal sealed class ReceiptDownloader(
 
     private TimeSpan TimeLeft => TimeMax - time.GetElapsedTime(_started);
 
-    /// <summary>Who gave something last.</summary>
+    /// <summary>The client that last served receipts.</summary>
     public PeerKey? Latest { get; private set; }
 
-    /// <param name="findClients">Gives those that can be asked, the best first.</param>
+    /// <param name="findClients">Returns the available clients, best first.</param>
     public async Task<ReceiptsPage> RunAsync(Func<Task<IEnumerable<PeerKey>>> findClients)
     {
         for (TimeSpan execution = ExecutionBackoff; ; execution *= 2)
@@ -65,7 +66,7 @@ internal sealed class ReceiptDownloader(
             }
 
             if (IsDone) return new ReceiptsPage(_lists);
-            if (clients.Length == 0) break;   // nobody executes anything
+            if (clients.Length == 0) break;   // no client is available to execute the blocks
             bool isExecuted = !isNew || time.GetElapsedTime(_started) + execution > ExecutionMax;
             TimeSpan? delay = isExecuted ? _rateLimitDelay : _rateLimitDelay < execution ? _rateLimitDelay : execution;
             if (delay is not { } wait || wait > TimeLeft) break;
@@ -79,7 +80,7 @@ internal sealed class ReceiptDownloader(
 
     private async Task FetchFromAsync(PeerKey client)
     {
-        // One that gives some of them may give the rest, too.
+        // Keep requesting from a client as long as it serves some of the receipts.
         for (bool madeProgress = true; madeProgress && !IsDone && TimeLeft > TimeSpan.Zero;)
         {
             int[] missing = Missing;

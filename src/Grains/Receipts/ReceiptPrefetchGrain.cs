@@ -8,12 +8,12 @@ using Orleans.Concurrency;
 
 namespace OpSync.Grains.Receipts;
 
-/// <summary>Follows the newest blocks of a chain, and has their receipts fetched once somebody has executed them.</summary>
+/// <summary>Follows the latest blocks of a chain and prefetches their receipts once a client has executed them.</summary>
 /// <remarks>
 /// <code>
-/// HeadGrain ──► ReceiptFollower ──► ReceiptReaderGrain ──► clients ──► store
+/// HeadGrain ──► prefetcher ──► ReceiptReaderGrain ──► clients ──► store
 /// </code>
-/// Persists nothing: another activation looks at the newest blocks anew, and finds in the store what is there.
+/// Persists nothing: a new activation rescans the latest blocks and finds the already fetched receipts in the store.
 /// </remarks>
 [Reentrant]
 [GrainType("receiptkeeper")]
@@ -33,7 +33,7 @@ internal sealed class ReceiptPrefetchGrain(IBlockStores stores, TimeProvider tim
 
     public Task Poke()
     {
-        // A store whose disk comes later has no receipts until then.
+        // A store whose disk is not mounted yet has no receipt store.
         if (_prefetcher is not null || stores.Find(ChainId) is not { Receipts: not null } store) return Task.CompletedTask;
         _prefetcher = new ReceiptPrefetcher(store, blocks => GrainFactory.GetReceipts(ChainId).ReadPart(blocks));
         this.RegisterGrainTimer(
@@ -48,7 +48,7 @@ internal sealed class ReceiptPrefetchGrain(IBlockStores stores, TimeProvider tim
             HeadsReport report = await GrainFactory.GetHeads(ChainId).Wait(_sequence, _hasPending ? RetryAfter : WaitMax);
             _sequence = report.Sequence;
 
-            // While old blocks are fetched in bulk, nobody has executed them yet.
+            // Skip prefetching during a bulk backfill, because no client has executed those blocks yet.
             _hasPending = stores.ReceiptRetentionOf(ChainId) is not { IsNothing: true }
                 && report is { State: FollowState.CaughtUp or FollowState.Live, Stored: { } head }
                 && !await _prefetcher!.PrefetchAsync(head);

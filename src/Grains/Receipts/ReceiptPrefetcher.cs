@@ -7,27 +7,28 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Receipts;
 
-/// <summary>Reads the receipts of new blocks, which has them fetched and kept: from the newest block down to the last one that it
-/// has, so that neither a gap nor a reorganisation hides any.</summary>
-/// <param name="read">Reads receipts as any reader does.</param>
+/// <summary>
+/// Prefetches the receipts of new blocks by reading them, which fetches and stores them. Scans from the latest block down to the
+/// last one it has seen, so that gaps and reorgs cannot hide a block.
+/// </summary>
+/// <param name="read">Reads receipts through the regular read path.</param>
 internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef[], Task<ReceiptsPage>> read)
 {
-    /// <summary>Blocks that it goes back at most, and remembers to have. Older ones are fetched when somebody wants
-    /// them.</summary>
+    /// <summary>Maximum number of blocks to scan back and to record as seen. Older receipts are fetched on demand.</summary>
     public const int BehindMax = 1_024;
 
-    /// <summary>Blocks whose receipts are asked for at once.</summary>
+    /// <summary>Number of blocks whose receipts are requested together.</summary>
     private const int BatchSize = 32;
 
-    /// <summary>Times that a block is asked for, with pauses that double. The last one comes after half an hour.</summary>
+    /// <summary>Maximum number of attempts per block, with exponential backoff. The last attempt is after half an hour.</summary>
     private const int TriesMax = 12;
 
     private readonly Dictionary<Hash32, ulong> _seen = [];
-    private readonly List<Wish> _pending = [];   // ascending, but for those that were not met at once
+    private readonly List<Wish> _pending = [];   // ascending, except for retries
     private long _round;
 
-    /// <summary>Has the receipts fetched that are missing up to a block.</summary>
-    /// <returns>False if some could not be had yet.</returns>
+    /// <summary>Fetches the missing receipts up to a block.</summary>
+    /// <returns>False if some are still unavailable.</returns>
     public async Task<bool> PrefetchAsync(BlockId head)
     {
         _round++;
@@ -35,7 +36,7 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
         if (_pending.Count > BehindMax) _pending.RemoveRange(0, _pending.Count - BehindMax);
         foreach (Wish[] batch in _pending.Where(w => w.Round <= _round).ToArray().Chunk(BatchSize))
         {
-            // One that nobody has keeps no other from being fetched.
+            // A block whose receipts are unavailable does not hold up the others.
             ReceiptsPage page = await read([.. batch.Select(static w => w.Block)]);
             for (int i = 0; i < batch.Length; i++)
             {
@@ -49,7 +50,7 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
         return _pending.Count == 0;
     }
 
-    /// <summary>The blocks above the last one that it has seen, ascending.</summary>
+    /// <summary>Returns the blocks above the last one seen, in ascending order.</summary>
     private async Task<IEnumerable<ReceiptsBlockRef>> FindNewAsync(BlockId head)
     {
         List<BlockId> seen = [];
@@ -81,6 +82,6 @@ internal sealed class ReceiptPrefetcher(IBlockStore store, Func<ReceiptsBlockRef
         return found;
     }
 
-    /// <param name="Round">The call of <see cref="PrefetchAsync"/> with which it is asked for next.</param>
+    /// <param name="Round">Number of the <see cref="PrefetchAsync"/> call in which the block is next requested.</param>
     private readonly record struct Wish(ReceiptsBlockRef Block, int Tries, long Round);
 }

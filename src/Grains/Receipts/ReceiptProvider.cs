@@ -10,35 +10,39 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Receipts;
 
-/// <summary>Gives the receipts of stored blocks. Those of a block are fetched once: what a client gives is kept.</summary>
+/// <summary>
+/// Provides the receipts of stored blocks. Each block's receipts are fetched from a client once and then stored.
+/// </summary>
 /// <remarks>
 /// <code>
-/// memory ──► store ──► somebody asks clients for them already: wait for that ──► ask clients ──► store, memory
+/// cache ──► store ──► join an in-flight download ──► request from clients ──► store, cache
 /// </code>
-/// Thread-safe; one for all chains of a silo.
+/// Thread-safe; one instance serves all chains of a silo.
 /// </remarks>
 public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILogger<ReceiptProvider> log) : IDisposable
 {
-    /// <summary>Bytes of receipts in one answer. Whoever wants more asks again.</summary>
+    /// <summary>Maximum bytes of receipts per response. Callers request the rest separately.</summary>
     public const long PageBytes = 8 << 20;
 
-    /// <summary>Searches under way for one chain: each may hold <see cref="PageBytes"/>, and a block more.</summary>
+    /// <summary>
+    /// Maximum number of concurrent downloads per chain. Each may hold <see cref="PageBytes"/> plus one block's receipts.
+    /// </summary>
     private const int SearchesMax = 8;
 
     /// <summary>Clients may still be executing a block that is younger than this.</summary>
     private static readonly TimeSpan NewAge = TimeSpan.FromSeconds(30);
 
-    /// <summary>Longest wait for a place among the searches.</summary>
+    /// <summary>Timeout for acquiring a download slot.</summary>
     private static readonly TimeSpan SlotTimeout = TimeSpan.FromSeconds(8);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<Hash32, (Task<ReceiptsPage> Page, int Index)> _inFlight = [];
     private readonly Dictionary<ulong, SemaphoreSlim> _slots =
         stores.ChainIds.ToDictionary(static id => id, static _ => new SemaphoreSlim(SearchesMax));
-    private bool _cannotRead, _cannotStore;   // said once: the next block is a moment away
+    private bool _cannotRead, _cannotStore;   // log once: the failure would repeat with every block
 
-    /// <summary>Asks clients for the receipts of blocks.</summary>
-    /// <param name="isNew">Whether clients may still be executing some of them.</param>
+    /// <summary>Requests the receipts of blocks from clients.</summary>
+    /// <param name="isNew">Whether clients may still be executing some of the blocks.</param>
     public delegate Task<ReceiptsPage> Search(ReceiptsBlockRef[] blocks, bool isNew);
 
     /// <summary>Reads the receipts of blocks, up to <see cref="PageBytes"/>.</summary>
@@ -53,12 +57,14 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
             if (lists[i] is null) problem = found.Problem;
         }
 
-        // What is there and had no room has no bytes, and is not given: it comes with the next call.
+        // An empty array marks stored receipts that did not fit in the page. Return null for them; the next call gets them.
         return new ReceiptsPage([.. lists.Select(static l => l is { Length: 0 } ? null : l)], problem);
     }
 
-    /// <summary>The canonical block that has a transaction, among those whose receipts are kept. Only where several begin
-    /// alike are they read: whoever asks looks into the block by himself.</summary>
+    /// <summary>
+    /// Returns the canonical block that contains a transaction, among blocks with stored receipts. Reads the blocks only if
+    /// several match the hash prefix; otherwise the caller verifies the match.
+    /// </summary>
     public async Task<Hash32?> LocateAsync(ulong chainId, Hash32 transaction)
     {
         if (stores.Find(chainId) is not { Receipts: { } receiptStore } store) return null;
@@ -83,7 +89,7 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
         foreach (SemaphoreSlim refs in _slots.Values) refs.Dispose();
     }
 
-    /// <summary>What is here: null where nothing is, and no bytes where there was no room.</summary>
+    /// <summary>Returns the cached or stored lists: null if absent, and empty if the list did not fit in the page.</summary>
     private async Task<byte[]?[]> FindAsync(ulong chainId, ReceiptsBlockRef[] blocks)
     {
         byte[]?[] lists = [.. blocks.Select(b => cache.Find(b.Block.Hash))];
@@ -98,7 +104,7 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
         }
         catch (Exception e)
         {
-            LogOnce(chainId, e, ref _cannotRead);   // clients may give them
+            LogOnce(chainId, e, ref _cannotRead);   // fall back to the clients
         }
 
         return lists;
@@ -109,10 +115,11 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
     {
         lock (_lock)
         {
-            // A search may have ended since they were looked for.
+            // A download may have completed since the cache was checked.
             for (int i = 0; i < lists.Length; i++) lists[i] ??= cache.Find(blocks[i].Block.Hash);
             int[] missing = [.. Enumerable.Range(0, lists.Length).Where(i => lists[i] is null)];
-            int[] own = [.. missing.Where(i => !_inFlight.ContainsKey(blocks[i].Block.Hash)).DistinctBy(i => blocks[i].Block.Hash)];
+            int[] own =
+                [.. missing.Where(i => !_inFlight.ContainsKey(blocks[i].Block.Hash)).DistinctBy(i => blocks[i].Block.Hash)];
             if (own.Length > 0)
             {
                 ReceiptsBlockRef[] refs = [.. own.Select(i => blocks[i])];
@@ -128,7 +135,7 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
     private async Task SearchAsync(
         ulong chainId, ReceiptsBlockRef[] refs, Search search, TaskCompletionSource<ReceiptsPage> result)
     {
-        await Task.Yield();   // whoever begins it holds the lock
+        await Task.Yield();   // the caller holds the lock
         ReceiptsPage page = new(new byte[]?[refs.Length], "more receipts are asked for than are fetched at a time");
         try
         {
@@ -142,7 +149,8 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
                     if (page.Lists[i] is { } list) cache.Add(refs[i].Block.Hash, list);
                 }
 
-                // Nobody waits for the store. But the place is held until then: else lists would pile up before a slow one.
+                // Callers do not wait for the store write, but the slot is held until it completes, so that lists do not pile up
+                // behind a slow store.
                 End(refs, page, result);
                 await StoreAsync(chainId, refs, page.Lists);
                 _cannotStore = false;
@@ -181,7 +189,9 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
 
     private async Task StoreAsync(ulong chainId, ReceiptsBlockRef[] refs, byte[]?[] lists)
     {
-        if (stores.Find(chainId) is not { Receipts: { } receiptStore } store || stores.ReceiptRetentionOf(chainId) is { IsNothing: true }) return;
+        if (stores.Find(chainId) is not { Receipts: { } receiptStore } store
+            || stores.ReceiptRetentionOf(chainId) is { IsNothing: true })
+            return;
         List<StoredReceipts> items = [];
         for (int i = 0; i < refs.Length; i++)
         {
@@ -195,8 +205,9 @@ public sealed class ReceiptProvider(IBlockStores stores, ReceiptCache cache, ILo
         if (items.Count > 0) await receiptStore.AppendAsync(items, head?.Number ?? 0, CancellationToken.None);
     }
 
-    /// <summary>Before Canyon, the root of a block did not cover the nonces of its deposits. What a client says of them is not
-    /// kept for good.</summary>
+    /// <summary>
+    /// Before Canyon, the receipts root did not cover deposit nonces. Receipts with such unverifiable nonces are not persisted.
+    /// </summary>
     private static bool ProvesNonces(byte[] list) => !ReceiptList.TryRead(list, out Receipt[]? receipts)
         || !Array.Exists(receipts, static r => r is { DepositNonce: not null, DepositVersion: null });
 

@@ -12,23 +12,29 @@ using Orleans.Concurrency;
 
 namespace OpSync.Grains.Receipts;
 
-/// <summary>Reads receipts, and finds the blocks that have logs or a transaction. A silo has up to one activation per core, and
-/// each carries out many reads at a time.</summary>
+/// <summary>
+/// Reads receipts, and finds the blocks that contain logs or a transaction. A silo has up to one activation per core, and each
+/// handles many concurrent reads.
+/// </summary>
 [StatelessWorker]
 [Reentrant]
 [GrainType("receiptreader")]
-internal sealed class ReceiptReaderGrain(IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient, TimeProvider time)
+internal sealed class ReceiptReaderGrain(
+    IBlockStores stores, ReceiptProvider provider, SourceFailoverClient failoverClient, TimeProvider time)
     : Grain, IReceiptReaderGrain
 {
     private const int HeadersMax = 1_024;
 
-    /// <summary>Blocks that one call may find. A filter of nothing but common addresses finds nearly all.</summary>
+    /// <summary>
+    /// Maximum number of blocks returned per call. A filter with only common addresses matches nearly every block.
+    /// </summary>
     private const int FoundMax = 4_096;
 
-    private static readonly SourceRetryOptions s_retryOptions = new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
+    private static readonly SourceRetryOptions s_retryOptions =
+        new(ReceiptDownloader.ResponseTimeout) { TimeMax = ReceiptDownloader.TimeMax };
 
     private ExecutionSourceCache? _clients;
-    private PeerKey? _latest;   // who gave something last
+    private PeerKey? _latest;   // the client that last served receipts
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 
@@ -60,12 +66,13 @@ internal sealed class ReceiptReaderGrain(IBlockStores stores, ReceiptProvider pr
             stores.Find(ChainId) ?? throw new InvalidOperationException($"This silo has no store for chain {ChainId}.");
         IReadOnlyList<BlockRun> runs = await store.GetIslandsAsync(
             new BlockRange(query.First, query.Last), TrustRank.Signed, CancellationToken.None);
-        if (runs is not [var run, ..] || run.Range.First > query.First) return new LogCandidateBlocks([], query.First, IsMissing: true);
+        if (runs is not [var run, ..] || run.Range.First > query.First)
+            return new LogCandidateBlocks([], query.First, IsMissing: true);
         List<ReceiptsBlockRef> found = [];
         ulong next = query.First;
         while (next <= run.Range.Last && found.Count < FoundMax)
         {
-            // Stores give headers from the top down.
+            // Stores return headers in descending order.
             ulong last = Math.Min(run.Range.Last, next + HeadersMax - 1);
             Stack<ReceiptsBlockRef> page = [];
             for (ulong left = last - next + 1; left > 0;)
@@ -102,18 +109,21 @@ internal sealed class ReceiptReaderGrain(IBlockStores stores, ReceiptProvider pr
 
     public Task<Hash32?> LocateStored(Hash32 transaction) => provider.LocateAsync(ChainId, transaction);
 
-    /// <summary>Asks one client after the other.</summary>
+    /// <summary>Requests the receipts from each client in sequence.</summary>
     private async Task<ReceiptsPage> SearchAsync(ReceiptsBlockRef[] blocks, bool isNew)
     {
         ReceiptDownloader downloader = new(
-            blocks, isNew, ReceiptProvider.PageBytes, (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
+            blocks, isNew, ReceiptProvider.PageBytes,
+            (client, request) => failoverClient.SendAsync(ChainId, client, request), time);
         ReceiptsPage page = await downloader.RunAsync(FindClientsAsync);
         _latest = downloader.Latest ?? _latest;
         return page;
     }
 
-    /// <summary>Some headers from a height down. Blocks that an older version stored have none beside them, and it is
-    /// made.</summary>
+    /// <summary>
+    /// Reads headers in descending order from a height. Older versions stored blocks without a header; in that case it is rebuilt
+    /// from the payload.
+    /// </summary>
     private async Task<IReadOnlyList<StoredHeader>> ReadDownAsync(IBlockStore store, ulong from, int countMax)
     {
         IReadOnlyList<StoredHeader> page = await store.ReadHeadersAsync(from, TrustRank.Signed, countMax, CancellationToken.None);
@@ -123,7 +133,7 @@ internal sealed class ReceiptReaderGrain(IBlockStores stores, ReceiptProvider pr
         return written == 0 ? [] : [new StoredHeader(block.Id, block.ParentHash, header[..written])];
     }
 
-    /// <summary>Clients that can be asked: first who gave something last.</summary>
+    /// <summary>Returns the available clients, starting with the one that last served receipts.</summary>
     private async Task<IEnumerable<PeerKey>> FindClientsAsync()
     {
         _clients ??= new ExecutionSourceCache(GrainFactory, ChainId, time);

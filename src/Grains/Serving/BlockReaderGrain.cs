@@ -6,8 +6,10 @@ using Orleans.Concurrency;
 
 namespace OpSync.Grains.Serving;
 
-/// <summary>Reads pages of stored blocks. A silo has up to one activation per core, and each carries out many reads at a time, so
-/// that no read queues behind one that waits.</summary>
+/// <summary>
+/// Reads pages of stored blocks. A silo has up to one activation per core, and each handles many concurrent reads, so that a
+/// waiting read does not block others.
+/// </summary>
 [StatelessWorker]
 [Reentrant]
 [GrainType("blockreader")]
@@ -17,7 +19,7 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
     private const int BytesMax = 4 << 20;
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(20);
 
-    /// <summary>A read that waits for a block looks into the store again after this time. Each further pause is longer.</summary>
+    /// <summary>Initial polling interval of a read that waits for a block. The interval grows with each poll.</summary>
     private static readonly TimeSpan WaitStepFirst = TimeSpan.FromMilliseconds(50);
 
     private static readonly TimeSpan WaitStepMax = TimeSpan.FromMilliseconds(500);
@@ -37,7 +39,8 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
         while (true)
         {
             IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(
-                range, rankMin, Math.Clamp(query.CountMax, 1, CountMax), Math.Clamp(query.BytesMax, 1, BytesMax), CancellationToken.None);
+                range, rankMin, Math.Clamp(query.CountMax, 1, CountMax),
+                Math.Clamp(query.BytesMax, 1, BytesMax), CancellationToken.None);
             if (blocks.Count > 0 || time.GetElapsedTime(started) >= wait) return new BlockPage([.. blocks.Select(ToPayload)]);
             await Task.Delay(step, time);
             step = step * 1.5 < WaitStepMax ? step * 1.5 : WaitStepMax;
@@ -55,7 +58,8 @@ internal sealed class BlockReaderGrain(IBlockStores stores, TimeProvider time) :
     public Task Ping() => Task.CompletedTask;
 
     public async Task<byte?> GetRank(BlockId block) =>
-        await Store.GetCanonicalAsync(block.Number, CancellationToken.None) is { Rank: >= TrustRank.Signed } entry && entry.Hash == block.Hash
+        await Store.GetCanonicalAsync(block.Number, CancellationToken.None) is { Rank: >= TrustRank.Signed } entry
+            && entry.Hash == block.Hash
             ? (byte)entry.Rank
             : null;
 

@@ -3,12 +3,13 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Grains.Serving;
 
-/// <summary>Token buckets of the peers that the cluster serves. They are only in memory: a peer whose bucket is lost gets a full
-/// one.</summary>
+/// <summary>
+/// Token buckets of the peers that the cluster serves. Held in memory only: a peer whose bucket is lost gets a full one.
+/// </summary>
 [GrainType("serveshare")]
 internal sealed class ServeRateLimitGrain(TimeProvider time) : Grain, IServeRateLimitGrain
 {
-    /// <summary>Peers remembered by one grain; the one idle longest is forgotten first.</summary>
+    /// <summary>Maximum number of peers per grain; the least recently used one is evicted first.</summary>
     private const int PeersMax = 4_096;
 
     private readonly long _start = time.GetTimestamp();
@@ -17,7 +18,7 @@ internal sealed class ServeRateLimitGrain(TimeProvider time) : Grain, IServeRate
 
     public Task<ServeLease> Lease(ServeLeaseRequest request)
     {
-        // Silos have different settings only for the minutes of a roll-out. New, full buckets do no harm then.
+        // Silos have different settings only for a few minutes during a rollout, so resetting to full buckets is harmless.
         if (_buckets is null || _limits != (request.Rate, request.Burst))
         {
             _limits = (request.Rate, request.Burst);
@@ -28,6 +29,7 @@ internal sealed class ServeRateLimitGrain(TimeProvider time) : Grain, IServeRate
         TokenBucket bucket = _buckets.Get(request.PeerId, now);
         int taken = Math.Min(bucket.Available(now), request.Wanted);
         if (taken > 0 && bucket.TryTake(taken, now)) return Task.FromResult(new ServeLease(taken, TimeSpan.Zero));
-        return Task.FromResult(bucket.TryReserve(1, now, request.WaitMax, out TimeSpan wait) ? new ServeLease(1, wait) : new ServeLease(0, wait));
+        return Task.FromResult(
+            bucket.TryReserve(1, now, request.WaitMax, out TimeSpan wait) ? new ServeLease(1, wait) : new ServeLease(0, wait));
     }
 }

@@ -7,30 +7,32 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Grains.StateSync;
 
-/// <summary>Carries out what a <see cref="StateFetcher"/> decides.</summary>
+/// <summary>Executes the commands of a <see cref="StateFetcher"/>.</summary>
 /// <remarks>
 /// <code>
-/// StateFetcher ──► asks ────► peer's grain ──► network ──┐
-///       ▲     ├──► looks ───► store ─────────────────────┤
+/// StateFetcher ──► fetches ─► peer's grain ──► network ──┐
+///       ▲     ├──► lookups ─► store ─────────────────────┤
 ///       │     └──► batches ─► store ─────────────────────┤
 ///       └─────────────────── events ◄────────────────────┘
 /// </code>
-/// All of it runs on the scheduler of the grain that made it, one step at a time. Nothing is waited for within a step.
+/// Everything runs on the scheduler of the owning grain, one step at a time. A step never awaits.
 /// </remarks>
 internal sealed class StateFetchRunner
 {
-    /// <summary>Requests open at one source.</summary>
+    /// <summary>Maximum number of in-flight requests per data source.</summary>
     private const int InFlightMax = 3;
 
-    /// <summary>Most items of one append.</summary>
+    /// <summary>Maximum number of items per append.</summary>
     private const int AppendMax = 4_096;
 
     private static readonly TimeSpan SourcesPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>After a fault of the store, the same is done again after this time.</summary>
+    /// <summary>Delay before retrying a failed store operation.</summary>
     private static readonly TimeSpan StoreRetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>A state of which nothing has come for this long may be gone, though not every source says so.</summary>
+    /// <summary>
+    /// If no data arrives for this long, the state is assumed to be unavailable, even if not every data source has reported that.
+    /// </summary>
     private static readonly TimeSpan NoProgressTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ulong _chainId;
@@ -51,8 +53,8 @@ internal sealed class StateFetchRunner
     private string _storeError = "";
     private bool _isListing;
 
-    /// <param name="store">The states of the chain. The root is wanted there.</param>
-    /// <param name="bytesMax">Memory that the fetch may take.</param>
+    /// <param name="store">The chain's state store, in which the root is marked as wanted.</param>
+    /// <param name="bytesMax">Memory limit of the fetch.</param>
     public StateFetchRunner(
         ulong chainId, Hash32 root, ITrieStore store, long bytesMax, IGrainFactory grains, TimeProvider time, ILogger log)
     {
@@ -61,7 +63,7 @@ internal sealed class StateFetchRunner
         _core = new StateFetcher(root, new StateFetchOptions { BytesMax = bytesMax }, root.GetHashCode());
     }
 
-    /// <summary>How it stands.</summary>
+    /// <summary>Current status.</summary>
     public StateFetchStatus Status
     {
         get
@@ -80,33 +82,33 @@ internal sealed class StateFetchRunner
         }
     }
 
-    /// <summary>How it ended, if it did.</summary>
+    /// <summary>The outcome, if the fetch has ended.</summary>
     public StateFetchResult Result => _core.Result;
 
-    /// <summary>True if this is fetched and no source has it, as far as can be told.</summary>
+    /// <summary>True if this root is being fetched and no data source appears to have it.</summary>
     public bool IsUnavailable(Hash32 root) => root == _root && (_core.Result == StateFetchResult.NobodyHas
         || (_core.Result == StateFetchResult.None && Now - _receivedAt > NoProgressTimeout));
 
-    /// <summary>True after a fault of ours, from which only a new run recovers.</summary>
+    /// <summary>True after an internal error, which requires a new runner.</summary>
     public bool HasFailed { get; private set; }
 
     private TimeSpan Now => _time.GetElapsedTime(_start);
 
-    /// <summary>Time has passed. To be called several times a second.</summary>
+    /// <summary>Advances timers. Call several times a second.</summary>
     public void Tick()
     {
         if (!_isListing && Now >= _sourcesDue) Begin(ListSourcesAsync);
         if (Now >= _wakeAt) Step(new StateFetchEvent.Tick());
     }
 
-    /// <summary>A newer root, which is wanted in the store, takes over.</summary>
+    /// <summary>Switches to a newer root, which must be marked as wanted in the store.</summary>
     public void MoveTo(Hash32 root)
     {
         (_root, _receivedAt) = (root, Now);
         Step(new StateFetchEvent.RootMoved(root));
     }
 
-    /// <summary>Ends it, and waits until nothing of it is left in the store's queue.</summary>
+    /// <summary>Stops the fetch and waits until none of its writes remain in the store's queue.</summary>
     public async Task StopAsync()
     {
         await _stopping.CancelAsync();
@@ -119,7 +121,7 @@ internal sealed class StateFetchRunner
         StateFetchCommands commands = _core.Step(input, Now);
         _wakeAt = commands.WakeAt;
 
-        // The lists are the core's own, and what begins here may end at once and step again.
+        // Copy the lists: the core owns them, and work started here may complete synchronously and step again.
         StateItemsFetch[] fetches = [.. commands.Requests];
         StateStoreLookup[] lookups = [.. commands.Lookups];
         StateBatch? batch = commands.Store;
@@ -141,7 +143,7 @@ internal sealed class StateFetchRunner
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
             {
-                // Stopped on purpose.
+                // Expected when stopping.
             }
             catch (Exception e)
             {
@@ -157,11 +159,12 @@ internal sealed class StateFetchRunner
         try
         {
             response = await _grains.GetPeer(fetch.Peer.Value)
-                .Send(_chainId, new GetStateItemsRequest([.. fetch.Items]) { TimeLimit = fetch.TimeLimit }).WaitAsync(_stopping.Token);
+                .Send(_chainId, new GetStateItemsRequest([.. fetch.Items]) { TimeLimit = fetch.TimeLimit })
+                .WaitAsync(_stopping.Token);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            Log.CallFailed(_log, "state", e);   // its silo is gone, or the call was lost
+            Log.CallFailed(_log, "state", e);   // the peer's silo is down, or the call was lost
             response = new PeerResponse(FetchOutcome.NotAsked);
         }
 
@@ -189,7 +192,7 @@ internal sealed class StateFetchRunner
         Step(new StateFetchEvent.Stored(batch.BatchId));
     }
 
-    /// <summary>Does something with the store until it succeeds, and says meanwhile why it does not.</summary>
+    /// <summary>Retries a store operation until it succeeds, and exposes the error in the status meanwhile.</summary>
     private async Task RetryStoreAsync(Func<Task> work)
     {
         while (true)
@@ -217,7 +220,10 @@ internal sealed class StateFetchRunner
         try
         {
             ChainReport chain = await _grains.GetChain(_chainId).GetReport().WaitAsync(_stopping.Token);
-            peers = [.. (chain.AvailablePeers ?? []).Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })];
+            peers =
+            [
+                .. (chain.AvailablePeers ?? []).Select(static o => o with { InFlightMax = Math.Min(o.InFlightMax, InFlightMax) })
+            ];
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {

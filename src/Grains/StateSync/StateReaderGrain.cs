@@ -13,17 +13,19 @@ using Orleans.Concurrency;
 
 namespace OpSync.Grains.StateSync;
 
-/// <summary>Reads accounts of stored states. A silo has up to one activation per core, and each carries out many reads at a
-/// time.</summary>
+/// <summary>
+/// Reads accounts of stored states. A silo has up to one activation per core, and each handles many concurrent reads.
+/// </summary>
 [StatelessWorker]
 [Reentrant]
 [GrainType("statereader")]
-internal sealed class StateReaderGrain(ITrieStores stores, IBlockStores blocks, SourceFailoverClient failoverClient, TimeProvider time)
+internal sealed class StateReaderGrain(
+    ITrieStores stores, IBlockStores blocks, SourceFailoverClient failoverClient, TimeProvider time)
     : Grain, IStateReaderGrain
 {
     private static readonly SourceRetryOptions s_retryOptions = new(TimeSpan.FromSeconds(10));
 
-    /// <summary>Endpoints whose problems are told.</summary>
+    /// <summary>Maximum number of endpoint errors to report.</summary>
     private const int ProblemsMax = 3;
 
     private ExecutionSourceCache? _clients;
@@ -60,12 +62,14 @@ internal sealed class StateReaderGrain(ITrieStores stores, IBlockStores blocks, 
         {
             if (response is { Outcome: FetchOutcome.NotAsked or FetchOutcome.OurFault, Problem.Length: 0 }) continue;
 
-            // The next one may be right where this one is not.
+            // If this endpoint's proof is invalid, try the next one.
             Dictionary<Hash32, byte[]> nodes = [];
             byte[][] sent = response.Value as byte[][] ?? [];
             foreach (byte[] node in sent) nodes[Keccak256.Hash(node)] = node;
             if (response.Problem.Length == 0 && NewProof(query).TryAdvanceAll(nodes)) return new ProofNodes(sent);
-            string problem = response.Problem.Length > 0 ? response.Problem : "its proof does not lead to the state root of the block";
+            string problem = response.Problem.Length > 0
+                ? response.Problem
+                : "its proof does not lead to the state root of the block";
             if (problems.Count < ProblemsMax) problems.Add($"{endpoint.Value}: {problem}");
         }
 

@@ -9,16 +9,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.StateSync;
 
-/// <summary>Fetches and prunes the states of one chain, one thing at a time.</summary>
+/// <summary>Fetches and prunes the states of one chain, one operation at a time.</summary>
 /// <remarks>
 /// <code>
-/// Post ───► document ──► loop ──┬─ a state is running ──► StateRun, until it ends
-/// Cancel ──►               ▲    ├─ something to forget ─► the store prunes
+/// Post ───► document ──► loop ──┬─ a state is running ──► fetch it until it ends
+/// Cancel ──►               ▲    ├─ a removal is pending ► the store prunes
 /// Prune ───►               └────┴─ nothing ─────────────► ends
 /// Follow ──►
 /// </code>
-/// What was accepted is in the document, and the loop does what the document says. So after a crash the next activation goes on;
-/// nodes that are durable are not fetched again. An order has the right of way: a followed state waits until it has ended.
+/// Accepted requests are persisted in the document, which drives the loop. After a crash, the next activation therefore resumes,
+/// and durable trie nodes are not fetched again. A requested state takes priority: a followed state waits until it has ended.
 /// </remarks>
 [GrainType("statesync")]
 internal sealed class StateSyncGrain(
@@ -26,24 +26,24 @@ internal sealed class StateSyncGrain(
     ITrieStores tries, IBlockStores blocks, IByteBudget budget, TimeProvider time, ILogger<StateSyncGrain> log)
     : GrainWithDocument<StatesDocument>(state, new FencingEpoch(time)), IStateSyncGrain, IRemindable
 {
-    /// <summary>Memory of a fetch, unless a quarter of the silo's budget is less.</summary>
+    /// <summary>Memory limit of a fetch, capped at a quarter of the silo's budget.</summary>
     private const long BytesMax = 64L << 20;
 
-    /// <summary>A fetch that waits for a source and has less than this in memory counts as having nothing.</summary>
+    /// <summary>A fetch that is waiting for a data source and holds less memory than this is considered idle.</summary>
     private const long IdleBytesMax = 64 << 10;
 
     private static readonly TimeSpan FollowPeriod = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Whoever has to wait for longer than this is told what is faster.</summary>
+    /// <summary>If the estimated remaining time exceeds this, the report suggests a faster alternative.</summary>
     private static readonly TimeSpan LongFetch = TimeSpan.FromHours(1);
 
-    /// <summary>After a fault of ours, the loop begins again after this time.</summary>
+    /// <summary>Delay before the loop restarts after an internal error.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _deactivating = new();
-    private StateSyncQueue _queue = null!;         // with the document, at activation
-    private StateTargetFinder _targetFinder = null!;   // the same
+    private StateSyncQueue _queue = null!;         // set on activation, once the document is loaded
+    private StateTargetFinder _targetFinder = null!;   // set on activation
     private Task _working = Task.CompletedTask;
     private CancellationTokenSource _changed = new();
     private StateFetchRunner? _runner;
@@ -70,7 +70,7 @@ internal sealed class StateSyncGrain(
         }
         else if (_queue.Followed is { } unfinished)
         {
-            // What is stored of it stays until something is deleted: the setting may come back.
+            // Its stored data remains until the next pruning, because the setting may be enabled again.
             _queue.End(unfinished, StateSyncState.Cancelled, "The setting state.follow is off.", null);
         }
 
@@ -94,11 +94,13 @@ internal sealed class StateSyncGrain(
         {
             block = await _targetFinder.FindSafeAsync();
             if (block is null)
-                return new StateSyncPostResult(null, "No safe block is known. Name a block, or configure a source that tells it.");
+                return new StateSyncPostResult(
+                    null, "No safe block is known. Name a block, or configure a source that tells it.");
         }
 
         if (await tries.FindRootAsync(ChainId, block.Value, CancellationToken.None) is not { } root)
-            return new StateSyncPostResult(null, $"Block {block} is not stored here, so its state root is not known: sync it first.");
+            return new StateSyncPostResult(
+                null, $"Block {block} is not stored here, so its state root is not known: sync it first.");
         if (_queue.Requested is { } same && same.Hash == block.Value.Hash) return new StateSyncPostResult(ReportOf(same));
         if (_queue.Requested is { } newer && newer.Number > block.Value.Number)
         {
@@ -119,7 +121,7 @@ internal sealed class StateSyncGrain(
             await store.AddRootAsync(new StateRoot(block.Value, root), CancellationToken.None);
             (entry.State, entry.Ended) = (StateSyncState.Complete, entry.Began);
             _queue.Keep(entry.Hash);
-            await WriteAsync();   // also if nothing has changed: the write of the same order before may fail yet
+            await WriteAsync();   // even if unchanged: the write for an identical earlier request may still fail
             return new StateSyncPostResult(ReportOf(entry));
         }
 
@@ -173,14 +175,14 @@ internal sealed class StateSyncGrain(
         }
         catch (Exception e)
         {
-            Log.CallFailed(log, "chain", e);   // the next tick does the same
+            Log.CallFailed(log, "chain", e);   // the next tick retries
         }
     }
 
-    /// <summary>Has the newest state fetched that all services want, if this one is to keep such states.</summary>
+    /// <summary>If state following is enabled, queues the latest state that all OpSync instances follow.</summary>
     private async Task FollowAsync()
     {
-        // Deleting comes first: each state that is added makes it begin anew.
+        // Let pruning finish first, because each added state restarts it.
         StatesDocument.StateEntry? running = _queue.Followed;
         if (!IsFollowed || _queue.Requested is not null || (running is null && _queue.HasWork)) return;
         IReadOnlyList<StateRoot> kept = await tries.FindAsync(ChainId, CancellationToken.None) is { } store
@@ -190,7 +192,7 @@ internal sealed class StateSyncGrain(
         if (next is not { } state || _queue.Running != running) return;
         if (state.Block.Hash == running?.Hash)
         {
-            await _changed.CancelAsync();   // the loop asks for it again
+            await _changed.CancelAsync();   // the loop requests it again
             return;
         }
 
@@ -206,7 +208,7 @@ internal sealed class StateSyncGrain(
         await ChangeAsync();
     }
 
-    /// <summary>Writes the document, and has the loop look at it anew.</summary>
+    /// <summary>Persists the document and signals the loop to reread it.</summary>
     private async Task ChangeAsync()
     {
         try
@@ -215,7 +217,7 @@ internal sealed class StateSyncGrain(
         }
         catch
         {
-            DeactivateOnIdle();   // the caller hears that it failed, and the next activation has what was written
+            DeactivateOnIdle();   // the caller gets the error, and the next activation loads the persisted state
             throw;
         }
 
@@ -251,7 +253,7 @@ internal sealed class StateSyncGrain(
         return Task.CompletedTask;
     }
 
-    /// <summary>Does what the document says until nothing is left.</summary>
+    /// <summary>Processes the work in the document until none is left.</summary>
     private async Task WorkAsync()
     {
         try
@@ -267,7 +269,7 @@ internal sealed class StateSyncGrain(
         }
         catch (OperationCanceledException) when (_deactivating.IsCancellationRequested)
         {
-            // The next activation goes on.
+            // The next activation resumes the work.
         }
         catch (Exception e)
         {
@@ -277,7 +279,7 @@ internal sealed class StateSyncGrain(
         }
     }
 
-    /// <summary>Fetches states until none is wanted any more.</summary>
+    /// <summary>Fetches states until none is pending.</summary>
     private async Task FetchAsync(ITrieStore store, StatesDocument.StateEntry entry, CancellationToken changed)
     {
         long bytes = Math.Min(BytesMax, budget.Capacity / 4);
@@ -296,13 +298,14 @@ internal sealed class StateSyncGrain(
                     if (!isHolding) await budget.TakeAsync(bytes, urgent: false, priority: 0, _deactivating.Token);
                     isHolding = true;
 
-                    // Perhaps a newer state. What is here of the older one counts, so the run goes on.
+                    // The target may be a newer state. Data fetched for the older one is reused, so keep the same runner.
                     await WantAsync(store, entry = current);
                     _runner.MoveTo(entry.Root);
                 }
 
                 _runner.Tick();
-                bool isAwaited = entry.IsFollowed && _runner.Result == StateFetchResult.NobodyHas;   // the next tick finds another
+                // The next tick finds another state.
+                bool isAwaited = entry.IsFollowed && _runner.Result == StateFetchResult.NobodyHas;
                 if (_runner.Result != StateFetchResult.None && !isAwaited)
                 {
                     await EndAsync(store, entry);
@@ -311,7 +314,7 @@ internal sealed class StateSyncGrain(
 
                 if (isAwaited && isHolding && _runner.Status.Bytes < IdleBytesMax)
                 {
-                    budget.Return(bytes, urgent: false);   // blocks need the memory, and the wait may be long
+                    budget.Return(bytes, urgent: false);   // block sync needs the memory, and the wait may be long
                     isHolding = false;
                 }
 
@@ -330,7 +333,7 @@ internal sealed class StateSyncGrain(
         }
     }
 
-    /// <summary>Wants a root, and only then forgets others: while one is wanted, nothing is deleted.</summary>
+    /// <summary>Marks a root as wanted before removing others, because nothing is deleted while a root is wanted.</summary>
     private async Task WantAsync(ITrieStore store, StatesDocument.StateEntry entry)
     {
         await store.WantRootAsync(new StateRoot(new BlockId(entry.Number, entry.Hash), entry.Root), _deactivating.Token);
@@ -342,7 +345,7 @@ internal sealed class StateSyncGrain(
         StateFetchStatus status = _runner!.Status;
         if (status.Result == StateFetchResult.Complete)
         {
-            // Blocks that change nothing have the same root as the one before.
+            // A block that changes no state has the same root as its parent.
             foreach (StateRoot wanted in await store.GetWantedRootsAsync(_deactivating.Token))
             {
                 if (wanted.Root == entry.Root) await store.AddRootAsync(wanted, _deactivating.Token);
@@ -350,7 +353,7 @@ internal sealed class StateSyncGrain(
         }
 
         IReadOnlyList<StateRoot> kept = await store.GetRootsAsync(_deactivating.Token);
-        if (entry.State != StateSyncState.Running) return;   // it was given up meanwhile
+        if (entry.State != StateSyncState.Running) return;   // canceled in the meantime
         StateSyncState outcome = status.Result == StateFetchResult.Complete ? StateSyncState.Complete : StateSyncState.Failed;
         _queue.End(entry, outcome, status.Text, status);
         _queue.RemoveOlder(kept);
@@ -369,7 +372,7 @@ internal sealed class StateSyncGrain(
         }
         catch (OperationCanceledException) when (changed.IsCancellationRequested)
         {
-            // Something else is wanted first. The store goes on the next time.
+            // Preempted by other work. The store resumes pruning next time.
         }
     }
 

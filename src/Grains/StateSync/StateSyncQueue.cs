@@ -3,33 +3,36 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Grains.StateSync;
 
-/// <summary>The rules of a <see cref="StatesDocument"/>: what comes first, what takes whose place, what is forgotten.</summary>
+/// <summary>
+/// Queue logic over a <see cref="StatesDocument"/>: which state is fetched first, which one supersedes another, and which are
+/// removed.
+/// </summary>
 internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
 {
-    /// <summary>Most states that are listed, besides those that came by an import.</summary>
+    /// <summary>Maximum number of listed states, excluding imported ones.</summary>
     private const int EntriesMax = 32;
 
-    /// <summary>The state to fetch now, or null. An order has the right of way: a followed state waits.</summary>
+    /// <summary>The state to fetch now, or null. A requested state takes priority over a followed one.</summary>
     public StatesDocument.StateEntry? Running => Requested ?? Followed;
 
-    /// <summary>The state that somebody ordered, while it is fetched.</summary>
+    /// <summary>The explicitly requested state, while it is being fetched.</summary>
     public StatesDocument.StateEntry? Requested => FindRunning(isFollowed: false);
 
-    /// <summary>The state that is fetched without an order, or waits.</summary>
+    /// <summary>The automatically followed state that is being fetched or is waiting.</summary>
     public StatesDocument.StateEntry? Followed => FindRunning(isFollowed: true);
 
-    /// <summary>True if something is to be fetched or deleted.</summary>
+    /// <summary>True if a fetch or a deletion is pending.</summary>
     public bool HasWork => Running is not null || document.IsPruning || document.Forget.Count > 0;
 
-    /// <summary>True if a kept state is to go.</summary>
+    /// <summary>True if a stored state is scheduled for removal.</summary>
     public bool IsPendingRemoval(Hash32 root) => document.Forget.Contains(root);
 
-    /// <summary>A state that is being fetched, by its root.</summary>
+    /// <summary>Finds a running fetch by state root.</summary>
     public StatesDocument.StateEntry? FindRunning(Hash32 root) =>
         document.States.Find(s => s.State == StateSyncState.Running && s.Root == root);
 
-    /// <summary>Has a state fetched. It takes the place of the one before that was ordered, or followed, like it.</summary>
-    /// <param name="status">How the fetch that is running stands, or null.</param>
+    /// <summary>Queues a state. It supersedes the previous running state of the same kind (requested or followed).</summary>
+    /// <param name="status">Status of the running fetch, or null.</param>
     public void Begin(StatesDocument.StateEntry entry, StateFetchStatus? status)
     {
         if (FindRunning(entry.IsFollowed) is { } older) End(older, StateSyncState.Superseded, "", status);
@@ -41,8 +44,8 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
             document.States.Remove(document.States.Find(static s => !s.IsFollowed) ?? document.States[0]);
     }
 
-    /// <summary>Notes how a fetch ended, with its last figures.</summary>
-    /// <param name="status">How the fetch that is running stands, or null. It may be that of another state.</param>
+    /// <summary>Records the outcome of a fetch and its final statistics.</summary>
+    /// <param name="status">Status of the running fetch, or null. It may belong to a different state.</param>
     public void End(StatesDocument.StateEntry entry, StateSyncState outcome, string text, StateFetchStatus? status)
     {
         (entry.State, entry.Ended, entry.Text) = (outcome, time.GetUtcNow(), text);
@@ -50,10 +53,12 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
         (entry.Stored, entry.StoredBytes, entry.FetchedBytes) = (status.Stored, status.StoredBytes, status.FetchedBytes);
     }
 
-    /// <summary>Somebody ordered a state that is here. If it was followed, it stays from now on.</summary>
+    /// <summary>
+    /// Handles a request for a state that is already stored. If it was a followed state, it is retained from then on.
+    /// </summary>
     public void Keep(Hash32 block) => document.States.Find(s => s.Hash == block && s.IsFollowed)?.IsFollowed = false;
 
-    /// <summary>Forgets states that are not being fetched.</summary>
+    /// <summary>Schedules the removal of states that are not being fetched.</summary>
     public void Remove(Hash32[] roots)
     {
         document.Forget = [.. document.Forget.Union(roots)];
@@ -62,8 +67,10 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
         document.IsPruning = true;
     }
 
-    /// <summary>Has the store forget what fetches left behind that did not end well, except the root that is to be fetched
-    /// now. It must not be forgotten either if it was to be.</summary>
+    /// <summary>
+    /// Schedules the removal of the leftovers of unsuccessful fetches, except for the root that is about to be fetched. Also
+    /// cancels any pending removal of that root.
+    /// </summary>
     public void RemoveLeftovers(Hash32? wanted)
     {
         foreach (StatesDocument.StateEntry entry in document.States)
@@ -73,15 +80,18 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
             entry.IsForgotten = true;
             document.Forget.Add(entry.Root);
 
-            // Deleting looks at all that is stored. A followed state leaves little, which goes with the next older ones.
+            // Pruning scans the whole store. A followed state leaves little behind, so its leftovers are pruned with the next
+            // batch of older states.
             document.IsPruning |= !entry.IsFollowed;
         }
 
         document.Forget.RemoveAll(r => r == wanted);
     }
 
-    /// <summary>Forgets the older followed states once there are many.</summary>
-    /// <param name="kept">What the store keeps. A state that another block has too stays: somebody may have ordered it.</param>
+    /// <summary>Removes the older followed states once there are too many.</summary>
+    /// <param name="kept">
+    /// The roots in the store. A state shared with another block is retained, because it may have been requested.
+    /// </param>
     public void RemoveOlder(IReadOnlyList<StateRoot> kept)
     {
         StatesDocument.StateEntry[] followed =
@@ -99,9 +109,10 @@ internal sealed class StateSyncQueue(StatesDocument document, TimeProvider time)
         }
     }
 
-    /// <summary>The newest state of those that are followed that is here, ordered or not, or was given up; 0 if there is
-    /// none.</summary>
-    /// <param name="kept">What the store keeps.</param>
+    /// <summary>
+    /// Returns the highest followed height whose state is stored (requested or not) or was abandoned; 0 if there is none.
+    /// </summary>
+    /// <param name="kept">The roots in the store.</param>
     public ulong LatestDone(IReadOnlyList<StateRoot> kept) =>
         kept.Where(r => !IsPendingRemoval(r.Root)).Select(static r => r.Block.Number)
             .Concat(document.States.Where(static s => s is { IsFollowed: true, IsForgotten: true }).Select(static s => s.Number))

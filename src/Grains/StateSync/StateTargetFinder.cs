@@ -8,18 +8,18 @@ namespace OpSync.Grains.StateSync;
 /// <summary>Finds the blocks of a chain whose states are to be fetched.</summary>
 internal sealed class StateTargetFinder(ulong chainId, ITrieStores tries, IBlockStores blocks, IGrainFactory grains)
 {
-    /// <summary>The newest safe block, stored or not; null if none is known.</summary>
+    /// <summary>Returns the latest safe block, stored or not; null if none is known.</summary>
     public async Task<BlockId?> FindSafeAsync()
     {
         ChainReport chain = await grains.GetChain(chainId).GetReport();
-        Anchor safe = chain.Anchors.FirstOrDefault(static a => a.Rank >= TrustRank.Safe);   // the highest is first
+        Anchor safe = chain.Anchors.FirstOrDefault(static a => a.Rank >= TrustRank.Safe);   // sorted highest first
         return safe == default ? null : new BlockId(safe.Number, safe.Hash);
     }
 
-    /// <summary>The state that <see cref="StateFollower"/> chooses; null to leave everything as it is.</summary>
-    /// <param name="done">The newest followed state that is here, or was given up; 0 if there is none.</param>
-    /// <param name="running">The followed state that is being fetched, or null.</param>
-    /// <param name="isUnavailable">True if no source has that one.</param>
+    /// <summary>Returns the state that <see cref="StateFollower"/> selects; null if nothing should change.</summary>
+    /// <param name="done">Height of the latest followed state that is stored or was abandoned; 0 if there is none.</param>
+    /// <param name="running">Height of the followed state that is being fetched, or null.</param>
+    /// <param name="isUnavailable">True if no data source has the running state.</param>
     public async Task<StateRoot?> FindNextAsync(ulong done, ulong? running, bool isUnavailable)
     {
         if (blocks.Find(chainId) is not { } store || await FindSafeAsync() is not { } safe || safe.Number <= done) return null;

@@ -3,18 +3,18 @@ using OpSync.Grains.Documents;
 
 namespace OpSync.Grains.StateSync;
 
-/// <summary>What the fetches of a chain's states persist.</summary>
+/// <summary>Persisted state of a chain's state sync.</summary>
 internal sealed class StatesDocument : IDocument
 {
     public static int CurrentVersion => 1;
 
-    /// <summary>States that were ordered, oldest first.</summary>
+    /// <summary>Requested and followed states, oldest first.</summary>
     public List<StateEntry> States { get; set; } = [];
 
-    /// <summary>Roots that the store is to forget.</summary>
+    /// <summary>Roots to remove from the store.</summary>
     public List<Hash32> Forget { get; set; } = [];
 
-    /// <summary>True while something is to be deleted from the store.</summary>
+    /// <summary>True while a deletion from the store is pending.</summary>
     public bool IsPruning { get; set; }
 
     public sealed class StateEntry
@@ -27,17 +27,17 @@ internal sealed class StatesDocument : IDocument
 
         public StateSyncState State { get; set; } = StateSyncState.Running;
 
-        /// <summary>True if nobody ordered it: the chain's newest states are kept.</summary>
+        /// <summary>True if the state was fetched automatically because the chain's latest states are followed.</summary>
         public bool IsFollowed { get; set; }
 
-        /// <summary>True once what it left behind was given to be forgotten.</summary>
+        /// <summary>True once its leftovers have been scheduled for removal.</summary>
         public bool IsForgotten { get; set; }
 
         public DateTimeOffset Began { get; set; }
 
         public DateTimeOffset? Ended { get; set; }
 
-        /// <summary>For people: why it ended so.</summary>
+        /// <summary>Human-readable reason for the outcome.</summary>
         public string Text { get; set; } = "";
 
         public long Stored { get; set; }

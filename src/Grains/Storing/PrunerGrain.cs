@@ -10,25 +10,29 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Storing;
 
-/// <summary>Decides what a chain's store gives up, and has it deleted. Keeps nothing itself: the rule lies in the configuration,
-/// and an order that a crash ends is given again.</summary>
+/// <summary>
+/// Decides which blocks of a chain's store to prune, and prunes them. Persists nothing: the retention policy is in the
+/// configuration, and a prune request interrupted by a crash must be issued again.
+/// </summary>
 [GrainType("storekeeper")]
 internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, ILogger<PrunerGrain> log)
     : Grain, IPrunerGrain
 {
     private const double SecondsPerDay = 86_400;
 
-    /// <summary>Times in a row that a rule may want as much again as it has just deleted. A chain that is synced for the first
-    /// time may grow so fast once.</summary>
+    /// <summary>
+    /// Maximum number of consecutive times that the policy may call for pruning as much again as was just pruned. A chain in its
+    /// initial sync can grow that fast once.
+    /// </summary>
     private const int MissesMax = 3;
 
     private Task _pruning = Task.CompletedTask, _deciding = Task.CompletedTask, _pruningReceipts = Task.CompletedTask;
-    private ulong? _end;   // of the heights that are being deleted
-    private bool _cannotPruneReceipts;   // said once: looks are frequent
-    private RetentionPolicy? _policy;   // what the next two are about: the configuration may change it
-    private bool _isAnnounced;   // the log has what the rule will leave
+    private ulong? _end;   // exclusive end of the heights being pruned
+    private bool _cannotPruneReceipts;   // log once: reconcile passes are frequent
+    private RetentionPolicy? _policy;   // the policy that the next two fields refer to; it can be reloaded
+    private bool _isAnnounced;   // the policy's effect has been logged
     private int _misses;
-    private string? _holdReason;   // why a full disk gets no room, though there are blocks that the rule lets go
+    private string? _holdReason;   // why a full disk is not pruned although the policy allows it
 
     private ulong ChainId => ChainGrainKey.Parse(this);
 
@@ -43,7 +47,7 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         StoreUsage usage = await store.GetUsageAsync(CancellationToken.None);
         if (usage.Problem is null || policy is null) _holdReason = null;
 
-        // Probes wait for this answer. A node that does not tell what it needs must not hold it up.
+        // Health probes wait for this response, so prune in the background: an unresponsive node must not delay it.
         if (!usage.IsReadOnly && _pruning.IsCompleted && _deciding.IsCompleted)
         {
             if (policy != _policy) (_policy, _isAnnounced, _misses) = (policy, false, 0);
@@ -65,7 +69,7 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         };
     }
 
-    /// <summary>Why it is full, and how long the newest blocks go on all the same.</summary>
+    /// <summary>Describes why the store is full and how long the reserve for new blocks will last.</summary>
     private static string? ProblemOf(ChainSpec chain, StoreUsage usage)
     {
         if (usage is not { Problem: not null, Reserve: { } reserve, Disk: { } disk, Blocks: > 0 }) return usage.Problem;
@@ -100,12 +104,14 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             bool isWorthIt = end >= span.First + (60_000UL / chain.BlockTimes[^1].Milliseconds);
             if (end <= span.First || !(isFull || isWorthIt))
             {
-                // Asking who needs what costs calls to many, and looks are frequent. The blocks of a minute go together.
+                // Checking the retention holds takes many calls and passes are frequent, so prune at least a minute's blocks at a
+                // time.
                 _holdReason = null;
                 return;
             }
 
-            // A full disk stops the whole service. Ranges and states can be ordered again; a node would stay behind.
+            // A full disk stops the whole instance, so only nodes hold blocks then: ranges and states can be requested again, but
+            // a node would be stranded.
             Need? hold = isFull ? await FindNodeHoldAsync(span) : await FindHoldAsync(span);
             ulong allowed = retention.FindEnd(chain, cut, span.First, span.Last, hold?.Height);
             _holdReason = isFull && allowed <= span.First && hold is not null
@@ -113,7 +119,7 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
                     + $"prune with --force. A node that is away counts for {NodeRetentionHold.UnavailableMax.Days} days."
                 : null;
             if (allowed <= span.First) return;
-            if (stores.RetentionOf(ChainId) != retention) return;   // counting may take long, and somebody has taken the rule back
+            if (stores.RetentionOf(ChainId) != retention) return;   // the policy changed during the slow size calculation
             if (!_isAnnounced)
                 RetentionLog.PruningStarted(log, ChainId, retention, span.First, allowed - 1, span.Last - allowed + 1, span.Last);
             _isAnnounced = true;
@@ -127,25 +133,26 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         }
         catch (Exception e)
         {
-            Log.PruneFailed(log, ChainId, 0, e);   // nobody awaits this; the next look decides again
+            Log.PruneFailed(log, ChainId, 0, e);   // not awaited; the next pass retries
         }
     }
 
-    /// <summary>Deletes receipts that are older than their rule says, and those of blocks that an older version has
-    /// deleted.</summary>
+    /// <summary>Deletes receipts outside their retention policy, and those of blocks that an older version has pruned.</summary>
     private async Task PruneReceiptsAsync(IBlockStore store, ChainSpec chain)
     {
         try
         {
             if (store.Receipts is not { } receipts || await FindSpanAsync(store) is not { } span) return;
             RetentionPolicy? policy = stores.ReceiptRetentionOf(ChainId);
-            ulong end = policy is { IsNothing: true } ? ulong.MaxValue : policy?.FindEnd(chain, 0, 0, span.Last, needed: null) ?? 0;
+            ulong end = policy is { IsNothing: true }
+                ? ulong.MaxValue
+                : policy?.FindEnd(chain, 0, 0, span.Last, needed: null) ?? 0;
             await receipts.DeleteAsync(span.First, end, CancellationToken.None);
             _cannotPruneReceipts = false;
         }
         catch (Exception e)
         {
-            if (!_cannotPruneReceipts) Log.ReceiptsFailed(log, ChainId, e);   // nobody awaits this; the next look tries again
+            if (!_cannotPruneReceipts) Log.ReceiptsFailed(log, ChainId, e);   // not awaited; the next pass retries
             _cannotPruneReceipts = true;
         }
     }
@@ -165,7 +172,9 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         return cut.End;
     }
 
-    /// <summary>Bytes of the receipts from a height on. Where they cannot be read, the blocks are pruned all the same.</summary>
+    /// <summary>
+    /// Returns the size of the receipts from a height upward, or 0 if they cannot be read, so that blocks are still pruned.
+    /// </summary>
     private static async Task<long> SizeReceiptsAsync(IBlockStore store, ulong from)
     {
         try
@@ -185,8 +194,10 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         return stored.Count == 0 ? null : new BlockRange(stored[0].Range.First, stored[^1].Range.Last);
     }
 
-    /// <summary>Days until the disk is full if the chains on it go on as they do; null if their rules keep them from
-    /// that.</summary>
+    /// <summary>
+    /// Returns the days until the disk is full at the current growth rate of its chains; null if their retention policies prevent
+    /// that.
+    /// </summary>
     private double? DaysLeft(ChainSpec chain, StoreUsage usage, RetentionPolicy? policy)
     {
         if (usage.Free is not { } free || usage.Disk is not { } disk || usage.Blocks == 0) return null;
@@ -218,18 +229,18 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
             }
             catch (StoreFullException e)
             {
-                Log.PruneOutOfSpace(log, ChainId, end, e.Message);   // it writes before it frees anything
+                Log.PruneOutOfSpace(log, ChainId, end, e.Message);   // pruning writes before it frees space
             }
             catch (Exception e)
             {
-                Log.PruneFailed(log, ChainId, end, e);   // nobody awaits this; the next look begins again
+                Log.PruneFailed(log, ChainId, end, e);   // not awaited; the next pass retries
             }
 
             if (_end == end) _end = null;
         }
     }
 
-    /// <summary>The lowest height that somebody still needs; null if nobody does.</summary>
+    /// <summary>Returns the lowest height that a node, range or state sync still needs; null if there is none.</summary>
     private async Task<Need?> FindHoldAsync(BlockRange stored)
     {
         List<Need?> all = [await FindNodeHoldAsync(stored)];
@@ -248,7 +259,7 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         return all.MinBy(static n => n?.Height);
     }
 
-    /// <summary>The node that is furthest behind of those for whom blocks are kept.</summary>
+    /// <summary>Returns the hold of the node that is furthest behind among those for which blocks are retained.</summary>
     private async Task<Need?> FindNodeHoldAsync(BlockRange stored)
     {
         ChainSpec chain = stores.SpecOf(ChainId)!;
@@ -264,7 +275,7 @@ internal sealed class PrunerGrain(IBlockStores stores, DiskForecast forecast, IL
         return hold;
     }
 
-    /// <summary>Who still needs blocks from a height on.</summary>
-    /// <param name="By">Who it is, in words.</param>
+    /// <summary>A hold on the blocks from a height upward.</summary>
+    /// <param name="By">Human-readable description of the holder.</param>
     private sealed record Need(ulong Height, string By);
 }

@@ -3,7 +3,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Grains.Storing;
 
-/// <summary>What a rule for stored blocks does, in words.</summary>
+/// <summary>Log messages of the retention policy.</summary>
 internal static partial class RetentionLog
 {
     [LoggerMessage(

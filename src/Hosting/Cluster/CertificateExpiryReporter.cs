@@ -5,10 +5,13 @@ using OpSync.Silo.Monitoring;
 
 namespace OpSync.Hosting.Cluster;
 
-/// <summary>Tells the service of certificates that run out: those of servers that this process calls, and its own.</summary>
-/// <param name="tls">What this process shows to other members of its cluster; null if they talk without TLS.</param>
+/// <summary>
+/// Reports expiring certificates to the health monitor: this process's own and those of the servers that it calls.
+/// </summary>
+/// <param name="tls">This process's cluster TLS credentials, or null if TLS is disabled.</param>
 internal sealed class CertificateExpiryReporter(
-    ClusterTls? tls, CertificateExpiryTracker tracker, IGrainFactory grains, TimeProvider time, ILogger<CertificateExpiryReporter> log)
+    ClusterTls? tls, CertificateExpiryTracker tracker, IGrainFactory grains,
+    TimeProvider time, ILogger<CertificateExpiryReporter> log)
     : BackgroundService
 {
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);

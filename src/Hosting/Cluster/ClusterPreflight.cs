@@ -4,17 +4,20 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting.Cluster;
 
-/// <summary>What a silo or a gateway finds out before it touches its cluster. A refusal is an <see cref="IOException"/> that says what to
-/// do.</summary>
+/// <summary>
+/// Checks that a silo or gateway runs before joining its cluster. A failure is an <see cref="IOException"/> that suggests a fix.
+/// </summary>
 internal static class ClusterPreflight
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Tries between two lines that say what is waited for.</summary>
+    /// <summary>Number of retries between two waiting messages.</summary>
     private const int RetriesPerMessage = 60;
 
-    /// <summary>Refuses a cluster with silos that this process does not understand, by its version or its settings. A gateway
-    /// waits for its cluster, and so for the database.</summary>
+    /// <summary>
+    /// Rejects a cluster whose silos have an incompatible version or settings. A gateway waits for its cluster, and therefore
+    /// also for the database.
+    /// </summary>
     public static async Task CheckAsync(ServiceConfig plan, Action<string> notify, CancellationToken cancellationToken)
     {
         for (int tries = 0; ; tries++)

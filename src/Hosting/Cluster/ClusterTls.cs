@@ -10,13 +10,14 @@ using Orleans.Connections.Security;
 
 namespace OpSync.Hosting.Cluster;
 
-/// <summary>The certificate by which silos and gateways of a cluster know each other. Each connection between them needs one
-/// on both sides.</summary>
+/// <summary>Mutual TLS credentials for connections between the silos and gateways of a cluster.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ClusterTls
 {
-    /// <summary>Orleans must name whom it calls. Nobody checks the name: a silo may have another address after each start,
-    /// and whoever has a certificate of the cluster belongs to it.</summary>
+    /// <summary>
+    /// Target host name, which Orleans requires. It is not validated: a silo's address can change on each start, and any holder
+    /// of a cluster certificate is a member.
+    /// </summary>
     private const string Name = "opsync";
 
     private const string ServerUse = "1.3.6.1.5.5.7.3.1", ClientUse = "1.3.6.1.5.5.7.3.2";
@@ -30,7 +31,7 @@ internal sealed class ClusterTls
     /// <summary>The certificate in use.</summary>
     public X509Certificate2 Certificate => _current.Context.TargetCertificate;
 
-    /// <param name="fault">The setting whose file is wrong, and what is wrong with it.</param>
+    /// <param name="fault">The setting with the invalid file, and the error.</param>
     public static bool TryOpen(
         TlsFiles files, [NotNullWhen(true)] out ClusterTls? tls, [NotNullWhen(false)] out ConfigProblem? fault)
     {
@@ -38,7 +39,7 @@ internal sealed class ClusterTls
         return tls is not null;
     }
 
-    /// <summary>Has both ends of each connection show a certificate.</summary>
+    /// <summary>Requires a certificate from both ends of each connection.</summary>
     public void Configure(TlsOptions options)
     {
         options.LocalCertificate = Certificate;
@@ -67,7 +68,7 @@ internal sealed class ClusterTls
         };
     }
 
-    /// <summary>Goes on with renewed files for each new connection. Those that are open stay.</summary>
+    /// <summary>Uses the renewed credentials for new connections. Open connections are unaffected.</summary>
     public void Update(ClusterTls renewed) => _current = renewed._current;
 
     private static bool TryRead(
@@ -102,7 +103,7 @@ internal sealed class ClusterTls
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,   // a stranger's certificate may name any address
+            DisableCertificateDownloads = true,   // an untrusted certificate can reference any URL
         };
         policy.CustomTrustStore.AddRange(authorities);
         policy.ExtraStore.AddRange(chain);
@@ -168,11 +169,11 @@ internal sealed class ClusterTls
         return isRead;
     }
 
-    /// <summary>What a member shows, and whom it believes.</summary>
+    /// <summary>A member's certificate and its trust policy.</summary>
     private sealed record Identity(SslStreamCertificateContext Context, X509ChainPolicy Policy);
 }
 
-/// <summary>Files with the certificate of a member, its key, and the certificates that sign those of all members.</summary>
+/// <summary>Paths of a member's certificate, its private key, and the cluster's CA certificates.</summary>
 internal sealed record TlsFiles(string Certificate, string Key, string Authority)
 {
     public const string CertificateSetting = "cluster.tls.certificate";

@@ -8,11 +8,12 @@ using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Cluster;
 
-/// <summary>What a silo without a gateway tells those who run it: probes and measures over HTTP, and over OTLP what an endpoint is
-/// configured for.</summary>
+/// <summary>
+/// Serves health probes and metrics over HTTP for a silo without a gateway, and exports over OTLP if an endpoint is configured.
+/// </summary>
 internal static class SiloHealthServer
 {
-    /// <summary>Connections at a time: a few probes and collectors.</summary>
+    /// <summary>Maximum concurrent connections, enough for a few probes and collectors.</summary>
     private const int ConnectionsMax = 64;
 
     public static WebApplicationBuilder AddSiloHealthServer(this WebApplicationBuilder builder, ServiceConfig plan)
@@ -32,7 +33,7 @@ internal static class SiloHealthServer
 
     public static WebApplication UseSiloHealthServer(this WebApplication app)
     {
-        // Made now, so that nothing measured from here on is missed.
+        // Create eagerly, so that no measurement is missed.
         PrometheusScrape scrape = app.Services.GetRequiredService<PrometheusScrape>();
         SiloHealth health = app.Services.GetRequiredService<SiloHealth>();
         app.MapGet("/healthz", async () => HealthEndpoints.ToResult(await health.CheckAliveAsync()));

@@ -4,7 +4,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Heights and blocks as people type them, and as they copy them from pages, explorers and tables.</summary>
+/// <summary>Parses heights and block IDs as users type them or copy them from web pages, explorers and tables.</summary>
 internal static partial class BlockArgumentParser
 {
     /// <summary>Reads 1000, 1,000, 1_000, 1 000, 1'000 and 0x3e8.</summary>
@@ -22,15 +22,20 @@ internal static partial class BlockArgumentParser
         text = text.Trim();
         int end = text.LastIndexOfAny([':', ' ', '\t', '\n']);
         block = default;
-        if (end <= 0 || !TryHeight(text[..end].TrimEnd(':', ' ', '\t', '\n', '\r'), out ulong number) || !Hash32.TryParse(text[(end + 1)..], out Hash32 hash)) return false;
+        if (end <= 0 || !TryHeight(text[..end].TrimEnd(':', ' ', '\t', '\n', '\r'), out ulong number)
+            || !Hash32.TryParse(text[(end + 1)..], out Hash32 hash))
+            return false;
         block = new BlockId(number, hash);
         return true;
     }
 
-    /// <summary>A number without the signs that group its digits; any other text as it is.</summary>
-    public static string Ungroup(string text) => Grouped().Match(text) is { Success: true } number ? text.Replace(number.Groups[1].Value, "", StringComparison.Ordinal) : text;
+    /// <summary>Removes digit group separators from a number. Any other text is returned unchanged.</summary>
+    public static string Ungroup(string text) =>
+        Grouped().Match(text) is { Success: true } number
+            ? text.Replace(number.Groups[1].Value, "", StringComparison.Ordinal)
+            : text;
 
-    /// <summary>A command line in which each anchor is one word: a shell makes two of <c>--anchor 5: 0x35...</c></summary>
+    /// <summary>Rejoins anchors that the shell split into two arguments, as in <c>--anchor 5: 0x35...</c></summary>
     public static string[] JoinAnchors(IReadOnlyList<string> arguments)
     {
         List<string> joined = [];

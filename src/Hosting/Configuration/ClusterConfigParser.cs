@@ -5,13 +5,13 @@ using OpSync.Silo.Hosting;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Makes the parts of a plan that only a cluster has; every mistake becomes a problem of the values.</summary>
+/// <summary>Parses the cluster settings. Errors are recorded in the setting values.</summary>
 internal sealed class ClusterConfigParser(SettingValues values)
 {
-    /// <summary>Width of the column that the cluster's tables keep a name in.</summary>
+    /// <summary>Width of the name columns in the cluster's tables.</summary>
     private const int NameLengthMax = 150;
 
-    /// <summary>The certificate for other members; null if they talk without TLS.</summary>
+    /// <summary>TLS credentials for connections between cluster members, or null if TLS is disabled.</summary>
     public ClusterTls? Tls { get; private set; }
 
     public string Service => Name("cluster.service", "opsync");
@@ -21,7 +21,8 @@ internal sealed class ClusterConfigParser(SettingValues values)
         string siloName = Name("cluster.siloName", Environment.MachineName);
         int siloPort = values.Integer("cluster.siloPort", 11111, 1, ushort.MaxValue);
         int gatewayPort = values.Integer("cluster.gatewayPort", 30000, 1, ushort.MaxValue);
-        if (siloPort == gatewayPort) values.AddError("cluster.gatewayPort", $"{gatewayPort} is the port for other silos, cluster.siloPort, too.");
+        if (siloPort == gatewayPort)
+            values.AddError("cluster.gatewayPort", $"{gatewayPort} is the port for other silos, cluster.siloPort, too.");
         IPAddress? address = Address();
         Tls = ReadTls();
         if (role == Role.Silo && !values.Has(TlsFiles.CertificateSetting) && (address is null || !IPAddress.IsLoopback(address)))
@@ -44,15 +45,22 @@ internal sealed class ClusterConfigParser(SettingValues values)
         };
     }
 
-    /// <summary>The key file of a silo: the one named, or the one of its ordinal in a directory, or one below its data directory.</summary>
+    /// <summary>
+    /// Returns a silo's key file: the configured file, the file for its ordinal in the key directory, or the default in its data
+    /// directory.
+    /// </summary>
     public string KeyFile(string fallback, string siloName)
     {
         if (values.Text("p2p.keyDir") is not { } directory) return values.Text("p2p.key") ?? fallback;
         if (values.Has("p2p.key")) values.AddError("p2p.keyDir", "p2p.key names the identity already: give one of them.");
         string digits = siloName[(siloName.LastIndexOf('-') + 1)..];
-        if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int ordinal) || digits.Length == siloName.Length)
+        if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int ordinal)
+            || digits.Length == siloName.Length)
         {
-            values.AddError("p2p.keyDir", $"The silo's name '{siloName}' must end in a dash and a number, as opsync-silo-0 does: it says which key is its own. Set cluster.siloName.");
+            values.AddError(
+                "p2p.keyDir",
+                $"The silo's name '{siloName}' must end in a dash and a number, as opsync-silo-0 does: "
+                    + $"it says which key is its own. Set cluster.siloName.");
         }
 
         return Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"opsync-silo-{ordinal}.key"));

@@ -1,12 +1,12 @@
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>A mistake in the configuration.</summary>
-/// <param name="Path">The setting, as in <c>chains[0].peers</c>.</param>
-/// <param name="Source">Where its value was given; empty if nowhere.</param>
-/// <param name="Text">What is wrong and what would be right.</param>
+/// <summary>A configuration error or warning.</summary>
+/// <param name="Path">The setting, such as <c>chains[0].peers</c>.</param>
+/// <param name="Source">Where the value was set; empty if it was not set.</param>
+/// <param name="Text">The problem and how to fix it.</param>
 internal sealed record ConfigProblem(string Path, string Source, string Text)
 {
-    /// <summary>True if a file is missing, which may come without anybody changing the configuration.</summary>
+    /// <summary>True if the cause is a missing file, which may appear without a configuration change.</summary>
     public bool IsTransient => Text.Contains(TextFile.Missing, StringComparison.Ordinal);
 
     public override string ToString() => Source.Length == 0 ? $"{Path}: {Text}" : $"{Path} ({Source}): {Text}";

@@ -6,11 +6,13 @@ namespace OpSync.Hosting.Configuration;
 /// <summary>Detects URLs that resolve to the same server.</summary>
 internal static class DuplicateEndpoints
 {
-    /// <summary>Finds for each node the first one that is the same; null for the first ones.</summary>
-    /// <param name="urlOf">Where a node is; null for one that is left out.</param>
-    /// <param name="kindOf">What else the same nodes have in common.</param>
-    /// <remarks>Behind TLS, and below different paths, a proxy may lead to several nodes at one address. These are left as they
-    /// are: the service notices two that are one.</remarks>
+    /// <summary>Returns for each node the earlier node that it duplicates, or null.</summary>
+    /// <param name="urlOf">Returns a node's URL, or null to skip the node.</param>
+    /// <param name="kindOf">Returns a key that duplicates must also share.</param>
+    /// <remarks>
+    /// URLs with TLS or with different paths are never treated as duplicates, because a proxy may route them to different nodes.
+    /// The service detects such duplicates at run time.
+    /// </remarks>
     public static async Task<T?[]> FindAsync<T>(
         IReadOnlyList<T> nodes, Func<T, Uri?> urlOf, Func<T, object> kindOf, CancellationToken cancellationToken)
         where T : class

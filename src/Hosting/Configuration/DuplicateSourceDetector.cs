@@ -1,13 +1,15 @@
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Finds trusted sources that speak with one voice: two names of one op-node, or two URLs of one provider. They have one
-/// vote together, or it could outvote others when it goes astray.</summary>
+/// <summary>
+/// Detects duplicate trusted sources: two names for one op-node, or two URLs of one provider. Duplicates share one vote, so that
+/// a single faulty source cannot outvote the others.
+/// </summary>
 internal static class DuplicateSourceDetector
 {
-    /// <summary>Names are looked up at the start. One that takes longer has a voice of its own.</summary>
+    /// <summary>Timeout for DNS lookups at startup. Sources that do not resolve in time are treated as distinct.</summary>
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whoever has a URL below these does not run the node behind it.</summary>
+    /// <summary>Domains of hosted RPC providers, whose nodes the operator does not run.</summary>
     private static readonly string[] Providers =
     [
         "alchemy.com", "ankr.com", "base.org", "blastapi.io", "blockpi.network", "chainnodes.org", "chainstack.com", "drpc.org",
@@ -15,7 +17,7 @@ internal static class DuplicateSourceDetector
         "publicnode.com", "quiknode.pro", "tenderly.co", "1rpc.io",
     ];
 
-    /// <summary>Finds for each source the first one with the same voice; null for the first ones.</summary>
+    /// <summary>Returns for each source the earlier source that it duplicates, or null.</summary>
     public static Uri?[] FindOriginals(IReadOnlyList<Uri> sources)
     {
         if (sources.Count < 2) return new Uri?[sources.Count];
@@ -27,7 +29,10 @@ internal static class DuplicateSourceDetector
         ];
     }
 
-    /// <summary>At port 80, a proxy may lead to several nodes by their names.</summary>
+    /// <summary>
+    /// Finds sources with the same address. Default ports are skipped, because a proxy there may route to several nodes by host
+    /// name.
+    /// </summary>
     private static async Task<Uri?[]> FindDuplicatesAsync(IReadOnlyList<Uri> sources)
     {
         using CancellationTokenSource deadline = new(LookupTimeout);

@@ -8,12 +8,12 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads how a chain is to be followed, and whom to believe about its tip.</summary>
+/// <summary>Parses how a chain is followed and which signer and sources are trusted for its tip.</summary>
 internal sealed class FollowConfigParser(SettingValues values)
 {
     private const string SystemConfigKey = "l1_system_config_address";
 
-    /// <param name="rollup">Its rollup configuration; null for a known network.</param>
+    /// <param name="rollup">The chain's rollup config, or null for a known network.</param>
     public FollowOptions Parse(
         string at, ChainSpec spec, ReadOnlyMemory<byte>? rollup, IReadOnlyList<TrustedSourceSettings> sources, Uri? l1,
         RetentionPolicy? keep)
@@ -42,12 +42,12 @@ internal sealed class FollowConfigParser(SettingValues values)
         };
     }
 
-    /// <summary>How much of the chain is kept; null for all.</summary>
+    /// <summary>Parses the block retention policy. Null retains all blocks.</summary>
     public RetentionPolicy? Keep(string at) => values.One<RetentionPolicy?>($"{at}.keep", static t =>
         t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null : RetentionPolicy.TryParse(t, out RetentionPolicy rule) ? rule
             : throw new UsageException($"'{t}' is no rule: give a number of blocks (100000), days (30d), a size (50GB) or all."));
 
-    /// <summary>For how long receipts are kept; null for as long as their blocks.</summary>
+    /// <summary>Parses the receipt retention policy. Null retains receipts as long as their blocks.</summary>
     public RetentionPolicy? Receipts(string at) => !values.Has($"{at}.receipts") ? RetentionPolicy.Day
         : values.One<RetentionPolicy?>($"{at}.receipts", static t =>
             t.Equals("all", StringComparison.OrdinalIgnoreCase) ? null
@@ -55,7 +55,7 @@ internal sealed class FollowConfigParser(SettingValues values)
             : RetentionPolicy.TryParse(t, out RetentionPolicy rule) && rule.Unit != RetentionUnit.Bytes ? rule
             : throw new UsageException($"'{t}' is no rule: give days (30d), a number of blocks (100000), all or none."));
 
-    /// <summary>What would be deleted again is not fetched.</summary>
+    /// <summary>Limits the follow depth to the retention policy, to avoid fetching blocks that would be pruned.</summary>
     private ulong Clip(string path, ulong depth, RetentionPolicy keep, ChainSpec spec)
     {
         switch (keep.Unit)
@@ -97,7 +97,8 @@ internal sealed class FollowConfigParser(SettingValues values)
                 return (true, FollowOptions.All);
             default:
                 if (ulong.TryParse(
-                    OpSync.Hosting.Configuration.BlockArgumentParser.Ungroup(text), NumberStyles.None, CultureInfo.InvariantCulture, out ulong depth))
+                    OpSync.Hosting.Configuration.BlockArgumentParser.Ungroup(text),
+                    NumberStyles.None, CultureInfo.InvariantCulture, out ulong depth))
                     return (true, depth);
                 values.AddError(path, $"'{text}' is not a number of blocks, all or none.");
                 return (true, 0);

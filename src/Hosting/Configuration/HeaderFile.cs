@@ -3,14 +3,15 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads files with HTTP headers; every mistake becomes a problem of the values. Values of headers are keys, so no
-/// message has one.</summary>
+/// <summary>
+/// Parses files of HTTP headers. Errors are recorded in the setting values and never include header values, which are secrets.
+/// </summary>
 internal sealed class HeaderFile(SettingValues values)
 {
-    /// <summary>The headers in the file that a setting names; none where it names no file.</summary>
+    /// <summary>Returns the headers in the file that a setting specifies, or none if the setting is absent.</summary>
     public IReadOnlyList<(string Name, string Value)> Read(string path) => Open(path, ReadHeaders) ?? [];
 
-    /// <summary>The headers for several servers: the URL of each stands on a line of its own, its headers below.</summary>
+    /// <summary>Reads headers for several servers. Each server URL is on its own line, followed by its headers.</summary>
     public ServerHeaders ReadServers(string path) => Open(path, ReadServers) ?? ServerHeaders.None;
 
     private T? Open<T>(string path, Func<ReadOnlyMemory<byte>, List<string>, T> read)
@@ -60,7 +61,7 @@ internal sealed class HeaderFile(SettingValues values)
         Encoding.UTF8.GetString(text.Span).ReplaceLineEndings("\n").Split('\n').Index()
             .Where(static l => !string.IsNullOrWhiteSpace(l.Item)).Select(static l => (l.Index + 1, l.Item));
 
-    /// <summary>A header as the client would send it, or null.</summary>
+    /// <summary>Parses a line into a valid request header, or returns null.</summary>
     private static (string Name, string Value)? Header(string line)
     {
         int colon = line.IndexOf(':', StringComparison.Ordinal);

@@ -3,11 +3,13 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>The proxy of the environment, for the internet alone. <c>http_proxy</c> is set for that: a proxy that is asked for a
-/// node beside this program answers in the node's place, and where <c>no_proxy</c> is forgotten nobody sees why.</summary>
+/// <summary>
+/// Applies the environment's proxy to internet hosts only. Otherwise, if <c>http_proxy</c> is set without <c>no_proxy</c>, the
+/// proxy responds in place of local nodes, which is hard to diagnose.
+/// </summary>
 internal sealed class InternetOnlyProxy(IWebProxy inner) : IWebProxy
 {
-    /// <summary>Ends of names that private networks use: RFC 6761, 6762 and 8375, ICANN, routers, Kubernetes.</summary>
+    /// <summary>Domain suffixes of private networks: RFC 6761, 6762 and 8375, ICANN, routers, Kubernetes.</summary>
     private static readonly string[] s_localEnds = [".localhost", ".local", ".internal", ".home.arpa", ".lan", ".svc"];
 
     public ICredentials? Credentials

@@ -3,25 +3,32 @@ using System.Text.Json;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>The JSON of files that people write, and numbers as they and their tools write them.</summary>
+/// <summary>Lenient parsing of hand-written JSON files and of number formats produced by common tools.</summary>
 internal static class JsonText
 {
-    /// <summary>What every such file may have: comments, and a comma behind the last item.</summary>
-    public static JsonDocumentOptions Options { get; } = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, MaxDepth = 16 };
+    /// <summary>Parser options that allow comments and trailing commas.</summary>
+    public static JsonDocumentOptions Options { get; } =
+        new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, MaxDepth = 16 };
 
-    /// <summary>Says why a text is no JSON, to follow the file's name.</summary>
+    /// <summary>Describes a JSON parse error, phrased to follow the file name.</summary>
     public static string Explain(JsonException fault) => fault.LineNumber is { } line
         ? $"is not JSON, line {line + 1}: {fault.Message.Split('.')[0]}"
         : $"names something twice: {fault.Message.Split('.')[0]}";
 
-    /// <summary>The digits of a whole number, or null. Spreadsheets write 12 as 12.0, and templates for Kubernetes write 1764691201 as
-    /// 1.764691201e+09.</summary>
+    /// <summary>
+    /// Normalizes an integer to plain digits, or returns null. Spreadsheets write 12 as 12.0, and Kubernetes templates write
+    /// 1764691201 as 1.764691201e+09.
+    /// </summary>
     public static string? WholeNumber(string text) =>
-        decimal.TryParse(text, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out decimal number) && decimal.IsInteger(number)
+        decimal.TryParse(
+            text, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out decimal number)
+            && decimal.IsInteger(number)
             ? number.ToString("0", CultureInfo.InvariantCulture)
             : null;
 
-    /// <summary>Writes a document whose numbers are all whole as programs read it: without comments, each number as plain digits.</summary>
+    /// <summary>
+    /// Rewrites a document whose numbers are all integers as strict JSON: no comments, and numbers as plain digits.
+    /// </summary>
     public static byte[] ToStrict(JsonElement root)
     {
         using MemoryStream target = new();

@@ -1,16 +1,17 @@
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Finds what somebody may have meant.</summary>
+/// <summary>Suggests the closest known name for a misspelled one.</summary>
 internal static class NameSuggester
 {
-    /// <summary><c> Did you mean 'x'?</c>, or nothing if no name is near.</summary>
+    /// <summary>Returns <c> Did you mean 'x'?</c>, or an empty string if no name is close.</summary>
     public static string Hint(string text, IEnumerable<string> names)
     {
-        (string name, int distance) = names.Select(n => (n, Distance(text, n))).DefaultIfEmpty(("", int.MaxValue)).MinBy(static p => p.Item2);
+        (string name, int distance) = names.Select(n => (n, Distance(text, n)))
+            .DefaultIfEmpty(("", int.MaxValue)).MinBy(static p => p.Item2);
         return distance <= Math.Max(2, text.Length / 4) ? $" Did you mean '{name}'?" : "";
     }
 
-    /// <summary>Edits of single letters that turn one text into the other, letter case aside (Levenshtein).</summary>
+    /// <summary>Case-insensitive Levenshtein distance.</summary>
     private static int Distance(string a, string b)
     {
         int[] row = [.. Enumerable.Range(0, b.Length + 1)];

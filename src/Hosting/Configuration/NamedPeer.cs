@@ -3,12 +3,12 @@ using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>A peer as people name it: by the multiaddr of a libp2p peer, or by the URL of an execution client.</summary>
-/// <param name="Id">The name of its grain.</param>
+/// <summary>A user-specified peer: a libp2p multiaddr or the enode URL of an execution client.</summary>
+/// <param name="Id">The key of the peer's grain.</param>
 internal sealed record NamedPeer(string Id, string Address)
 {
-    /// <param name="option">Who says so, for the error.</param>
-    /// <exception cref="UsageException">It is neither.</exception>
+    /// <param name="option">The option or setting to mention in the error.</param>
+    /// <exception cref="UsageException">The text is neither a multiaddr nor an enode URL.</exception>
     public static NamedPeer Read(string option, string text)
     {
         if (!text.StartsWith("enode:", StringComparison.OrdinalIgnoreCase))

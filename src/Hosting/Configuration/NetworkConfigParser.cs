@@ -6,16 +6,16 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads how a silo finds peers, and whether execution clients may get blocks from it.</summary>
+/// <summary>Parses the settings for peer discovery and for serving blocks to execution clients.</summary>
 internal sealed class NetworkConfigParser(SettingValues values)
 {
-    /// <param name="chains">The chains: discovery is on by itself if one of them is a known network.</param>
+    /// <param name="chains">The chains. Discovery is enabled by default if any of them is a known network.</param>
     public NetworkSettings Parse(IReadOnlyList<ChainConfig> chains, IReadOnlyList<Multiaddr> listen)
     {
         List<Bootnode> bootnodes = values.List("p2p.bootnodes", static t => Bootnode.TryParse(t, out Bootnode? node)
             ? node : throw new UsageException($"'{t}' is neither enr:... with an address nor enode://KEY@HOST:PORT."));
 
-        // Whoever listens at this machine alone cannot be found, and finds nobody elsewhere.
+        // A node that listens only on loopback can neither be discovered nor discover remote peers.
         bool isOpen = listen.Any(static a => !IPAddress.IsLoopback(a.IpAddress!));
         bool isKnown = isOpen && chains.Any(static c => c.Rollup is null);
         bool isOn = values.Has("p2p.discovery") ? values.Switch("p2p.discovery") : isKnown || bootnodes.Count > 0;
@@ -42,7 +42,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
         servesClients = text is not null ? text != "none" : listen.Count > 0;
         if (text is null or "none") return null;
 
-        // A port alone is for whom libp2p is for, too.
+        // A port without an address uses the libp2p listen address.
         IPAddress address = listen is [{ IpAddress: { } first }, ..] ? first : IPAddress.Any;
         IPEndPoint? own = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
             ? new IPEndPoint(address, number) : SettingValues.TryEndPoint(text, out IPEndPoint? read) ? read : null;
@@ -52,7 +52,7 @@ internal sealed class NetworkConfigParser(SettingValues values)
             return null;
         }
 
-        bool isShared = own.Port > 0 && listen.Any(a => a.TcpPort == own.Port);   // said aloud
+        bool isShared = own.Port > 0 && listen.Any(a => a.TcpPort == own.Port);   // the default, set explicitly
         return isShared ? null : Multiaddr.FromEndPoint(own);
     }
 }

@@ -2,13 +2,15 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Says at the start what the built-in fork times of a network lack. Nobody wrote a file that could be mended.</summary>
+/// <summary>
+/// Warns at startup about hardfork times missing from a built-in network, for which the operator has no rollup file to fix.
+/// </summary>
 internal static class NetworkWarnings
 {
-    /// <summary>A note of some sentences, or null if there is nothing to say.</summary>
+    /// <summary>Returns the warning, or null if there is none.</summary>
     public static string? Find(string network, ChainSpec chain)
     {
-        // After Jovian, Base has forks of its own. Of Lagoon it is known which chains have planned it.
+        // After Jovian, Base has its own hardforks. Lagoon is skipped because it is known which chains have scheduled it.
         Fork last = chain.DenimTime is null ? Fork.Karst : Fork.Jovian;
         Fork[] missing = [.. Enum.GetValues<Fork>().Where(f => f >= Fork.Canyon && f <= last && chain.Forks[f] is null)];
         bool hasLeft = SuperchainRegistry.IsRemovedFromRegistry(network);

@@ -4,14 +4,14 @@ using OpSync.Silo.Nodes;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads which nodes are to be kept at the tip.</summary>
+/// <summary>Parses the nodes to keep at the tip.</summary>
 internal sealed class NodeConfigParser(SettingValues values)
 {
     private const int NodesMax = INodeRegistryGrain.NodesMax;
 
     private readonly List<NodeGroup> _groups = [];
 
-    /// <summary>Entries that stand for a node at each address of a name.</summary>
+    /// <summary>Entries that expand to one node per address of a DNS name.</summary>
     public IReadOnlyList<NodeGroup> Groups => _groups;
 
     public IReadOnlyDictionary<string, NodeSetup> Parse(IReadOnlyList<ChainConfig> chains)
@@ -32,7 +32,7 @@ internal sealed class NodeConfigParser(SettingValues values)
                 else if (group is null
                     && nodes.FirstOrDefault(n => (n.Value.Kind, n.Value.Url) == (node.Kind, node.Url)).Key is { } duplicate)
                 {
-                    // The others are fed all the same: a service that ran with it goes on.
+                    // Only warn, so that a service that already ran with this configuration keeps driving the other nodes.
                     values.Warnings.Add(new ConfigProblem(
                         at, values.SourceOf(node.Kind == NodeKind.Engine ? $"{at}.engine" : $"{at}.opNode"),
                         $"'{name}' is left out: it is the client of '{duplicate}'."));
@@ -96,7 +96,7 @@ internal sealed class NodeConfigParser(SettingValues values)
         string? missingSecret = null;
         if (values.Text($"{at}.jwtSecret") is { } file && !TextFile.TryReadSecret(file, out secret, out string? error))
         {
-            // A client makes its secret when it first starts. The file counts once it is there.
+            // A client generates its secret on first start. The file is picked up once it exists.
             if (error is TextFile.Missing or TextFile.Empty) missingSecret = $"Its JWT secret is missing: {file} {error}.";
             if (missingSecret is null) values.AddError($"{at}.jwtSecret", $"{file} {error}.");
             else values.Warnings.Add(new ConfigProblem($"{at}.jwtSecret", values.SourceOf($"{at}.jwtSecret"), missingSecret));

@@ -2,7 +2,7 @@ using OpSync.Silo.Nodes;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads which second service has the same fleet.</summary>
+/// <summary>Parses the settings for the other instance of an HA pair.</summary>
 internal sealed class PairConfigParser(SettingValues values)
 {
     public PairSettings? Parse()

@@ -6,21 +6,28 @@ namespace OpSync.Hosting.Configuration;
 /// <summary>Derives the peer and server limits from a configured rate.</summary>
 internal static class RateSettings
 {
-    /// <summary>Limits towards peers: what each is found to grant, or exactly this many blocks per second.</summary>
+    /// <summary>Returns the peer request limits: adaptive per peer, or a fixed number of blocks per second.</summary>
     public static PeerPolicyOptions PeerOptions(double? peerRate)
     {
         PeerPolicyOptions defaults = new();
         return peerRate is not { } rate
             ? defaults
-            : defaults with { Rate = rate, LearnsRate = false, Burst = (int)Math.Clamp(rate, defaults.Burst, 100_000), InFlightMax = rate > 50 ? 32 : defaults.InFlightMax };
+            : defaults with
+            {
+                Rate = rate,
+                LearnsRate = false,
+                Burst = (int)Math.Clamp(rate, defaults.Burst, 100_000),
+                InFlightMax = rate > 50 ? 32 : defaults.InFlightMax
+            };
     }
 
-    /// <summary>Limits of serving at this rate for one peer; null for the defaults.</summary>
+    /// <summary>Returns the serving limits for a per-peer rate, or the defaults if the rate is null.</summary>
     public static ServeOptions ServeOptions(double? rate)
     {
         ServeOptions defaults = new();
         if (rate is not { } perPeer) return defaults;
-        if (perPeer is not (> 0 and <= 1e6)) throw new UsageException($"--serve-rate {perPeer} must be above 0 and at most 1000000.");
+        if (perPeer is not (> 0 and <= 1e6))
+            throw new UsageException($"--serve-rate {perPeer} must be above 0 and at most 1000000.");
         double total = perPeer * 20;
         return defaults with
         {

@@ -1,13 +1,13 @@
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>What a process does of all that one settings document describes.</summary>
+/// <summary>The part of the configured service that a process runs.</summary>
 internal enum Role
 {
     Up,
 
-    /// <summary>Fetches, stores and serves, as one of a cluster.</summary>
+    /// <summary>A cluster member that fetches, stores and serves blocks.</summary>
     Silo,
 
-    /// <summary>Answers HTTP for a cluster, and keeps nothing.</summary>
+    /// <summary>A stateless HTTP front end of a cluster.</summary>
     Gateway,
 }

@@ -5,15 +5,16 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>A rollup configuration file, read once: what it says of the chain, and the text that callers of <c>optimism_rollupConfig</c> get.</summary>
-/// <param name="Json">All keys of the file, also those that say nothing about blocks, as programs read them.</param>
-/// <param name="Notes">What may be a mistake, each a sentence or two.</param>
+/// <summary>A parsed rollup config file: the chain spec, and the JSON returned by <c>optimism_rollupConfig</c>.</summary>
+/// <param name="Json">The entire file as strict JSON, including keys that do not affect blocks.</param>
+/// <param name="Notes">Warnings about likely errors.</param>
 internal sealed record RollupFile(ChainSpec Chain, ReadOnlyMemory<byte> Json, IReadOnlyList<string> Notes)
 {
-    /// <exception cref="UsageException">It is none, and why.</exception>
+    /// <exception cref="UsageException">The file is not a valid rollup config.</exception>
     public static RollupFile Read(string path)
     {
-        if (!TextFile.TryRead(path, out ReadOnlyMemory<byte> text, out string? error)) throw new UsageException($"The rollup file '{path}' {error}.");
+        if (!TextFile.TryRead(path, out ReadOnlyMemory<byte> text, out string? error))
+            throw new UsageException($"The rollup file '{path}' {error}.");
         byte[] json;
         try
         {
@@ -36,7 +37,10 @@ internal sealed record RollupFile(ChainSpec Chain, ReadOnlyMemory<byte> Json, IR
         throw new UsageException($"The rollup file '{path}' is not a rollup configuration: {faults}");
     }
 
-    /// <summary>kona-node and base-consensus write the name of a chain. Who asks for the file expects op-node's form.</summary>
+    /// <summary>
+    /// Replaces a chain name, as written by kona-node and base-consensus, with the numeric ID of op-node's format, which callers
+    /// expect.
+    /// </summary>
     private static byte[] WithNumber(byte[] json, ChainSpec chain)
     {
         JsonObject file = JsonNode.Parse(json)!.AsObject();

@@ -5,15 +5,17 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Finds what may be a mistake in a rollup configuration and stops nobody from reading it: op-node's files have many keys that say
-/// nothing about blocks, so a key with a slip in it looks like one of them.</summary>
+/// <summary>
+/// Finds likely errors in a rollup config that do not prevent parsing. op-node's files have many keys that do not affect blocks,
+/// so a misspelled key would be silently ignored.
+/// </summary>
 internal static class RollupWarnings
 {
-    /// <summary>Keys that are compared, and letters of one: real files have some thirty short ones.</summary>
+    /// <summary>Limits on the number and length of compared keys. Real files have about 30 short keys.</summary>
     private const int KeysMax = 256, KeyLengthMax = 64;
 
-    /// <summary>The notes, each a sentence or two.</summary>
-    /// <param name="chain">What was read from it, or null if it could not be read: then only a key that resembles a known one is told.</param>
+    /// <summary>Returns the warnings.</summary>
+    /// <param name="chain">The parsed chain, or null if parsing failed. In that case only misspelled keys are reported.</param>
     public static IReadOnlyList<string> Find(ReadOnlyMemory<byte> json, ChainSpec? chain)
     {
         if (json.Length > RollupConfig.SizeMax) return [];
@@ -32,7 +34,7 @@ internal static class RollupWarnings
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            return [];   // no JSON, or a key that is no Unicode: the reader says so
+            return [];   // invalid JSON or Unicode, which the parser reports
         }
     }
 
@@ -40,7 +42,7 @@ internal static class RollupWarnings
         "No time is set for Denim, from which on Base has a block every 200 ms. Add it as \"base\": {\"denim\": SECONDS}, "
         + "or name the network in place of the file: without it, new blocks are not followed.";
 
-    /// <summary>Who lists the block times need not name the fork.</summary>
+    /// <summary>True if a Base config lacks the Denim time. A config that lists the block times does not need it.</summary>
     private static bool LacksDenim(JsonElement root, ChainSpec chain)
     {
         bool hasForks = root.TryGetProperty("base", out JsonElement forks);
@@ -48,10 +50,10 @@ internal static class RollupWarnings
         return (hasForks || chain.ChainId is 8_453 or 84_532) && !hasDenim && chain.BlockTimes.Length == 1;
     }
 
-    /// <summary>True for a fork from which on payloads have another layout.</summary>
+    /// <summary>True if the hardfork changes the payload layout.</summary>
     public static bool ChangesLayout(Fork fork) => fork is Fork.Canyon or Fork.Ecotone or Fork.Isthmus;
 
-    /// <summary>Only a key that is missing can have been meant.</summary>
+    /// <summary>Finds misspelled keys. Only keys that are absent are suggested.</summary>
     private static IEnumerable<string> FindTypos(JsonElement root)
     {
         string[] keys = [.. root.EnumerateObject().Take(KeysMax).Select(p => p.Name)];
@@ -59,7 +61,8 @@ internal static class RollupWarnings
         if (missing.Length == 0) yield break;
         foreach (string key in keys.Except(RollupConfig.OptionalKeys).Where(k => k.Length <= KeyLengthMax))
         {
-            if (NameSuggester.Hint(key, missing) is { Length: > 0 } hint) yield return $"'{key}' is no known key and is ignored.{hint}";
+            if (NameSuggester.Hint(key, missing) is { Length: > 0 } hint)
+                yield return $"'{key}' is no known key and is ignored.{hint}";
         }
     }
 
@@ -69,20 +72,26 @@ internal static class RollupWarnings
         string key = RollupConfig.KeyOf(Fork.Lagoon);
         if (!root.TryGetProperty(old, out JsonElement value) || value.ValueKind != JsonValueKind.Number) return null;
         bool isUsed = chain.Forks[Fork.Lagoon] == value.GetUInt64();
-        if (Has(root, key)) return isUsed ? null : $"{old} {value} is ignored, because {key} says {chain.Forks[Fork.Lagoon]}: it is the old name of the same key.";
+        if (Has(root, key))
+            return isUsed
+                ? null
+                : $"{old} {value} is ignored, because {key} says {chain.Forks[Fork.Lagoon]}: it is the old name of the same key.";
         return isUsed
-            ? $"{old} is taken for {key}, its name of today. Rename it: older versions of op-node wrote it, and new ones ignore it."
-            : $"{old} {value} is ignored. It is the old name of {key}, and Lagoon needs {RollupConfig.KeyOf(Fork.Karst)}, at the same time or before.";
+            ? $"{old} is taken for {key}, its name of today. Rename it: "
+                + $"older versions of op-node wrote it, and new ones ignore it."
+            : $"{old} {value} is ignored. It is the old name of {key}, and Lagoon needs {RollupConfig.KeyOf(Fork.Karst)}, "
+                + $"at the same time or before.";
     }
 
-    /// <summary>Forks that op-node or a relative of it reads, and that change nothing in how a payload is read.</summary>
+    /// <summary>Hardforks of op-node and its variants that do not affect payload decoding.</summary>
     private static readonly string[] OtherForks =
     [
         "pectra_blob_schedule_time", "snow_time", "volta_time", "fourier_time", "cel2_time",
-        "mantle_base_fee_time", "mantle_everest_time", "mantle_euboea_time", "mantle_skadi_time", "mantle_limb_time", "mantle_arsia_time",
+        "mantle_base_fee_time", "mantle_everest_time", "mantle_euboea_time",
+        "mantle_skadi_time", "mantle_limb_time", "mantle_arsia_time",
     ];
 
-    /// <summary>Relatives have forks of their own in place of the newest ones.</summary>
+    /// <summary>True for the config of an op-node variant, which has its own hardforks instead of the latest ones.</summary>
     private static bool IsVariant(JsonElement root) =>
         Has(root, "volta_time") || Has(root, "mantle_skadi_time") || root.TryGetProperty("base", out _);
 
@@ -91,13 +100,17 @@ internal static class RollupWarnings
         string[] unknown =
         [
             .. root.EnumerateObject().Take(KeysMax)
-                .Where(p => p.Value.ValueKind == JsonValueKind.Number && p.Name.Length <= KeyLengthMax && p.Name.EndsWith("_time", StringComparison.Ordinal)).Select(p => p.Name)
-                .Except([.. RollupConfig.OptionalKeys, .. OtherForks, "block_time"]).Where(k => NameSuggester.Hint(k, RollupConfig.OptionalKeys).Length == 0),
+                .Where(p => p.Value.ValueKind == JsonValueKind.Number && p.Name.Length <= KeyLengthMax
+                    && p.Name.EndsWith("_time", StringComparison.Ordinal)).Select(p => p.Name)
+                .Except([.. RollupConfig.OptionalKeys, .. OtherForks, "block_time"])
+                .Where(k => NameSuggester.Hint(k, RollupConfig.OptionalKeys).Length == 0),
         ];
-        return unknown.Length == 0 ? null : $"{string.Join(", ", unknown)}: no fork that OpSync knows. If it changes blocks, those from then on are refused.";
+        return unknown.Length == 0
+            ? null
+            : $"{string.Join(", ", unknown)}: no fork that OpSync knows. If it changes blocks, those from then on are refused.";
     }
 
-    /// <summary>What an op-node says of its chain, with null for the forks that it does not plan: it leaves those out.</summary>
+    /// <summary>Adds explicit nulls for unscheduled hardforks, which op-node omits from its rollup config.</summary>
     public static byte[] NameUnplanned(byte[] json, ChainSpec chain)
     {
         JsonObject root = JsonNode.Parse(json)!.AsObject();
@@ -107,7 +120,10 @@ internal static class RollupWarnings
         return Encoding.UTF8.GetBytes(root.ToJsonString());
     }
 
-    /// <summary>A fork needs all earlier ones, so those without a time are the newest. Regolith shows in no payload.</summary>
+    /// <summary>
+    /// Lists hardforks without a time. Each hardfork requires all earlier ones, so these are the latest. Regolith does not affect
+    /// payloads.
+    /// </summary>
     private static List<Fork> ForksWithoutTime(JsonElement root, ChainSpec chain)
     {
         List<Fork> missing = [];
@@ -126,15 +142,20 @@ internal static class RollupWarnings
         string refused = missing.Find(ChangesLayout) is var layout and not Fork.Bedrock
             ? $" Without it, blocks from {layout} on are refused."
             : "";
-        return $"No time is set for {string.Join(", ", missing)}. If the chain has planned it, add {string.Join(", ", missing.Select(RollupConfig.KeyOf))}; "
+        return $"No time is set for {string.Join(", ", missing)}. "
+            + $"If the chain has planned it, add {string.Join(", ", missing.Select(RollupConfig.KeyOf))}; "
             + $"if not, null says so.{refused}";
     }
 
     private static string? FindMilliseconds(ChainSpec chain)
     {
-        Fork fork = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f).FirstOrDefault(f => chain.Forks[f] > RollupConfig.TimeMax);
-        return fork == Fork.Bedrock ? null : $"{RollupConfig.KeyOf(fork)} {chain.Forks[fork]} is beyond the year 5000. Times are in seconds, not milliseconds.";
+        Fork fork = Enumerable.Range(0, ForkSchedule.Count).Select(static f => (Fork)f)
+            .FirstOrDefault(f => chain.Forks[f] > RollupConfig.TimeMax);
+        return fork == Fork.Bedrock
+            ? null
+            : $"{RollupConfig.KeyOf(fork)} {chain.Forks[fork]} is beyond the year 5000. Times are in seconds, not milliseconds.";
     }
 
-    private static bool Has(JsonElement root, string key) => root.TryGetProperty(key, out JsonElement value) && value.ValueKind == JsonValueKind.Number;
+    private static bool Has(JsonElement root, string key) =>
+        root.TryGetProperty(key, out JsonElement value) && value.ValueKind == JsonValueKind.Number;
 }

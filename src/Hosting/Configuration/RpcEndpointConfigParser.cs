@@ -3,13 +3,13 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads which RPC endpoints are asked for the blocks of a chain, and when.</summary>
+/// <summary>Parses a chain's RPC endpoints and their priority for block requests.</summary>
 internal sealed class RpcEndpointConfigParser(SettingValues values)
 {
     private const int EndpointsMax = 64;
     private const double RateMax = 1e6;
 
-    /// <param name="others">Chains before this one.</param>
+    /// <param name="others">The chains parsed so far.</param>
     public IReadOnlyList<BlockEndpoint> Parse(
         string at, IReadOnlyList<TrustedSourceSettings> sources, IEnumerable<ChainConfig> others)
     {
@@ -31,7 +31,7 @@ internal sealed class RpcEndpointConfigParser(SettingValues values)
         Rate = values.Has("fetch.endpointRate") ? values.Decimal("fetch.endpointRate", 1, RateMax) : null,
     };
 
-    /// <summary>The endpoint of a URL. Its text stays out of the message: it may hold a key.</summary>
+    /// <summary>Parses an endpoint URL. The error omits the URL because it may contain an API key.</summary>
     public static Uri Url(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
             && url is { Scheme: "http" or "https" or "ws" or "wss", Host.Length: > 0 }

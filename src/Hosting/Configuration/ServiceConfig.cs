@@ -18,7 +18,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>What a process runs, with every value checked.</summary>
+/// <summary>The resolved and validated configuration of a process.</summary>
 internal sealed record ServiceConfig
 {
     public static string Version { get; } = typeof(ServiceConfig).Assembly.GetName().Version?.ToString(3) ?? "0";
@@ -27,28 +27,30 @@ internal sealed record ServiceConfig
 
     public required string DataDir { get; init; }
 
-    /// <summary>The database that keeps blocks and state; null where directories do.</summary>
+    /// <summary>The database for blocks and grain state, or null if they are stored in directories.</summary>
     public required PostgresOptions? Postgres { get; init; }
 
     public required IReadOnlyList<ChainConfig> Chains { get; init; }
 
-    /// <summary>Every directory that it writes to.</summary>
+    /// <summary>All directories that the process writes to.</summary>
     public DataPaths Paths => new(
         DataDir, Chains.Select(static c => KeyValuePair.Create(c.Spec.ChainId, c.DataDir)), HasKeyDir ? null : KeyFile,
         Source?.File);
 
     public required IReadOnlyDictionary<string, NodeSetup> Nodes { get; init; }
 
-    /// <summary>Entries that stand for a node at each address of a name.</summary>
+    /// <summary>Entries that expand to one node per address of a DNS name.</summary>
     public required IReadOnlyList<NodeGroup> NodeGroups { get; init; }
 
-    /// <summary>What its silo has to know. The stores and the identity are missing: they are there once the process starts. A
-    /// gateway takes its cluster from here.</summary>
+    /// <summary>
+    /// The silo settings, without the stores and the identity, which are opened at startup. A gateway reads its cluster settings
+    /// from here.
+    /// </summary>
     public required SiloSettings Silo { get; init; }
 
     public required string KeyFile { get; init; }
 
-    /// <summary>True if the key file is one of the cluster's: then it is never made here.</summary>
+    /// <summary>True if the key file is in the cluster's key directory, in which case it is never generated.</summary>
     public required bool HasKeyDir { get; init; }
 
     public required LogLevel LogLevel { get; init; }
@@ -57,30 +59,30 @@ internal sealed record ServiceConfig
 
     public required GatewaySettings? Gateway { get; init; }
 
-    /// <summary>The certificate for other members of the cluster; null if they talk without TLS.</summary>
+    /// <summary>TLS credentials for connections between cluster members, or null if TLS is disabled.</summary>
     public required ClusterTls? ClusterTls { get; init; }
 
-    /// <summary>What all silos know, to seal stored secrets with; null for nothing.</summary>
+    /// <summary>Secret shared by all silos to encrypt stored secrets, or null.</summary>
     public string? ClusterSecret { get; init; }
 
-    /// <summary>Where a silo tells how it is; null for the others, whose gateway does.</summary>
+    /// <summary>Address of a silo's health endpoints. Null for other roles, which use the gateway.</summary>
     public required IPEndPoint? HealthListen { get; init; }
 
     public required Uri? OtlpEndpoint { get; init; }
 
-    /// <summary>What was given for it.</summary>
+    /// <summary>Fingerprints of the supplied settings, for change detection.</summary>
     public IReadOnlyList<SettingFingerprint> Fingerprints { get; init; } = [];
 
-    /// <summary>What may be a mistake and stops nothing.</summary>
+    /// <summary>Non-fatal warnings about likely errors.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>Files that are missing, and what counts meanwhile: a sentence or two for each.</summary>
+    /// <summary>One message per missing file, describing the fallback in use.</summary>
     public IReadOnlyList<string> Missing { get; init; } = [];
 
-    /// <summary>Where it is read again while the process runs; null for nowhere.</summary>
+    /// <summary>The source for hot reload, or null to disable it.</summary>
     public ConfigSource? Source { get; init; }
 
-    /// <summary>Which process of a cluster this is, for people; empty for one that is alone.</summary>
+    /// <summary>Display name of this process in a cluster; empty for a standalone process.</summary>
     public string ProcessName => Role switch
     {
         Role.Silo => Silo.Cluster!.SiloName,
@@ -89,8 +91,10 @@ internal sealed record ServiceConfig
     };
 }
 
-/// <summary>One chain of a plan.</summary>
-internal sealed record ChainConfig(string Name, ChainSpec Spec, string DataDir, IReadOnlyList<NamedPeer> Peers, IReadOnlyList<BlockId> Anchors, GatewayChain Gateway)
+/// <summary>The resolved configuration of one chain.</summary>
+internal sealed record ChainConfig(
+    string Name, ChainSpec Spec, string DataDir, IReadOnlyList<NamedPeer> Peers,
+    IReadOnlyList<BlockId> Anchors, GatewayChain Gateway)
 {
     public required FollowOptions Following { get; init; }
 
@@ -98,16 +102,16 @@ internal sealed record ChainConfig(string Name, ChainSpec Spec, string DataDir, 
 
     public RetentionPolicy? Keep { get; init; }
 
-    /// <summary>For how long its receipts are kept; null for as long as its blocks.</summary>
+    /// <summary>Receipt retention policy. Null retains receipts as long as their blocks.</summary>
     public RetentionPolicy? Receipts { get; init; }
 
-    /// <summary>What its rollup file says; null for a known network.</summary>
+    /// <summary>Content of the rollup file, or null for a known network.</summary>
     public ReadOnlyMemory<byte>? Rollup { get; init; }
 
-    /// <summary>Where that file is to be.</summary>
+    /// <summary>Configured path of the rollup file.</summary>
     public string? RollupFile { get; init; }
 
-    /// <summary>The chain as a silo serves it.</summary>
+    /// <summary>Combines this configuration with a store into a chain that a silo can serve.</summary>
     public ServedChain On(IBlockStore store, StateTries? tries = null) => new(Spec, store)
     {
         Tries = tries,

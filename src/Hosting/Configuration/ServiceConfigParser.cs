@@ -17,7 +17,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Makes a plan of values; every mistake becomes a problem of the values. What a role does not use is not looked at.</summary>
+/// <summary>
+/// Parses setting values into a resolved configuration. Errors are recorded in the values. Settings that the role does not use
+/// are ignored.
+/// </summary>
 internal sealed class ServiceConfigParser(SettingValues values, Role role)
 {
     private const int ChainsMax = 64;
@@ -25,8 +28,8 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private readonly ClusterConfigParser _cluster = new(values);
     private readonly RpcEndpointConfigParser _endpoints = new(values);
-    private readonly Dictionary<int, string> _chainNames = [];   // by their places in the list
-    private readonly Dictionary<string, ReadOnlyMemory<byte>> _rollups = [];   // what the files say, by their settings
+    private readonly Dictionary<int, string> _chainNames = [];   // by list index
+    private readonly Dictionary<string, ReadOnlyMemory<byte>> _rollups = [];   // rollup file contents, by setting path
     private readonly List<string> _missing = [];
 
     public ServiceConfig? Parse()
@@ -74,7 +77,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         };
     }
 
-    /// <summary>What a silo has to know. A gateway has nothing of it but its cluster.</summary>
+    /// <summary>Parses the silo settings. A gateway uses only the cluster part.</summary>
     private SiloSettings Silo(IReadOnlyList<ChainConfig> chains, SiloCluster? cluster)
     {
         SiloSettings settings = new() { Chains = [], Identity = null!, Cluster = cluster };
@@ -102,7 +105,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private void WarnOfNetworkDisk(string dataDir, IEnumerable<ChainConfig> chains)
     {
-        // The disk of a chain is not asked: it may hang.
+        // Do not access a chain's disk, because it may hang.
         string? warning = NetworkDisk.Warning(dataDir) ?? chains
             .Select(static c => NetworkDisk.Warning(c.DataDir, new MountCheck().FormatOf(c.DataDir)))
             .FirstOrDefault(static w => w is not null);
@@ -132,11 +135,19 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     {
         if (values.Text("postgres") is not { } connection)
         {
-            if (role != Role.Up) values.AddError("postgres", "A cluster is held together by its database: name it, here or with OPSYNC_POSTGRES. One process alone runs with 'opsync up'.");
+            if (role != Role.Up)
+                values.AddError(
+                    "postgres",
+                    "A cluster is held together by its database: name it, here or with OPSYNC_POSTGRES. "
+                        + "One process alone runs with 'opsync up'.");
             return null;
         }
 
-        PostgresOptions options = new() { ConnectionString = connection, MigrateAtStart = !values.Has("postgresMigrate") || values.Switch("postgresMigrate") };
+        PostgresOptions options = new()
+        {
+            ConnectionString = connection,
+            MigrateAtStart = !values.Has("postgresMigrate") || values.Switch("postgresMigrate")
+        };
         try
         {
             options.CheckConnectionString();
@@ -153,7 +164,12 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
     {
         List<ChainConfig> chains = [];
         IReadOnlyList<int> entries = values.Entries("chains");
-        if (entries.Count == 0 && !values.HasUnreadFile && !values.Problems.Exists(static p => p.Path.StartsWith("chains", StringComparison.Ordinal))) values.AddError("chains", "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; on the command line --network or --rollup.");
+        if (entries.Count == 0 && !values.HasUnreadFile
+            && !values.Problems.Exists(static p => p.Path.StartsWith("chains", StringComparison.Ordinal)))
+            values.AddError(
+                "chains",
+                "At least one chain is needed: {\"network\": \"op-mainnet\"} or {\"rollup\": \"rollup.json\"}; "
+                    + "on the command line --network or --rollup.");
         if (entries.Count > ChainsMax) values.AddError("chains", $"{entries.Count} chains are more than {ChainsMax}.");
         foreach (int i in entries.Take(ChainsMax))
         {
@@ -162,13 +178,18 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
             string name = values.Text($"{at}.name") ?? values.Text($"{at}.network")?.Replace('_', '-') ?? $"chain-{spec.ChainId}";
             if (name.Length > 64 || name.Any(c => !char.IsAsciiLetterOrDigit(c) && c != '-') || name.All(char.IsAsciiDigit))
             {
-                values.AddError($"{at}.name", $"'{name}' must be of letters, digits and dashes, with at least one that is no digit.");
+                values.AddError(
+                    $"{at}.name", $"'{name}' must be of letters, digits and dashes, with at least one that is no digit.");
             }
 
-            if (chains.Find(c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate) values.AddError(at, $"Chain {spec.ChainId} '{name}' has the id or the name of another one, '{duplicate.Name}'.");
+            if (chains.Find(
+                c => c.Spec.ChainId == spec.ChainId || c.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } duplicate)
+                values.AddError(at, $"Chain {spec.ChainId} '{name}' has the id or the name of another one, '{duplicate.Name}'.");
             _chainNames[i] = name;
             string directory = Path.GetFullPath(values.Text($"{at}.dataDir") ?? ChainDirectory.Of(dataDir, spec.ChainId));
-            if (chains.Find(c => c.DataDir == directory) is { } other) values.AddError($"{at}.dataDir", $"'{directory}' is the directory of chain '{other.Name}': each chain has its own.");
+            if (chains.Find(c => c.DataDir == directory) is { } other)
+                values.AddError(
+                    $"{at}.dataDir", $"'{directory}' is the directory of chain '{other.Name}': each chain has its own.");
             GatewayChain served = Served(at, name, spec, rollup);
             FollowConfigParser follow = new(values);
             RetentionPolicy? keep = follow.Keep(at);
@@ -188,11 +209,16 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         return chains;
     }
 
-    /// <summary>Names the chains that the data directory holds, if nobody did: all of them, or the one that other settings speak of.</summary>
+    /// <summary>
+    /// Infers the chains from the data directory if none are configured: all of them, or the single one that other settings refer
+    /// to.
+    /// </summary>
     private void InferChains(string dataDir)
     {
         IReadOnlyList<int> entries = values.Entries("chains");
-        if (entries.Count > 1 || (entries is [int first] && (values.Has($"chains[{first}].network") || values.Has($"chains[{first}].rollup")))) return;
+        if (entries.Count > 1
+            || (entries is [int first] && (values.Has($"chains[{first}].network") || values.Has($"chains[{first}].rollup"))))
+            return;
         IReadOnlyList<string> known = ChainDirectory.In(dataDir);
         if (entries.Count == 1 && known.Count > 1) return;
         for (int i = 0; i < known.Count; i++)
@@ -220,7 +246,7 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
     private GatewayChain Served(string at, string name, ChainSpec spec, ReadOnlyMemory<byte>? rollup) => new(name, spec)
     {
-        RollupConfigJson = rollup,   // it has keys that say nothing about blocks and that callers ask for all the same
+        RollupConfigJson = rollup,   // callers also need the keys that do not affect blocks
         Sources = new SourceConfigParser(values, role).Parse(at),
         TrustPostedBlocks = values.Switch($"{at}.trustPosted"),
     };
@@ -245,8 +271,10 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         }
     }
 
-    /// <summary>The rollup file of a chain. While it is missing, as on a disk that is mounted later, what it said at the last
-    /// start counts.</summary>
+    /// <summary>
+    /// Returns a chain's rollup file. While it is missing, for example on a disk that is not mounted yet, returns the copy saved
+    /// at the last start.
+    /// </summary>
     private string? RollupFile(string at)
     {
         string? file = values.Text($"{at}.rollup");
@@ -285,7 +313,10 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         List<IPEndPoint> listen = HttpListen();
         if (tokens.Count == 0 && secret is null && listen.Find(e => !IPAddress.IsLoopback(e.Address)) is { } open)
         {
-            values.AddError("http.listen", $"{open} can be reached from other machines: configure a token first ('opsync token new'), or listen on 127.0.0.1.");
+            values.AddError(
+                "http.listen",
+                $"{open} can be reached from other machines: "
+                    + $"configure a token first ('opsync token new'), or listen on 127.0.0.1.");
         }
 
         long blockBytes = (long)values.Integer("http.limits.blockBytesMib", 64, 16, 1 << 20) << 20;
@@ -328,20 +359,24 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
         const string path = "http.corsOrigins";
         IReadOnlyList<string> origins = values.List(path);
         foreach (string origin in origins.Where(static o => o != GatewaySettings.EveryOrigin && !IsOrigin(o)))
-            values.AddError(path, $"'{origin}' is no origin: scheme, host and port as in https://app.example, without a path or a slash; or *.");
+            values.AddError(
+                path,
+                $"'{origin}' is no origin: scheme, host and port as in https://app.example, without a path or a slash; or *.");
         return origins;
 
-        // Pages of browser extensions have schemes of their own.
+        // Browser extensions have their own URL schemes.
         static bool IsOrigin(string text) =>
-            Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Host.Length: > 0, UserInfo: "" } && text.Equals($"{uri.Scheme}://{uri.Authority}", StringComparison.OrdinalIgnoreCase);
+            Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Host.Length: > 0, UserInfo: "" }
+            && text.Equals($"{uri.Scheme}://{uri.Authority}", StringComparison.OrdinalIgnoreCase);
     }
 
     private IReadOnlyList<string> HttpHosts()
     {
         const string path = "http.hosts";
         IReadOnlyList<string> hosts = values.List(path);
-        foreach (string host in hosts.Where(static h => Uri.CheckHostName(h) == UriHostNameType.Unknown)) values.AddError(path, $"'{host}' is no host name; leave scheme and port out.");
-        return [.. hosts.Select(static h => h.TrimEnd('.'))];   // the final dot stands for the root of all names
+        foreach (string host in hosts.Where(static h => Uri.CheckHostName(h) == UriHostNameType.Unknown))
+            values.AddError(path, $"'{host}' is no host name; leave scheme and port out.");
+        return [.. hosts.Select(static h => h.TrimEnd('.'))];   // a trailing dot denotes the DNS root
     }
 
     private List<IPEndPoint> HttpListen()
@@ -372,15 +407,18 @@ internal sealed class ServiceConfigParser(SettingValues values, Role role)
 
             if (scopes == GatewayScopes.None) values.AddError($"{at}.scopes", "grants nothing: name read, sync or admin.");
             string name = values.Text($"{at}.name") ?? $"token-{i}";
-            if (name.Length > 64 || tokens.Exists(t => t.Name == name)) values.AddError($"{at}.name", $"'{name}' must be unique and have at most 64 characters.");
+            if (name.Length > 64 || tokens.Exists(t => t.Name == name))
+                values.AddError($"{at}.name", $"'{name}' must be unique and have at most 64 characters.");
             tokens.Add(new GatewayToken(name, hash, scopes));
         }
 
         return tokens;
     }
 
-    /// <summary>A hash counts more than a file with one. Without its file, no token has the hash: a mistake would keep the
-    /// former one valid.</summary>
+    /// <summary>
+    /// Reads a token's hash. An inline hash overrides a hash file. An unreadable file yields a hash that matches no token,
+    /// because an error would leave the previous token valid.
+    /// </summary>
     private byte[] TokenHash(string at)
     {
         string path = $"{at}.hash";

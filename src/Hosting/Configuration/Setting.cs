@@ -3,15 +3,15 @@ using System.Text.RegularExpressions;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>What form a setting's value has.</summary>
+/// <summary>The type of a setting's value.</summary>
 internal enum SettingKind
 {
     Text,
 
-    /// <summary>A file or directory; in a configuration file relative to that file.</summary>
+    /// <summary>A file or directory. In a configuration file, it is relative to that file.</summary>
     Path,
 
-    /// <summary>Several texts: a list in a file, separated by commas elsewhere.</summary>
+    /// <summary>A list of strings: a JSON array in a file, comma-separated elsewhere.</summary>
     List,
 
     Whole,
@@ -21,13 +21,13 @@ internal enum SettingKind
     Switch,
 }
 
-/// <summary>One setting: its place in the configuration file, and the flag and the environment variable that follow from it.</summary>
-/// <param name="Path">Names joined by dots; <c>[]</c> stands for the index of an entry.</param>
-/// <param name="Default">What holds without it, for people.</param>
-/// <param name="Description">What it is, for people.</param>
+/// <summary>A setting's path in the configuration file, and the flag and environment variable derived from it.</summary>
+/// <param name="Path">Dot-separated names; <c>[]</c> is a placeholder for a list index.</param>
+/// <param name="Default">Human-readable default.</param>
+/// <param name="Description">Human-readable description.</param>
 internal sealed record Setting(string Path, SettingKind Kind, string Default, string Description)
 {
-    /// <summary>Those that count as soon as they change; all others do after a restart.</summary>
+    /// <summary>Settings that support hot reload. All others require a restart.</summary>
     private static readonly string[] s_live =
     [
         "chains[].rollup", "chains[].peers", "chains[].endpoints", "chains[].anchors", "chains[].source", "chains[].signer",
@@ -36,22 +36,24 @@ internal sealed record Setting(string Path, SettingKind Kind, string Default, st
         "http.limits.", "cluster.tls.", "alerts.", "pair.",
     ];
 
-    /// <summary>True if a change of it counts while the service runs.</summary>
+    /// <summary>True if a change takes effect without a restart.</summary>
     public bool IsLive => Array.Exists(s_live, l => Path.StartsWith(l, StringComparison.Ordinal));
 
-    /// <summary>True if it names a file whose text counts like the setting itself.</summary>
+    /// <summary>True if the setting references a file whose content is also watched for changes.</summary>
     public bool HasContent => Kind == SettingKind.Path && IsLive;
 
     /// <summary>True if it belongs to an entry of a list.</summary>
     public bool IsIndexed => Path.Contains("[]", StringComparison.Ordinal);
 
-    /// <summary><c>--http-open-read</c>; settings of list entries have none of their own and take <c>--set</c>.</summary>
+    /// <summary>The flag, such as <c>--http-open-read</c>. Settings of list entries have no flag and use <c>--set</c>.</summary>
     public string Flag => "--" + SplitWords('-').ToLowerInvariant();
 
     /// <summary><c>OPSYNC_HTTP_OPEN_READ</c>, <c>OPSYNC_CHAINS_0_PEERS</c>.</summary>
     public string Variable => "OPSYNC_" + SplitWords('_').ToUpperInvariant().Replace("[]", "_N", StringComparison.Ordinal);
 
-    /// <summary>The path that a variable of this setting names, or null if it is another's.</summary>
+    /// <summary>
+    /// Returns the setting path for an environment variable, or null if the variable belongs to another setting.
+    /// </summary>
     public string? PathOf(string variable)
     {
         if (!IsIndexed) return variable == Variable ? Path : null;
@@ -59,7 +61,7 @@ internal sealed record Setting(string Path, SettingKind Kind, string Default, st
         return match.Success ? Path.Replace("[]", $"[{match.Groups[1].Value}]", StringComparison.Ordinal) : null;
     }
 
-    /// <summary>A path without its indices, as <see cref="Path"/> has it.</summary>
+    /// <summary>Removes the indices from a path, to match the format of <see cref="Path"/>.</summary>
     public static string Generic(string path) => Regex.Replace(path, @"\[[0-9]{1,4}\]", "[]");
 
     private string SplitWords(char separator)

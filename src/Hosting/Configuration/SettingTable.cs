@@ -1,17 +1,23 @@
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Every setting of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>. docs/settings.md is made from it.</summary>
+/// <summary>
+/// All settings of <c>opsync up</c>, <c>silo</c> and <c>gateway</c>. docs/settings.md is generated from this table.
+/// </summary>
 internal static class SettingTable
 {
     public static IReadOnlyList<Setting> All { get; } =
     [
         new("dataDir", SettingKind.Path, "opsync-data", "Directory of everything that is kept"),
-        new("postgres", SettingKind.Text, "", "Connection string of a PostgreSQL database that keeps blocks and state in place of dataDir"),
+        new(
+            "postgres", SettingKind.Text, "",
+            "Connection string of a PostgreSQL database that keeps blocks and state in place of dataDir"),
         new("postgresMigrate", SettingKind.Switch, "true", "Bring an older database schema up to date at start"),
         new("memoryBudgetMib", SettingKind.Whole, "128", "Payloads in memory while they are fetched, in MiB, 32 or more"),
         new("chains[].network", SettingKind.Text, "", "Name of a known network; or else a rollup file"),
         new("chains[].rollup", SettingKind.Path, "", "Rollup configuration file, as op-node writes it"),
-        new("chains[].name", SettingKind.Text, "the network's name, or chain-ID", "Name in paths and for people: letters, digits and dashes"),
+        new(
+            "chains[].name", SettingKind.Text, "the network's name, or chain-ID",
+            "Name in paths and for people: letters, digits and dashes"),
         new("chains[].dataDir", SettingKind.Path, "dataDir/CHAIN-ID", "Directory of this chain's blocks"),
         new("chains[].peers", SettingKind.List, "",
             "Multiaddrs with peer ids, and enode://... of execution clients: dialled at start, never forgotten"),
@@ -35,7 +41,9 @@ internal static class SettingTable
             + "blocks, all or none"),
         new("chains[].state.follow", SettingKind.Switch, "false",
             "Fetch and keep the states of the newest safe blocks too, from other OpSync services"),
-        new("chains[].trustPosted", SettingKind.Switch, "false", "Blocks an administrator posts by JSON-RPC are stored on his word"),
+        new(
+            "chains[].trustPosted", SettingKind.Switch, "false",
+            "Blocks an administrator posts by JSON-RPC are stored on his word"),
         new("nodes[].name", SettingKind.Text, "node-N",
         "Name of a node to keep at the tip: letters, digits, dots, dashes and underscores"),
         new("nodes[].chain", SettingKind.Text, "the only one", "Name or id of its chain"),
@@ -61,10 +69,16 @@ internal static class SettingTable
             "File with headers for endpoints, sources, L1 and nodes that want a key: a URL on a line, below it NAME: VALUE"),
         new("p2p.listen", SettingKind.List, "/ip4/0.0.0.0/tcp/9223", "Addresses for libp2p; 'none' for no listener"),
         new("p2p.key", SettingKind.Path, "dataDir/identity.key", "Identity file, made on first use"),
-        new("p2p.keyDir", SettingKind.Path, "", "Directory with the identities of a cluster's silos, opsync-silo-N.key for the silo whose name ends in -N"),
+        new(
+            "p2p.keyDir", SettingKind.Path, "",
+            "Directory with the identities of a cluster's silos, opsync-silo-N.key for the silo whose name ends in -N"),
         new("p2p.peerRate", SettingKind.Decimal, "learned, from 4 on", "Blocks per second to ask of one peer; op-node grants 4"),
-        new("p2p.serveRate", SettingKind.Decimal, "20", "Blocks per second served to one peer; all together get twenty times that"),
-        new("p2p.allow", SettingKind.List, "", "Peer ids, IP addresses and subnets that may connect whatever is said of them otherwise"),
+        new(
+            "p2p.serveRate", SettingKind.Decimal, "20",
+            "Blocks per second served to one peer; all together get twenty times that"),
+        new(
+            "p2p.allow", SettingKind.List, "",
+            "Peer ids, IP addresses and subnets that may connect whatever is said of them otherwise"),
         new("p2p.block", SettingKind.List, "", "Peer ids, IP addresses and subnets that may not connect and are not dialled"),
         new("p2p.allowOnly", SettingKind.Switch, "false", "Nobody may connect, and nobody is dialled, but those in p2p.allow"),
         new("p2p.discovery", SettingKind.Switch, "true for a known network",
@@ -77,10 +91,16 @@ internal static class SettingTable
         new("eth.basePort", SettingKind.Whole, "the port above that of p2p.listen",
             "UDP port of discovery among Base's execution clients, which have a network of their own"),
         new("http.listen", SettingKind.List, "127.0.0.1:8645", "Addresses of the gateway; other than loopback needs a token"),
-        new("http.hosts", SettingKind.List, "", "Host names that requests may be sent to, besides addresses and localhost; none for every name"),
-        new("http.corsOrigins", SettingKind.List, "", "Origins of web pages that may call from a browser, for instance https://app.example; * for every one"),
+        new(
+            "http.hosts", SettingKind.List, "",
+            "Host names that requests may be sent to, besides addresses and localhost; none for every name"),
+        new(
+            "http.corsOrigins", SettingKind.List, "",
+            "Origins of web pages that may call from a browser, for instance https://app.example; * for every one"),
         new("http.openRead", SettingKind.Switch, "false", "Reads need no token"),
-        new("http.jwtSecret", SettingKind.Path, "", "File with 32 bytes in hex; an HS256 JWT with iat within 60 s has every scope"),
+        new(
+            "http.jwtSecret", SettingKind.Path, "",
+            "File with 32 bytes in hex; an HS256 JWT with iat within 60 s has every scope"),
         new("http.tokens[].name", SettingKind.Text, "", "Name of a token, for logs and limits"),
         new("http.tokens[].hash", SettingKind.Text, "", "SHA-256 of the token in hex, as 'opsync token new' prints it"),
         new("http.tokens[].hashFile", SettingKind.Path, "", "File with that hash, as of a mounted Secret"),
@@ -94,8 +114,12 @@ internal static class SettingTable
         new("http.limits.subscribers", SettingKind.Whole, "2560", "Subscribers of live events in all"),
         new("http.limits.callerSubscribers", SettingKind.Whole, "1024", "Subscribers of live events of one caller"),
         new("http.limits.blockBytesMib", SettingKind.Whole, "64", "Blocks on their way to callers, in MiB, 16 or more"),
-        new("http.limits.rpcAnswersMib", SettingKind.Whole, "96", "Answers of JSON-RPC that callers have not taken yet, in MiB, 48 or more"),
-        new("http.limits.rpcBlocks", SettingKind.Whole, "4", "Blocks that JSON-RPC unpacks at a time; half of them for one caller. Each keeps a core busy"),
+        new(
+            "http.limits.rpcAnswersMib", SettingKind.Whole, "96",
+            "Answers of JSON-RPC that callers have not taken yet, in MiB, 48 or more"),
+        new(
+            "http.limits.rpcBlocks", SettingKind.Whole, "4",
+            "Blocks that JSON-RPC unpacks at a time; half of them for one caller. Each keeps a core busy"),
         new("cluster.id", SettingKind.Text, "opsync", "Silos and gateways with one id in one database are one cluster"),
         new("cluster.service", SettingKind.Text, "opsync",
             "Name of the service across clusters that follow one another: reminders are kept under it, and webhooks name it"),
@@ -123,10 +147,12 @@ internal static class SettingTable
         new("pair.url", SettingKind.Text, "",
             "Gateway of a second OpSync for the same fleet, which names this one: what one of them is told holds at both"),
         new("pair.token", SettingKind.Path, "", "File with a token of the second one, with the scopes read and admin"),
-        new("otlp.endpoint", SettingKind.Text, "", "Where metrics and traces are sent with OTLP over gRPC, for instance http://127.0.0.1:4317"),
+        new(
+            "otlp.endpoint", SettingKind.Text, "",
+            "Where metrics and traces are sent with OTLP over gRPC, for instance http://127.0.0.1:4317"),
     ];
 
-    /// <summary>The setting of a path with indices, or null.</summary>
+    /// <summary>Returns the setting for a path with indices, or null.</summary>
     public static Setting? Find(string path)
     {
         string generic = Setting.Generic(path);

@@ -9,17 +9,21 @@ using System.Text.RegularExpressions;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>The values given for settings: from a file, over it the environment, over that the command line. Collects every
-/// mistake instead of stopping at the first.</summary>
+/// <summary>
+/// Setting values from a file, the environment and the command line, in increasing precedence. Collects all errors instead of
+/// stopping at the first.
+/// </summary>
 internal sealed partial class SettingValues
 {
     private const string Prefix = "OPSYNC_";
 
-    /// <summary>Mistakes of one setting that are told.</summary>
+    /// <summary>Maximum number of errors reported per setting.</summary>
     private const int ReportedErrorsMax = 10;
 
-    /// <summary>Variables with the prefix that are no settings: those of the remote commands, of tests, and what Kubernetes puts
-    /// in for a service named opsync.</summary>
+    /// <summary>
+    /// Matches prefixed variables that are not settings: those of remote commands and tests, and those that Kubernetes injects
+    /// for a Service named opsync.
+    /// </summary>
     [GeneratedRegex("^OPSYNC_(CONFIG|GATEWAY|TOKEN|LONG|PORT|PORT_.*|SERVICE_.*|[A-Z]+_PORT|[A-Z]+_PORT_.*|[A-Z]+_SERVICE_.*)$")]
     private static partial Regex NoSetting();
 
@@ -28,13 +32,13 @@ internal sealed partial class SettingValues
 
     private readonly Dictionary<string, (IReadOnlyList<string> Items, string Source)> _values = new(StringComparer.Ordinal);
 
-    /// <summary>How these values were made.</summary>
+    /// <summary>The steps that produced these values, replayed on reload.</summary>
     private readonly List<Action<SettingValues>> _steps = [];
 
     /// <summary>The configuration file; null if there is none.</summary>
     public string? ConfigFile { get; private set; }
 
-    /// <summary>The same values, with the configuration file as it is now.</summary>
+    /// <summary>Rebuilds the values using the current content of the configuration file.</summary>
     public SettingValues ReadAgain()
     {
         SettingValues now = new();
@@ -42,16 +46,18 @@ internal sealed partial class SettingValues
         return now;
     }
 
-    /// <summary>The configuration file, all files whose text counts like it, and those that a mistake is about: one of them may
-    /// be missing.</summary>
+    /// <summary>
+    /// Files to watch: the configuration file, referenced files that support hot reload, and files involved in an error, which
+    /// may be missing.
+    /// </summary>
     public IEnumerable<string> Files => _values
         .Where(v => SettingTable.Find(v.Key) is { Kind: SettingKind.Path } setting
             && (setting.HasContent || Problems.Exists(p => p.Path == v.Key)))
         .SelectMany(static v => v.Value.Items).Append(ConfigFile).OfType<string>().Where(static f => f.Length > 0);
 
-    /// <summary>What was given, to compare it with what is given later.</summary>
-    /// <param name="chains">The names of the chains, by their places in the list.</param>
-    /// <param name="texts">What counts in place of the text of a file, by the path of its setting.</param>
+    /// <summary>Returns a fingerprint of each value, for change detection.</summary>
+    /// <param name="chains">Chain names by list index.</param>
+    /// <param name="texts">Content to hash instead of a file's content, by setting path.</param>
     public IEnumerable<SettingFingerprint> Fingerprints(
         IReadOnlyDictionary<int, string> chains, IReadOnlyDictionary<string, ReadOnlyMemory<byte>> texts)
     {
@@ -81,19 +87,21 @@ internal sealed partial class SettingValues
 
     public List<ConfigProblem> Problems { get; } = [];
 
-    /// <summary>What may be a mistake and stops nothing.</summary>
+    /// <summary>Non-fatal warnings about likely errors.</summary>
     public List<ConfigProblem> Warnings { get; } = [];
 
-    /// <summary>The mistakes for people. Of a file that is something else, the first few are told, and how many more there
-    /// are.</summary>
-    /// <param name="format">Says one; null for its own words.</param>
+    /// <summary>
+    /// Formats the errors. Lists only the first few per setting and counts the rest, in case the file is not a configuration at
+    /// all.
+    /// </summary>
+    /// <param name="format">Formats one error; null for the default format.</param>
     public IEnumerable<string> FormatErrors(Func<ConfigProblem, string>? format = null)
     {
         Dictionary<string, int> reported = [];
         int left = Problems.Count;
         foreach (ConfigProblem problem in Problems)
         {
-            string kind = SettingTable.Find(problem.Path)?.Path ?? "";   // all that are no settings are of one kind
+            string kind = SettingTable.Find(problem.Path)?.Path ?? "";   // all unknown settings form one group
             int before = reported.GetValueOrDefault(kind);
             if (before == ReportedErrorsMax) continue;
             reported[kind] = before + 1;
@@ -145,25 +153,29 @@ internal sealed partial class SettingValues
     public void AddEnvironment(IDictionary variables)
     {
         _steps.Add(v => v.AddEnvironment(variables));
-        foreach (string name in variables.Keys.Cast<string>().Where(n => n.StartsWith(Prefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal))
+        foreach (string name in variables.Keys.Cast<string>()
+            .Where(n => n.StartsWith(Prefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal))
         {
             if (NoSetting().IsMatch(name)) continue;
             string? path = SettingTable.All.Select(s => s.PathOf(name)).FirstOrDefault(p => p is not null);
             string text = Variables.WithoutQuotes((string)variables[name]!);
-            if (path is null) Warnings.Add(new ConfigProblem(name, "", "is no setting and is ignored." + NameSuggester.Hint(name, SettingTable.All.Select(s => s.Variable))));
+            if (path is null)
+                Warnings.Add(new ConfigProblem(
+                    name, "",
+                    "is no setting and is ignored." + NameSuggester.Hint(name, SettingTable.All.Select(s => s.Variable))));
             else if (text.Length > 0 || SettingTable.Find(path)!.Kind == SettingKind.List)
                 SetDerived(path, text, $"variable {name}");
         }
     }
 
-    /// <summary>Takes one value as text; of a list the items are separated by commas.</summary>
+    /// <summary>Adds a value from a string. List items are comma-separated.</summary>
     public void AddText(string path, string value, string source)
     {
         _steps.Add(v => v.AddText(path, value, source));
         SetDerived(path, value, source);
     }
 
-    /// <summary>Takes a value that follows from others: one that is given later counts more.</summary>
+    /// <summary>Sets a derived value, which is not replayed on reload. A value set later overrides it.</summary>
     public void SetDerived(string path, string value, string source)
     {
         if (SettingTable.Find(path) is not { } setting)
@@ -175,39 +187,45 @@ internal sealed partial class SettingValues
         Add(setting, path, [value], source);
     }
 
-    /// <summary>Takes the items of a list.</summary>
+    /// <summary>Adds the items of a list.</summary>
     public void AddList(string path, IReadOnlyList<string> items, string source)
     {
         _steps.Add(v => v.AddList(path, items, source));
         Add(SettingTable.Find(path)!, path, items, source);
     }
 
-    /// <summary>Notes a mistake in the value of a setting.</summary>
+    /// <summary>Records an error in the value of a setting.</summary>
     public void AddError(string path, string text) => Problems.Add(new ConfigProblem(path, SourceOf(path), text));
 
-    /// <summary>What whoever runs the command should know of where the values come from; null if nothing.</summary>
+    /// <summary>A message for the user about where the values come from, or null.</summary>
     public string? Note { get; set; }
 
-    /// <summary>True if a file could not be read: then nothing of it counts as left out.</summary>
+    /// <summary>True if a file could not be read. Settings are then not reported as missing.</summary>
     public bool HasUnreadFile { get; private set; }
 
-    /// <summary>Reads ADDRESS:PORT. An IPv6 address needs its brackets: without them the library takes the port for a part of it.</summary>
+    /// <summary>
+    /// Parses ADDRESS:PORT. An IPv6 address needs brackets; otherwise .NET parses the port as part of the address.
+    /// </summary>
     public static bool TryEndPoint(string text, [NotNullWhen(true)] out IPEndPoint? endpoint) =>
-        IPEndPoint.TryParse(text, out endpoint) && (text.StartsWith('[') ? text.Contains("]:", StringComparison.Ordinal) : text.Count(static c => c == ':') == 1);
+        IPEndPoint.TryParse(text, out endpoint)
+        && (text.StartsWith('[') ? text.Contains("]:", StringComparison.Ordinal) : text.Count(static c => c == ':') == 1);
 
     public string DataDir => Path.GetFullPath(Text("dataDir") ?? "opsync-data");
 
     public string SourceOf(string path) => _values.TryGetValue(path, out var value) ? value.Source : "";
 
-    /// <summary>Whether it has a value. An empty text is none: compose files give one for each variable that is not
-    /// set.</summary>
+    /// <summary>
+    /// True if the setting has a value. An empty string is treated as unset, because Compose files pass one for each unset
+    /// variable.
+    /// </summary>
     public bool Has(string path) => _values.TryGetValue(path, out var value) && value.Items is not [""];
 
-    public string? Text(string path) => _values.TryGetValue(path, out var value) && value.Items is [{ Length: > 0 } text] ? text : null;
+    public string? Text(string path) =>
+        _values.TryGetValue(path, out var value) && value.Items is [{ Length: > 0 } text] ? text : null;
 
     public IReadOnlyList<string> List(string path) => _values.TryGetValue(path, out var value) ? value.Items : [];
 
-    /// <summary>The items of a list in a form of their own. Why <paramref name="read"/> refuses one is a mistake.</summary>
+    /// <summary>Parses the items of a list. An item that <paramref name="read"/> rejects is recorded as an error.</summary>
     public List<T> List<T>(string path, Func<string, T> read)
     {
         List<T> items = [];
@@ -226,15 +244,16 @@ internal sealed partial class SettingValues
         return items;
     }
 
-    /// <summary>The same of one value; the default where there is none, or a wrong one.</summary>
+    /// <summary>Parses a single value. Returns the default if it is missing or invalid.</summary>
     public T? One<T>(string path, Func<string, T> read) => Text(path) is null ? default : List(path, read).FirstOrDefault();
 
     public bool Switch(string path) => Text(path) == "true";
 
-    /// <summary>A whole number within bounds, or the default.</summary>
+    /// <summary>Returns an integer within bounds, or the default.</summary>
     public int Integer(string path, int fallback, int min, int max)
     {
-        if (Text(path) is not { } text || !int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int value)) return fallback;
+        if (Text(path) is not { } text || !int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int value))
+            return fallback;
         if (value >= min && value <= max) return value;
         AddError(path, $"{value} is not from {min} to {max}.");
         return fallback;
@@ -243,7 +262,9 @@ internal sealed partial class SettingValues
     /// <summary>A number above 0 within bounds, or the default.</summary>
     public double Decimal(string path, double fallback, double max)
     {
-        if (Text(path) is not { } text || !double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double value)) return fallback;
+        if (Text(path) is not { } text
+            || !double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double value))
+            return fallback;
         if (value > 0 && value <= max) return value;
         AddError(path, $"{text} is not above 0 and at most {max.ToString(CultureInfo.InvariantCulture)}.");
         return fallback;
@@ -267,9 +288,11 @@ internal sealed partial class SettingValues
                 }
 
                 break;
-            case JsonValueKind.Array when SettingTable.Find(path) is null && SettingTable.All.Any(s => s.Path.StartsWith(Setting.Generic(path) + "[].", StringComparison.Ordinal)):
+            case JsonValueKind.Array when SettingTable.Find(path) is null
+                && SettingTable.All.Any(s => s.Path.StartsWith(Setting.Generic(path) + "[].", StringComparison.Ordinal)):
                 int index = 0;
-                foreach (JsonElement entry in element.EnumerateArray()) AddElement($"{path}[{index++}]", entry, source, directory);
+                foreach (JsonElement entry in element.EnumerateArray())
+                    AddElement($"{path}[{index++}]", entry, source, directory);
                 break;
             default:
                 AddLeaf(path, element, source, directory);
@@ -286,7 +309,9 @@ internal sealed partial class SettingValues
         }
 
         List<string> items = [];
-        foreach (JsonElement item in element.ValueKind == JsonValueKind.Array && setting.Kind == SettingKind.List ? element.EnumerateArray().ToArray() : [element])
+        foreach (JsonElement item in element.ValueKind == JsonValueKind.Array && setting.Kind == SettingKind.List
+            ? element.EnumerateArray().ToArray()
+            : [element])
         {
             bool fits = (setting.Kind, item.ValueKind) switch
             {
@@ -297,7 +322,8 @@ internal sealed partial class SettingValues
             };
             if (!fits)
             {
-                Problems.Add(new ConfigProblem(path, source, $"must be {DescribeKind(setting.Kind)}, not {item.ValueKind.ToString().ToLowerInvariant()}."));
+                Problems.Add(new ConfigProblem(
+                    path, source, $"must be {DescribeKind(setting.Kind)}, not {item.ValueKind.ToString().ToLowerInvariant()}."));
                 return;
             }
 
@@ -308,7 +334,7 @@ internal sealed partial class SettingValues
         Add(setting, path, items, source);
     }
 
-    /// <summary>Takes a value in any form in which people and tools write it.</summary>
+    /// <summary>Normalizes and validates a value in any of the formats that users and tools write.</summary>
     private void Add(Setting setting, string path, IReadOnlyList<string> given, string source)
     {
         IReadOnlyList<string> items = setting.Kind switch
@@ -322,15 +348,20 @@ internal sealed partial class SettingValues
         bool fits = setting.Kind switch
         {
             SettingKind.Switch => items is ["true" or "false"],
-            SettingKind.Whole => items is [{ } text] && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _),
-            SettingKind.Decimal => items is [{ } text] && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number) && double.IsFinite(number),
+            SettingKind.Whole =>
+                items is [{ } text] && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _),
+            SettingKind.Decimal =>
+                items is [{ } text] && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+                && double.IsFinite(number),
             _ => true,
         };
         if (fits) _values[path] = (items, source);
-        else Problems.Add(new ConfigProblem(path, source, $"must be {DescribeKind(setting.Kind)}, not '{string.Join(',', items)}'."));
+        else
+            Problems.Add(
+                new ConfigProblem(path, source, $"must be {DescribeKind(setting.Kind)}, not '{string.Join(',', items)}'."));
     }
 
-    /// <summary>What holds settings and was given something else, or what is no setting at all.</summary>
+    /// <summary>Creates the error for an unknown setting, or for a section that was given a value of the wrong type.</summary>
     private ConfigProblem Unknown(string path, string source)
     {
         string generic = Setting.Generic(path);
@@ -339,7 +370,7 @@ internal sealed partial class SettingValues
         if (SettingTable.All.Any(s => s.Path.StartsWith(generic + ".", StringComparison.Ordinal)))
             return new(path, source, "must be an object, { ... }.");
 
-        // A hint costs too much for a hundred thousand of them, which are never told.
+        // Suggestions are expensive, so skip them for errors that will not be shown. There can be 100,000 of those.
         string hint = Problems.Count < ReportedErrorsMax ? NameSuggester.Hint(generic, SettingTable.All.Select(s => s.Path)) : "";
         return new(path, source, "is no setting." + hint);
     }

@@ -2,10 +2,10 @@ using OpSync.Gateway.Rpc;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads who is trusted to say what is safe and final on a chain.</summary>
+/// <summary>Parses the trusted sources of a chain's safe and finalized heads.</summary>
 internal sealed class SourceConfigParser(SettingValues values, Role role)
 {
-    /// <summary>More of them make the word of most no safer.</summary>
+    /// <summary>Maximum number of trusted sources. More would not make the quorum safer.</summary>
     private const int SourcesMax = 16;
 
     public IReadOnlyList<TrustedSourceSettings> Parse(string at)
@@ -24,12 +24,12 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         WarnOfDuplicates(path, urls, originals);
         if (urls.Length != 1)
         {
-            // Several may be of different kinds, but all may follow a supernode.
+            // Multiple sources can be of different kinds, so only the supernode kind applies to all of them.
             SourceKind? all = kind == SourceKind.Supernode ? kind : null;
             return [.. urls.Zip(originals, (u, first) => new TrustedSourceSettings(u, all) { Voice = first?.AbsoluteUri })];
         }
 
-        // Silos once did without this file. One that has none leaves the source to the gateways, which name it to the silos.
+        // Older silos did not need this file. A silo without it relies on the gateways to supply the trusted source.
         if (role == Role.Silo && values.Text(headers) is { } file && !File.Exists(file)) return [];
         return [new TrustedSourceSettings(urls[0], kind) { Headers = new HeaderFile(values).Read(headers) }];
     }
@@ -45,7 +45,7 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         }
     }
 
-    /// <param name="name">What a mistake begins with.</param>
+    /// <param name="name">Prefix of the error message.</param>
     public static SourceKind KindOf(string text, string name = "") => text switch
     {
         "opNode" => SourceKind.OpNode,
@@ -59,7 +59,7 @@ internal sealed class SourceConfigParser(SettingValues values, Role role)
         List<string> texts = [];
         foreach (string text in values.List(path))
         {
-            // A comma in a path or a password is none between two URLs.
+            // A comma inside a path or password does not separate URLs.
             if (texts.Count == 0 || text.Contains("://", StringComparison.Ordinal)) texts.Add(text);
             else texts[^1] += "," + text;
         }

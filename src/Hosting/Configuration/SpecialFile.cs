@@ -2,15 +2,15 @@ using System.Runtime.InteropServices;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Tells what keeps nothing from files: a pipe, a terminal, /dev/null.</summary>
+/// <summary>Distinguishes regular files from special files such as pipes, terminals and /dev/null.</summary>
 internal static partial class SpecialFile
 {
-    /// <summary>True if something is there, and it is no file.</summary>
+    /// <summary>True if the path exists and is not a regular file.</summary>
     public static bool Is(string path)
     {
         if (!OperatingSystem.IsLinux()) return path.StartsWith("/dev/", StringComparison.Ordinal);
 
-        // See statx(2): STATX_TYPE asks for the type, which stands in the upper bits of stx_mode.
+        // See statx(2): STATX_TYPE requests the file type, which is in the upper bits of stx_mode.
         const int CurrentDirectory = -100, ModeAt = 28, Size = 256;
         const uint Type = 1;
         const ushort TypeMask = 0xf000, Regular = 0x8000;
@@ -19,7 +19,7 @@ internal static partial class SpecialFile
             && (MemoryMarshal.Read<ushort>(status[ModeAt..]) & TypeMask) != Regular;
     }
 
-    /// <summary>Gives a file to whom a directory belongs, where this process may do so.</summary>
+    /// <summary>Changes a file's owner to that of a directory, if this process is permitted to.</summary>
     public static void GiveToOwnerOf(string directory, string file)
     {
         const int CurrentDirectory = -100, OwnerAt = 20, Size = 256;

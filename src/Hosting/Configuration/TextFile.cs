@@ -6,27 +6,29 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads the files that people write: settings, rollup configurations, tokens, secrets. One way for all of them, so that each takes
-/// what an editor makes of it and says the same where it cannot be read.</summary>
+/// <summary>
+/// Reads hand-written files: settings, rollup configs, tokens and secrets. All of them accept the encodings that editors produce
+/// and have consistent error messages.
+/// </summary>
 internal static class TextFile
 {
-    /// <summary>Longest file read, in bytes; real ones have a few kilobytes.</summary>
+    /// <summary>Maximum file size in bytes. Real files are a few kilobytes.</summary>
     public const int SizeMax = 1 << 20;
 
-    /// <summary>What is said of a file that is not there.</summary>
+    /// <summary>Error text for a missing file.</summary>
     public const string Missing = "does not exist";
 
-    /// <summary>What is said of a file that somebody has yet to fill.</summary>
+    /// <summary>Error text for an empty file.</summary>
     public const string Empty = "is empty";
 
-    /// <summary>What pipes have given: they give it once, and a configuration is read again.</summary>
+    /// <summary>Cached content of pipes, which can be read only once although the configuration is reloaded.</summary>
     private static readonly ConcurrentDictionary<string, ReadOnlyMemory<byte>> s_pipes = new(StringComparer.Ordinal);
 
-    /// <summary>What counts in place of files while this thread reads a configuration.</summary>
+    /// <summary>Content that overrides files while this thread reads a configuration.</summary>
     [ThreadStatic]
     private static IReadOnlyDictionary<string, ReadOnlyMemory<byte>>? s_overrides;
 
-    /// <summary>Reads something while some files say what they said before.</summary>
+    /// <summary>Runs a read with the content of some files overridden.</summary>
     public static T ReadWithOverrides<T>(IReadOnlyDictionary<string, ReadOnlyMemory<byte>> texts, Func<T> read)
     {
         s_overrides = texts;
@@ -41,8 +43,8 @@ internal static class TextFile
     }
 
     /// <summary>Reads a file as UTF-8 without a byte order mark.</summary>
-    /// <param name="path">The file; a pipe will do.</param>
-    /// <param name="error">What is wrong, to follow the file's name: <c>is a directory, not a file</c>; or null.</param>
+    /// <param name="path">A file or pipe.</param>
+    /// <param name="error">The error, phrased to follow the file name (<c>is a directory, not a file</c>), or null.</param>
     public static bool TryRead(string path, out ReadOnlyMemory<byte> text, [NotNullWhen(false)] out string? error)
     {
         error = null;
@@ -50,7 +52,7 @@ internal static class TextFile
         text = default;
         if (Directory.Exists(path))
         {
-            error = "is a directory, not a file";   // Docker makes one where a file to mount is missing
+            error = "is a directory, not a file";   // Docker creates a directory if a file to mount is missing
             return false;
         }
 
@@ -63,11 +65,13 @@ internal static class TextFile
 
         try
         {
-            using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            using FileStream file = new(
+                path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
             byte[] bytes = new byte[file.CanSeek && file.Length > 0 ? (int)Math.Min(file.Length, SizeMax) + 1 : SizeMax + 1];
             int size = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             if (size > SizeMax) error = "is larger than 1 MiB";
-            else if (!FileText.TryRead(bytes.AsMemory(0, size), out text, out string? fault)) error = $"is {fault}: save it as UTF-8";
+            else if (!FileText.TryRead(bytes.AsMemory(0, size), out text, out string? fault))
+                error = $"is {fault}: save it as UTF-8";
             else error = null;
             if (isOnce && error is null) s_pipes[path] = text;
         }
@@ -83,7 +87,7 @@ internal static class TextFile
         return error is null;
     }
 
-    /// <summary>Reads a file that holds one word, such as a token: without the spaces and line ends around it.</summary>
+    /// <summary>Reads a file that holds a single value, such as a token, and trims surrounding whitespace.</summary>
     public static bool TryReadTrimmed(string path, [NotNullWhen(true)] out string? value, [NotNullWhen(false)] out string? error)
     {
         value = TryRead(path, out ReadOnlyMemory<byte> text, out error) ? Encoding.UTF8.GetString(text.Span).Trim() : null;
@@ -92,7 +96,7 @@ internal static class TextFile
         return false;
     }
 
-    /// <summary>Reads a file that holds a secret, as execution clients and op-node keep it.</summary>
+    /// <summary>Reads a JWT secret file in the format of execution clients and op-node.</summary>
     public static bool TryReadSecret(
         string path, [NotNullWhen(true)] out JwtSecret? secret, [NotNullWhen(false)] out string? error)
     {

@@ -23,10 +23,13 @@ internal static class ValueParser
         }
     }
 
-    /// <param name="warn">Is told of what may be a mistake in the rollup file.</param>
-    public static ChainSpec Chain(string? network, string? rollup, Action<string>? warn = null) => Chain(network, rollup, warn, out _);
+    /// <param name="warn">Receives warnings about the rollup file.</param>
+    public static ChainSpec Chain(string? network, string? rollup, Action<string>? warn = null) =>
+        Chain(network, rollup, warn, out _);
 
-    /// <summary>The same, with the rollup configuration that callers get; null where it is made of the chain.</summary>
+    /// <summary>
+    /// Resolves the chain and also returns the rollup config served to callers, or null if that is generated from the chain spec.
+    /// </summary>
     public static ChainSpec Chain(string? network, string? rollup, Action<string>? warn, out ReadOnlyMemory<byte>? json)
     {
         json = null;
@@ -59,35 +62,50 @@ internal static class ValueParser
 
     /// <summary>Name of the known network that a data directory belongs to, or null.</summary>
     public static string? NetworkOf(ChainIdentity identity) => SuperchainRegistry.Names.FirstOrDefault(name =>
-        SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _) && chain.ChainId == identity.ChainId && chain.Genesis.Hash == identity.GenesisHash);
+        SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _)
+        && chain.ChainId == identity.ChainId && chain.Genesis.Hash == identity.GenesisHash);
 
-    /// <summary>The same by the chain id alone, for clients that do not tell their genesis block; or null.</summary>
+    /// <summary>
+    /// Finds a known network by chain ID alone, for clients that do not report their genesis block. Returns null if there is
+    /// none.
+    /// </summary>
     public static string? NetworkOf(ulong chainId) => SuperchainRegistry.Names.FirstOrDefault(
         name => SuperchainRegistry.TryGet(name, out ChainSpec? chain, out _) && chain.ChainId == chainId);
 
-    /// <summary>The items of a list: given one by one, or with commas between them.</summary>
+    /// <summary>Returns the items of a list option, given as repeated or comma-separated values.</summary>
     public static string[] Items(IEnumerable<string>? given) =>
-        [.. (given ?? []).SelectMany(static t => t.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))];
+    [
+        .. (given ?? [])
+            .SelectMany(static t => t.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+    ];
 
     public static BlockId Block(string option, string text) => BlockArgumentParser.TryBlock(text, out BlockId block)
         ? block
-        : throw new UsageException($"{option} '{text}' is not NUMBER:HASH, for instance 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
+        : throw new UsageException(
+            $"{option} '{text}' is not NUMBER:HASH, "
+            + $"for instance 109279679:0x352169a828ac9ccb594e907135d07bfa7a75b3ebe5c53fb256f27e8b264cca83.");
 
     /// <summary>An address of this machine to listen on.</summary>
-    public static Multiaddr ListenAddress(string text, string option = "--listen") => Multiaddr.TryParse(text, out Multiaddr? address) && address is { TcpPort: not null, IpAddress: not null }
-        ? address
-        : throw new UsageException($"{option} '{text}' must be a TCP multiaddr of an IP address, for instance /ip4/0.0.0.0/tcp/9223.");
+    public static Multiaddr ListenAddress(string text, string option = "--listen") =>
+        Multiaddr.TryParse(text, out Multiaddr? address) && address is { TcpPort: not null, IpAddress: not null }
+            ? address
+            : throw new UsageException(
+                $"{option} '{text}' must be a TCP multiaddr of an IP address, for instance /ip4/0.0.0.0/tcp/9223.");
 
     /// <summary>A multiaddr; with <paramref name="needsPeer"/> it must end in /p2p/ID.</summary>
     public static Multiaddr Address(string option, string text, bool needsPeer)
     {
         if (!Multiaddr.TryParse(text, out Multiaddr? address) || !address.CanBeDialled)
         {
-            throw new UsageException($"{option} '{text}' is not a TCP multiaddr, for instance /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA... or /dnsaddr/peers.example/p2p/16Uiu2HA...");
+            throw new UsageException(
+                $"{option} '{text}' is not a TCP multiaddr, for instance /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA... "
+                + $"or /dnsaddr/peers.example/p2p/16Uiu2HA...");
         }
 
         return !needsPeer || address.PeerId is not null
             ? address
-            : throw new UsageException($"{option} '{text}' does not name the peer: it must end in /p2p/PEER-ID, so that nobody else can answer in its place.");
+            : throw new UsageException(
+                $"{option} '{text}' does not name the peer: "
+                + $"it must end in /p2p/PEER-ID, so that nobody else can answer in its place.");
     }
 }

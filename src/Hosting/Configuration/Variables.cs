@@ -1,13 +1,15 @@
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads environment variables as they were meant.</summary>
+/// <summary>Reads environment variables, removing stray quotes and line endings.</summary>
 internal static class Variables
 {
     public static string? Get(string name) =>
         Environment.GetEnvironmentVariable(name) is { } text ? WithoutQuotes(text) : null;
 
-    /// <summary>Takes away the quotes around a value and a line end behind it. A shell does so;
-    /// <c>docker run --env-file</c> gives both to the program.</summary>
+    /// <summary>
+    /// Removes surrounding quotes and a trailing line ending. A shell does this, but <c>docker run --env-file</c> passes both to
+    /// the program.
+    /// </summary>
     public static string WithoutQuotes(string text)
     {
         string value = text.TrimEnd('\r', '\n');

@@ -2,7 +2,7 @@ using OpSync.Silo.Monitoring;
 
 namespace OpSync.Hosting.Configuration;
 
-/// <summary>Reads who hears of incidents, and who of signs of life.</summary>
+/// <summary>Parses the receivers of alerts and heartbeats.</summary>
 internal sealed class WebhookConfigParser(SettingValues values)
 {
     private const string Path = "alerts.webhook", HeartbeatPath = "alerts.heartbeat", PagePath = "alerts.page";
@@ -26,7 +26,7 @@ internal sealed class WebhookConfigParser(SettingValues values)
         };
     }
 
-    /// <summary>Reads a URL. Its text stays out of the message: such URLs are secrets.</summary>
+    /// <summary>Parses a URL. The error omits it because webhook URLs are secrets.</summary>
     private static Uri Read(string text, string which) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url : throw new UsageException(
             $"{which} is no http or https URL. In a user or a password write %23 for # and %2F for /.");

@@ -10,22 +10,25 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Hosting.Reload;
 
-/// <summary>Tells grains what the configuration names, by the calls that commands make too. Each may be made twice.</summary>
+/// <summary>Applies the configuration to the grains, using the same calls as CLI commands. All calls are idempotent.</summary>
 internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier> log)
 {
     private readonly ConcurrentDictionary<ulong, ChainConfig> _desired = new();
 
-    /// <summary>Tries again what was wanted last for a chain: the configuration may have changed since a try failed.</summary>
+    /// <summary>
+    /// Retries with the latest desired configuration of a chain, which may have changed since the failed attempt.
+    /// </summary>
     public Task ConfigureAgainAsync(ulong chainId) => ApplyAsync(_desired[chainId]);
 
-    /// <summary>Anchors, and peers and endpoints, which are never forgotten.</summary>
+    /// <summary>Applies a chain's anchors, and its peers and RPC endpoints, which are never evicted.</summary>
     public Task ConfigureAsync(ChainConfig chain) => ApplyAsync(_desired[chain.Spec.ChainId] = chain);
 
     private async Task ApplyAsync(ChainConfig chain)
     {
         foreach (BlockId anchor in chain.Anchors)
         {
-            AnchorPostResult posted = await grains.GetChain(chain.Spec.ChainId).PostAnchor(new Anchor(anchor, TrustRank.Configured));
+            AnchorPostResult posted = await grains.GetChain(chain.Spec.ChainId)
+                .PostAnchor(new Anchor(anchor, TrustRank.Configured));
             if (posted.Conflict is { } other) LogMessages.AnchorRefused(log, anchor.Number, anchor.Hash, chain.Name, other);
         }
 
@@ -33,14 +36,14 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
             await AddAsync(chain, peer.Key, [.. peer.Select(static p => p.Address)]);
         foreach (BlockEndpoint endpoint in chain.Endpoints) await AddAsync(chain, endpoint.Key.Value, [endpoint.Address]);
 
-        // An endpoint is known by its URL, which only the configuration has: one that was taken out there is of no use.
+        // Only the configuration has an endpoint's full URL, so an endpoint removed from it is unusable.
         foreach (string id in (await grains.GetChain(chain.Spec.ChainId).GetReport()).PeerIds)
         {
             if (EndpointKey.Is(id) && !chain.Endpoints.Any(e => e.Key.Value == id)) await ForgetAsync(chain, id);
         }
     }
 
-    /// <summary>Forgets a peer or an endpoint that the configuration of this silo does not name any more.</summary>
+    /// <summary>Removes a peer or RPC endpoint that is no longer in this silo's configuration.</summary>
     public async Task ForgetAsync(ChainConfig chain, string id)
     {
         if (await grains.GetPeer(id).Forget()) await grains.GetChain(chain.Spec.ChainId).ForgetPeer(id);
@@ -53,8 +56,8 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         else LogMessages.Warning(log, $"Node {name} is left out: there are {INodeRegistryGrain.NodesMax} already.");
     });
 
-    /// <summary>Sets up a node anew if it does not let us in.</summary>
-    /// <returns>True if that was so.</returns>
+    /// <summary>Reconfigures a node if it is rejecting requests.</summary>
+    /// <returns>True if the node was reconfigured.</returns>
     public async Task<bool> RenewAsync(string name, NodeSetup setup)
     {
         if (await grains.GetNode(name).GetReport() is not { State: NodeState.Refusing }) return false;
@@ -62,7 +65,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         return true;
     }
 
-    /// <summary>Forgets a node that came from the configuration. One that was added by command stays.</summary>
+    /// <summary>Removes a node that came from the configuration. A node added by command is kept.</summary>
     public Task RemoveAsync(string name) => TryAsync(name, async () =>
     {
         if (await grains.GetNode(name).GetReport() is not { IsConfigured: true }) return;
@@ -78,7 +81,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            LogMessages.NodeSkipped(log, node, e);   // what is stored of it is damaged, or of a newer version
+            LogMessages.NodeSkipped(log, node, e);   // its stored state is corrupt or from a newer version
         }
     }
 
@@ -90,7 +93,7 @@ internal sealed class ConfigApplier(IGrainFactory grains, ILogger<ConfigApplier>
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // What is stored of one peer is damaged, or of a newer version: no reason to do without all others.
+            // This peer's stored state is corrupt or from a newer version. Continue with the other peers.
             LogMessages.PeerSkipped(log, id, chain.Name, e);
         }
     }

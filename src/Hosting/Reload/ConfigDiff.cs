@@ -10,27 +10,29 @@ using OpSync.Silo.Nodes;
 
 namespace OpSync.Hosting.Reload;
 
-/// <summary>One thing that a process does to go on with a newer plan.</summary>
+/// <summary>One step in applying a reloaded configuration.</summary>
 internal abstract record ConfigChange
 {
-    /// <summary>What it is about: a later one takes the place of one that is not done yet.</summary>
+    /// <summary>Identifies what the step changes. A later step replaces a pending one with the same subject.</summary>
     public virtual string Subject => GetType().Name;
 
-    /// <summary>True if only the secret of clients has changed. They read it when they are started: until then they want the
-    /// former one.</summary>
+    /// <summary>
+    /// True if only the clients' JWT secret changed. Clients read it at startup, so they expect the previous secret until they
+    /// restart.
+    /// </summary>
     public bool AppliesAfterClientRestart { get; init; }
 
-    /// <summary>The same after an earlier one that was not done.</summary>
+    /// <summary>Combines this step with an earlier one that is still pending.</summary>
     public virtual ConfigChange After(ConfigChange earlier) =>
         this with { AppliesAfterClientRestart = AppliesAfterClientRestart && earlier.AppliesAfterClientRestart };
 
-    /// <summary>A node is new or is set up in another way; or it has left, and has no setup.</summary>
+    /// <summary>A node was added or changed, or was removed, in which case the setup is null.</summary>
     public sealed record Node(string Name, NodeSetup? Setup) : ConfigChange
     {
         public override string Subject => $"node {Name}";
     }
 
-    /// <summary>The same for an entry that stands for a node at each address.</summary>
+    /// <summary>A DNS-discovered node group was added, changed or removed.</summary>
     public sealed record Group(NodeGroup? Previous, NodeGroup? Current) : ConfigChange
     {
         public override string Subject => $"group {(Previous ?? Current)!.Name}";
@@ -39,10 +41,10 @@ internal abstract record ConfigChange
             (Group)base.After(earlier) with { Previous = ((Group)earlier).Previous ?? Previous };
     }
 
-    /// <summary>A chain is followed or kept in another way, or others are asked for its blocks.</summary>
+    /// <summary>A chain's follow settings, retention or data sources changed.</summary>
     public sealed record Chain(ChainConfig Previous, ChainConfig Current) : ConfigChange
     {
-        /// <summary>True if endpoints are called at another rate. A link has the one that it was made with.</summary>
+        /// <summary>True if the RPC endpoint rate limit changed. A connection keeps the rate that it was created with.</summary>
         public bool HasOtherRate { get; init; }
 
         public override string Subject => $"chain {Current.Name}";
@@ -51,40 +53,41 @@ internal abstract record ConfigChange
             this with { Previous = ((Chain)earlier).Previous, HasOtherRate = HasOtherRate || ((Chain)earlier).HasOtherRate };
     }
 
-    /// <summary>Others get in, or there are other limits.</summary>
+    /// <summary>The gateway's credentials or limits changed.</summary>
     public sealed record Access(GatewaySettings Current) : ConfigChange;
 
-    /// <summary>Peers and endpoints have other rates, or the second service is reached in another way.</summary>
+    /// <summary>Peer or RPC endpoint rates, or the HA pair settings, changed.</summary>
     public sealed record Others(SiloSettings Current) : ConfigChange;
 
-    /// <summary>The members of the cluster see another certificate, or others are believed.</summary>
+    /// <summary>The cluster's TLS certificate or CA changed.</summary>
     public sealed record Certificate(ClusterTls Current) : ConfigChange;
 
-    /// <summary>Servers get other headers.</summary>
+    /// <summary>The headers sent to upstream servers changed.</summary>
     public sealed record Keys(ServerHeaders Current) : ConfigChange;
 
-    /// <summary>Others hear of incidents.</summary>
+    /// <summary>The alert receivers changed.</summary>
     public sealed record Alerts(WebhookSettings Current) : ConfigChange;
 }
 
-/// <summary>The way from the plan that a process runs to the one that its files say now.</summary>
-/// <param name="Plan">What it runs then.</param>
-/// <param name="Names">What is different, for people.</param>
-/// <param name="Restart">What is different and counts only after a restart.</param>
+/// <summary>The difference between the running configuration and the one currently in the files.</summary>
+/// <param name="Plan">The running configuration after the steps are applied.</param>
+/// <param name="Names">Human-readable names of the changed settings.</param>
+/// <param name="Restart">Changed settings that require a restart.</param>
 internal sealed record ConfigDiff(
     ServiceConfig Plan, IReadOnlyList<ConfigChange> Steps, IReadOnlyList<string> Names, IReadOnlyList<string> Restart)
 {
-    /// <param name="started">With what the process was started.</param>
-    /// <param name="running">What it runs now.</param>
-    /// <param name="wanted">What the files say.</param>
-    /// <param name="clock">Tells which forks have passed; null for that of the system.</param>
+    /// <param name="started">The configuration at process start.</param>
+    /// <param name="running">The configuration currently in effect.</param>
+    /// <param name="wanted">The configuration in the files.</param>
+    /// <param name="clock">Determines which hardforks have activated; null for the system clock.</param>
     public static ConfigDiff Find(ServiceConfig started, ServiceConfig running, ServiceConfig wanted, TimeProvider? clock = null)
     {
         ulong time = (ulong)(clock ?? TimeProvider.System).GetUtcNow().ToUnixTimeSeconds();
         List<string> restart = [.. Diff(started, wanted).Where(f => !CanChange(f))
             .Select(f => IsNewOrGone(f.Owner, started, wanted) ? f.Owner : f.Path).Distinct()];
         ChainConfig[] chains = [.. running.Chains.Select(c => Current(c, wanted, time, restart))];
-        SettingFingerprint[] live = [.. Diff(running, wanted).Where(f => CanChange(f) && !(IsRollup(f) && restart.Contains(f.Path)))];
+        SettingFingerprint[] live =
+            [.. Diff(running, wanted).Where(f => CanChange(f) && !(IsRollup(f) && restart.Contains(f.Path)))];
         HashSet<string> changed = [.. live.Select(static f => f.Owner.Length > 0 ? f.Owner : f.Setting.Path)];
         changed.UnionWith(running.Chains.Zip(chains).Where(static c => !RollupOf(c.First).SequenceEqual(RollupOf(c.Second)))
             .Select(static c => $"chains[{c.First.Name}]"));
@@ -110,14 +113,15 @@ internal sealed record ConfigDiff(
             steps.Add(new ConfigChange.Alerts(wanted.Silo.Webhooks));
         foreach ((ChainConfig previous, ChainConfig current) in running.Chains.Zip(chains))
         {
-            if (previous != current && (changed.Contains($"chains[{current.Name}]") || changed.Contains("fetch.prefer") || hasOtherRate))
+            if (previous != current
+                && (changed.Contains($"chains[{current.Name}]") || changed.Contains("fetch.prefer") || hasOtherRate))
                 steps.Add(new ConfigChange.Chain(previous, current) { HasOtherRate = hasOtherRate });
         }
 
         if (gateway is not null && (Has("http.") || Has("chains["))) steps.Add(new ConfigChange.Access(gateway));
         foreach (string name in running.Nodes.Keys.Union(nodes.Keys))
         {
-            // One that was left out as the client of another one comes and goes with that one.
+            // A node that was skipped as a duplicate appears or disappears when the node it duplicates changes.
             NodeSetup? previous = running.Nodes.GetValueOrDefault(name), current = nodes.GetValueOrDefault(name);
             if (changed.Contains($"nodes[{name}]") || (previous is null) != (current is null))
                 steps.Add(new ConfigChange.Node(name, current) { AppliesAfterClientRestart = HasOtherSecret(previous, current) });
@@ -128,20 +132,24 @@ internal sealed record ConfigDiff(
             NodeGroup? previous = running.NodeGroups.FirstOrDefault(g => g.Name == name);
             NodeGroup? current = Array.Find(groups, g => g.Name == name);
             if (changed.Contains($"nodes[{name}]"))
-                steps.Add(new ConfigChange.Group(previous, current) { AppliesAfterClientRestart = HasOtherSecret(previous?.Setup, current?.Setup) });
+                steps.Add(new ConfigChange.Group(previous, current)
+                {
+                    AppliesAfterClientRestart = HasOtherSecret(previous?.Setup, current?.Setup)
+                });
         }
 
         ServiceConfig plan = wanted with { Chains = chains, Nodes = nodes, NodeGroups = groups, Gateway = gateway, Silo = silo };
         return new ConfigDiff(plan, steps, [.. changed.Order(StringComparer.Ordinal)], restart);
 
-        // Chains, the second service and TLS begin and end with the process.
-        bool CanChange(SettingFingerprint fingerprint) => fingerprint.Setting.IsLive && fingerprint.Setting.Path.Split('.')[0] switch
-        {
-            "chains[]" => !IsNewOrGone(fingerprint.Owner, started, wanted),
-            "pair" => started.Silo.Pair is null == wanted.Silo.Pair is null,
-            "cluster" => started.ClusterTls is not null && wanted.ClusterTls is not null,
-            _ => true,
-        };
+        // Adding or removing a chain, the HA pair or TLS requires a restart.
+        bool CanChange(SettingFingerprint fingerprint) =>
+            fingerprint.Setting.IsLive && fingerprint.Setting.Path.Split('.')[0] switch
+            {
+                "chains[]" => !IsNewOrGone(fingerprint.Owner, started, wanted),
+                "pair" => started.Silo.Pair is null == wanted.Silo.Pair is null,
+                "cluster" => started.ClusterTls is not null && wanted.ClusterTls is not null,
+                _ => true,
+            };
 
         static ReadOnlySpan<byte> RollupOf(ChainConfig chain) => chain.Rollup.GetValueOrDefault().Span;
 
@@ -152,20 +160,22 @@ internal sealed record ConfigDiff(
         bool IsServed(NodeSetup node) => running.Chains.Any(c => c.Spec.ChainId == node.ChainId);
     }
 
-    /// <summary>What was given in one of the plans and not in the same way in the other.</summary>
-    /// <remarks>Two facts may have one path: a gateway does not check the names of nodes, nor a silo those of tokens.</remarks>
+    /// <summary>Returns the settings that differ between two configurations.</summary>
+    /// <remarks>
+    /// Two fingerprints can share a path: a gateway does not validate node names, and a silo does not validate token names.
+    /// </remarks>
     private static IEnumerable<SettingFingerprint> Diff(ServiceConfig one, ServiceConfig other) =>
         other.Fingerprints.Except(one.Fingerprints).Concat(one.Fingerprints.Except(other.Fingerprints));
 
     private static bool IsNewOrGone(string owner, ServiceConfig one, ServiceConfig other) => owner.Length > 0
         && (one.Fingerprints.All(f => f.Owner != owner) || other.Fingerprints.All(f => f.Owner != owner));
 
-    /// <summary>How a chain of this process goes on. One that was taken out stays as it is until a restart.</summary>
+    /// <summary>Returns the new configuration of a running chain. A removed chain is unchanged until a restart.</summary>
     private static ChainConfig Current(ChainConfig previous, ServiceConfig wanted, ulong time, List<string> restart)
     {
         if (wanted.Chains.FirstOrDefault(c => c.Name == previous.Name) is not { } current) return previous;
 
-        // The rules of a known network are shared, and stay as they are.
+        // The chain spec of a known network is shared and must not be modified.
         if (previous.Rollup is null || current.Rollup is null || !previous.Spec.CanAdoptForkTimes(current.Spec, time))
         {
             if (previous.Rollup is not null || current.Rollup is not null) restart.Add($"chains[{current.Name}].rollup");
@@ -180,21 +190,29 @@ internal sealed record ConfigDiff(
         }
 
         if (current.Following.IsOn == previous.Following.IsOn) return current;
-        restart.Add($"chains[{current.Name}].follow.depth");   // gossip begins and ends with the process
-        return current with { Following = current.Following with { IsOn = previous.Following.IsOn, Depth = previous.Following.Depth } };
+        restart.Add($"chains[{current.Name}].follow.depth");   // enabling or disabling gossip requires a restart
+        return current with
+        {
+            Following = current.Following with { IsOn = previous.Following.IsOn, Depth = previous.Following.Depth }
+        };
     }
 
-    /// <summary>A client that is set up anew has no secret file for a while. Until it has one, the former secret is as good as
-    /// any.</summary>
+    /// <summary>
+    /// Keeps the previous secret while the secret file is missing, as happens briefly when a client is reinstalled.
+    /// </summary>
     private static NodeSetup WithSecret(NodeSetup current, NodeSetup? previous) =>
         current.Lacks is not null && previous is { JwtSecret: { } secret } && previous.Url == current.Url
             ? current with { JwtSecret = secret, Lacks = null } : current;
 
-    /// <summary>True if a secret has taken the place of another one, and nothing else is different.</summary>
+    /// <summary>True if the secret was replaced and nothing else changed.</summary>
     private static bool HasOtherSecret(NodeSetup? previous, NodeSetup? current) =>
-        previous is { JwtSecret: not null } && current is { JwtSecret: not null } && (previous with { JwtSecret = current.JwtSecret }) == current;
+        previous is { JwtSecret: not null } && current is { JwtSecret: not null }
+        && (previous with { JwtSecret = current.JwtSecret }) == current;
 
-    /// <summary>The addresses stay until a restart. While others can reach them, the last token does, too.</summary>
+    /// <summary>
+    /// Keeps the existing credentials if the last one is removed while the gateway is reachable remotely, because listen
+    /// addresses change only on restart.
+    /// </summary>
     private static GatewaySettings PreserveCredentials(
         GatewaySettings wanted, GatewaySettings started, GatewaySettings running, List<string> restart)
     {

@@ -16,11 +16,11 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Hosting.Reload;
 
-/// <summary>Has the process go on with its configuration as the files say it now.</summary>
+/// <summary>Hot-reloads the configuration when its files change.</summary>
 /// <remarks>
 /// <code>
-/// files ──► PlanSource ──► UpPlanner ──► PlanChanges.Find ──► one step after the other, by the calls of commands
-///                              └── a mistake changes nothing, and is a trouble
+/// files ──► read ──► parse ──► diff ──► apply each step, using the same calls as CLI commands
+///                      └── an invalid configuration changes nothing and is reported as a problem
 /// </code>
 /// </remarks>
 internal sealed class ConfigReloader(
@@ -33,27 +33,28 @@ internal sealed class ConfigReloader(
 
     private static readonly TimeSpan PeriodMin = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Whoever writes a file is done by then.</summary>
+    /// <summary>Debounce delay, long enough for a writer to finish the file.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The disk of one chain may hang.</summary>
+    /// <summary>Timeout for writes to a chain's disk, which may hang.</summary>
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly List<ConfigChange> _steps = [];   // until each is done
-    private readonly ConcurrentDictionary<string, Task> _rollupWrites = [];   // by directory: a disk that hangs keeps one thread
-    private ServiceConfig? _running;                        // null for what the process was started with
+    private readonly List<ConfigChange> _steps = [];   // pending steps
+    // By directory, so that a hung disk blocks only one thread.
+    private readonly ConcurrentDictionary<string, Task> _rollupWrites = [];
+    private ServiceConfig? _running;                        // null until the first reload
     private ConfigReloadStatus _status = new("", null, [], [.. started.Missing]);
     private ConfigReloadStatus? _lastReported;
     private long _reportedAt, _readAt;
     private string? _fault;
-    private bool _hasFailed;   // since the last look began
+    private bool _hasFailed;   // in the current reconcile pass
 
     private ConfigSource Source => started.Source!;
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         Loop.RunPeriodicAsync(PeriodMin, time, ReconcileAsync, LogFailure, stoppingToken);
 
-    /// <summary>Says once what keeps a change from being done. It is tried again and again.</summary>
+    /// <summary>Logs a failure once. The failed step keeps being retried.</summary>
     private void LogFailure(Exception fault)
     {
         if (fault.Message != _fault) LogMessages.Warning(log, $"The configuration waits, and is tried again: {fault.Message}");
@@ -63,7 +64,7 @@ internal sealed class ConfigReloader(
     private async Task ReconcileAsync(CancellationToken stop)
     {
         await Source.ReloadRequested.WaitAsync(Period, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        bool isRequested = Source.ReloadRequested.IsCompleted;   // whoever asks has written everything
+        bool isRequested = Source.ReloadRequested.IsCompleted;   // an explicit request means that all files are written
         if (Source.HasChanged())
         {
             if (!isRequested)
@@ -76,13 +77,14 @@ internal sealed class ConfigReloader(
         }
         else if (_status.Error is not null && time.GetElapsedTime(_readAt) >= ReportInterval)
         {
-            Read(isRetry: true);   // a mistake may pass by itself: a certificate that was not valid yet
+            Read(isRetry: true);   // some errors resolve over time, such as a not-yet-valid certificate
         }
 
-        // Nodes are set up together, once those that leave have left: one of these may have the same client. A group comes later,
-        // since it may have the name of such a node.
+        // Remove nodes first, because a new node may use the same client, then configure nodes in parallel. Groups come last,
+        // because a group may reuse the name of a removed node.
         _hasFailed = false;
-        ParallelOptions parallel = new() { MaxDegreeOfParallelism = NodeConcurrencyMax }, sequential = new() { MaxDegreeOfParallelism = 1 };
+        ParallelOptions parallel = new() { MaxDegreeOfParallelism = NodeConcurrencyMax },
+            sequential = new() { MaxDegreeOfParallelism = 1 };
         foreach (IGrouping<int, ConfigChange> phase in _steps.ToArray().GroupBy(PhaseOf).OrderBy(static p => p.Key))
         {
             await Parallel.ForEachAsync(
@@ -93,7 +95,9 @@ internal sealed class ConfigReloader(
         await ReportStatusAsync(stop);
     }
 
-    /// <summary>Does one step. If it fails, the others are done all the same: the disk of one chain may be away.</summary>
+    /// <summary>
+    /// Applies one step. A failure does not block the other steps, since only one chain's disk may be unavailable.
+    /// </summary>
     private async Task TryAsync(ConfigChange step, CancellationToken stop)
     {
         try
@@ -116,8 +120,8 @@ internal sealed class ConfigReloader(
         _ => 0,
     };
 
-    /// <summary>Gives the new secret to clients that refuse the former one.</summary>
-    /// <returns>True if no others can follow.</returns>
+    /// <summary>Switches to the new secret for clients that reject the previous one.</summary>
+    /// <returns>True if no clients remain to be switched.</returns>
     private async Task<bool> RenewAsync(ConfigChange step)
     {
         ConfigApplier applier = services.GetRequiredService<ConfigApplier>();
@@ -125,7 +129,7 @@ internal sealed class ConfigReloader(
         NodeGroup group = ((ConfigChange.Group)step).Current!;
         foreach (string name in (await grains.GetNodeRegistry().List()).Where(group.Has))
             await applier.RenewAsync(name, group.SetupOf(name));
-        return false;   // others are started later
+        return false;   // other clients of the group may restart later
     }
 
     private void Read(bool isRetry = false)
@@ -202,29 +206,34 @@ internal sealed class ConfigReloader(
     {
         (ChainConfig previous, ChainConfig now) = change;
 
-        // An endpoint with another key or rate is left and connected anew.
+        // Disconnect and reconnect endpoints whose headers, priority or rate changed.
         BlockEndpoint[] renewed = [.. now.Endpoints.Where(e => previous.Endpoints.Any(f => f.Key == e.Key
             && (change.HasOtherRate || f.Order != e.Order || !f.Headers.SequenceEqual(e.Headers))))];
         ServedChain served = services.GetRequiredService<ChainRegistry>().Get(now.Spec.ChainId);
         ServedChain less = (now with { Endpoints = [.. now.Endpoints.Except(renewed)] }).On(served.Store);
         served.Reload(less);
-        foreach (string id in previous.On(served.Store).ConfiguredSourceIds.Except(less.ConfiguredSourceIds)) await applier.ForgetAsync(now, id);
+        foreach (string id in previous.On(served.Store).ConfiguredSourceIds.Except(less.ConfiguredSourceIds))
+            await applier.ForgetAsync(now, id);
         served.Reload(now.On(served.Store));
         await applier.ConfigureAsync(now);
         await grains.GetHeads(now.Spec.ChainId).Poke();
         if (started.Postgres is not null || now.Rollup is not { } rules) return;
 
-        // Commands go by the copy beside the blocks, and so does a start without the file.
+        // Update the copy next to the blocks, which is used by commands and when starting without the rollup file.
         string directory = started.Chains.First(c => c.Name == now.Name).DataDir;
-        if (_rollupWrites.GetValueOrDefault(directory) is { IsCompleted: false } hanging) await hanging.WaitAsync(DiskTimeout, time);
+        if (_rollupWrites.GetValueOrDefault(directory) is { IsCompleted: false } hanging)
+            await hanging.WaitAsync(DiskTimeout, time);
         _rollupWrites[directory] = Task.Run(() => ChainDirectory.SaveRollup(directory, rules, now.RollupFile));
         await _rollupWrites[directory].WaitAsync(DiskTimeout, time);
     }
 
-    /// <summary>Says in the status what does not count, and once when it is over.</summary>
+    /// <summary>Reports settings that are not in effect to the health monitor, and reports once when they are resolved.</summary>
     private async Task ReportStatusAsync(CancellationToken stop)
     {
-        if (_status.IsHealthy ? _lastReported is null : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval) return;
+        if (_status.IsHealthy
+            ? _lastReported is null
+            : _lastReported == _status && time.GetElapsedTime(_reportedAt) < ReportInterval)
+            return;
         await grains.GetHealthMonitor().ReportConfiguration(_status with { Process = started.ProcessName }).WaitAsync(stop);
         (_lastReported, _reportedAt) = (_status.IsHealthy ? null : _status, time.GetTimestamp());
     }

@@ -6,7 +6,7 @@ using OpSync.Silo.Nodes;
 
 namespace OpSync.Hosting.Reload;
 
-/// <summary>Finds the nodes of each entry that stands for a node at each address of a name. Entries come and go.</summary>
+/// <summary>Runs DNS discovery for each node group. Groups can be added and removed at run time.</summary>
 internal sealed class NodeFinders(ServiceConfig plan, IServiceProvider services) : IHostedService
 {
     private readonly Dictionary<string, DnsNodeDiscovery> _finders = [];

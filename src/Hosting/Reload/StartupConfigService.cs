@@ -7,13 +7,16 @@ using OpSync.Silo.Chains;
 
 namespace OpSync.Hosting.Reload;
 
-/// <summary>Tells the grains at the start what the configuration names.</summary>
+/// <summary>Applies the configuration to the grains at startup.</summary>
 internal sealed class StartupConfigService(
-    ServiceConfig plan, ConfigApplier applier, ChainRegistry chains, IGrainFactory grains, TimeProvider time, ILogger<StartupConfigService> log)
+    ServiceConfig plan, ConfigApplier applier, ChainRegistry chains,
+    IGrainFactory grains, TimeProvider time, ILogger<StartupConfigService> log)
     : IHostedService
 {
-    /// <summary>Time for which a call is made again. A silo that has just died may have the grain, and the others need a
-    /// while to notice; the call that waited for it is given up after half a minute.</summary>
+    /// <summary>
+    /// How long calls are retried. The grain may be on a silo that just died, which the cluster takes a while to detect, and a
+    /// call to it times out only after 30 s.
+    /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1), DeferredRetryInterval = TimeSpan.FromSeconds(5);
@@ -38,7 +41,7 @@ internal sealed class StartupConfigService(
         await RetryAsync(ConfigureNodesAsync, cancellationToken);
     }
 
-    /// <summary>Again and again, until its store can be used.</summary>
+    /// <summary>Retries configuring a chain until its store is available.</summary>
     private async Task ConfigureLaterAsync(ChainConfig chain)
     {
         using CancellationTokenSource done = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
@@ -54,7 +57,7 @@ internal sealed class StartupConfigService(
             static _ => { }, done.Token);
     }
 
-    /// <summary>Does what may be done twice, and again if a silo of the cluster did not answer.</summary>
+    /// <summary>Runs an idempotent operation, retrying if a silo does not respond.</summary>
     private async Task RetryAsync(Func<Task> work, CancellationToken cancellationToken)
     {
         for (long started = time.GetTimestamp(); ;)
@@ -74,12 +77,12 @@ internal sealed class StartupConfigService(
         }
     }
 
-    /// <summary>Nodes that the configuration named before and does not name any more are forgotten.</summary>
+    /// <summary>Configures the nodes, and removes those that are no longer in the configuration.</summary>
     private async Task ConfigureNodesAsync()
     {
         foreach ((string name, NodeSetup node) in plan.Nodes) await applier.SetAsync(name, node);
 
-        // A silo whose configuration names none leaves the nodes to the others.
+        // A silo with no configured nodes leaves node management to the other silos.
         if (plan.Role == Role.Silo && plan.Nodes.Count + plan.NodeGroups.Count == 0) return;
         foreach (string name in (await grains.GetNodeRegistry().List()).Except(plan.Nodes.Keys))
         {

@@ -6,21 +6,23 @@ using OpSync.Storage;
 
 namespace OpSync.Hosting.Stores;
 
-/// <summary>What directories tell of their chains, so that nobody names a chain twice.</summary>
+/// <summary>Identifies the chain of a directory, so that the user has to specify it only once.</summary>
 /// <remarks><code>
 /// opsync-data/            the data directory of a service: state.db, and a directory for each chain
-///   10/                   the directory of one chain: blocks.db, state.db, trie.db if a state was ever wanted;
-///                         'opsync sync --data-dir' makes one alone
-///     chain.json          the rollup file of a chain that is no known network, as it was when it was last named
-///     chain.from          where the service had that file from
+///   10/                   the directory of one chain: blocks.db, state.db, and trie.db once a state is requested;
+///                         'opsync sync --data-dir' creates a standalone one
+///     chain.json          copy of the most recently specified rollup file, unless the chain is a known network
+///     chain.from          path of the original rollup file
 /// </code></remarks>
 internal static class ChainDirectory
 {
     private const string RollupName = "chain.json", FromName = "chain.from";
 
-    /// <summary>The directory of a chain: <paramref name="root"/> itself, or one in it if that is the data directory of a service.</summary>
-    /// <param name="chainId">The chain, if it is known; it may have no directory yet.</param>
-    /// <exception cref="UsageException">There are several.</exception>
+    /// <summary>
+    /// Returns a chain's directory: <paramref name="root"/> itself, or a subdirectory if it is a service's data directory.
+    /// </summary>
+    /// <param name="chainId">The chain, if known. Its directory may not exist yet.</param>
+    /// <exception cref="UsageException">The directory holds several chains and none was specified.</exception>
     public static string Find(string root, ulong? chainId)
     {
         if (DataDirectory.HasBlocks(root)) return root;
@@ -35,11 +37,13 @@ internal static class ChainDirectory
         {
             0 => root,
             1 => chains[0],
-            _ => throw new UsageException($"'{root}' holds several chains. Name one with --network or --rollup, or one of these with --data-dir: {string.Join(", ", chains)}."),
+            _ => throw new UsageException(
+                $"'{root}' holds several chains. Name one with --network or --rollup, or one of these with --data-dir: "
+                + $"{string.Join(", ", chains)}."),
         };
     }
 
-    /// <summary>True for the files by which a directory tells its chain.</summary>
+    /// <summary>True for the metadata files that identify a directory's chain.</summary>
     public static bool IsMetadataFile(string file) => Path.GetFileName(file) is RollupName or FromName;
 
     /// <summary>Where a service keeps the blocks of a chain.</summary>
@@ -48,29 +52,41 @@ internal static class ChainDirectory
     /// <summary>The directories of chains in the data directory of a service, by chain id.</summary>
     public static IReadOnlyList<string> In(string root) => !Directory.Exists(root) ? [] :
     [
-        .. Directory.EnumerateDirectories(root).Select(static d => (Path: d, IsChain: ulong.TryParse(Path.GetFileName(d), NumberStyles.None, CultureInfo.InvariantCulture, out ulong id), Id: id))
+        .. Directory.EnumerateDirectories(root).Select(static d =>
+            (Path: d, IsChain: ulong.TryParse(Path.GetFileName(d), NumberStyles.None, CultureInfo.InvariantCulture, out ulong id),
+                Id: id))
             .Where(static d => d.IsChain && DataDirectory.HasBlocks(d.Path)).OrderBy(static d => d.Id).Select(static d => d.Path),
     ];
 
-    /// <summary>What names the chain of a directory: a known network, or the rollup file that it keeps.</summary>
-    /// <exception cref="UsageException">It does not tell.</exception>
+    /// <summary>Identifies a directory's chain, as a known network or by its saved rollup file.</summary>
+    /// <exception cref="UsageException">The chain cannot be determined.</exception>
     public static (string? Network, string? Rollup) NameOf(string directory)
     {
         string rollup = Path.Combine(directory, RollupName);
         if (File.Exists(rollup)) return (null, rollup);
-        if (DataDirectory.Identify(directory) is not { } chain) throw new UsageException($"Give --network NAME or --rollup FILE: '{directory}' holds nothing yet that tells the chain.");
-        return (ValueParser.NetworkOf(chain) ?? throw new UsageException($"'{directory}' belongs to chain {chain.ChainId}, which is no known network: give --rollup FILE."), null);
+        if (DataDirectory.Identify(directory) is not { } chain)
+            throw new UsageException(
+                $"Give --network NAME or --rollup FILE: '{directory}' holds nothing yet that tells the chain.");
+        return (
+            ValueParser.NetworkOf(chain)
+                ?? throw new UsageException(
+                    $"'{directory}' belongs to chain {chain.ChainId}, which is no known network: give --rollup FILE."),
+            null);
     }
 
-    /// <summary>The text that a rollup file had when the service last started with it; null if none of these directories has
-    /// it.</summary>
+    /// <summary>
+    /// Returns the path of the copy of a rollup file saved at the last start, or null if none of the directories has one.
+    /// </summary>
     public static string? FindSavedRollup(IEnumerable<string> directories, string rollup) => directories
-        .Where(d => TextFile.TryReadTrimmed(Path.Combine(d, FromName), out string? from, out _) && from == Path.GetFullPath(rollup))
+        .Where(
+            d => TextFile.TryReadTrimmed(Path.Combine(d, FromName), out string? from, out _) && from == Path.GetFullPath(rollup))
         .Select(static d => Path.Combine(d, RollupName)).FirstOrDefault(File.Exists);
 
-    /// <summary>Opens the directory of a chain for writing, and keeps there what names the chain.</summary>
-    /// <param name="rollup">Its rollup file; null for a known network, whose forks a later version may know better.</param>
-    /// <param name="from">Where that file is, if it will be wanted again.</param>
+    /// <summary>Opens a chain's directory for writing and saves the metadata that identifies the chain.</summary>
+    /// <param name="rollup">
+    /// Content of the rollup file. Null for a known network, for which a later version may have newer hardfork times.
+    /// </param>
+    /// <param name="from">Path of the rollup file, if it should be recorded.</param>
     public static DataDirectory OpenWriter(
         string directory, ChainSpec chain, ReadOnlyMemory<byte>? rollup, string? from = null)
     {
@@ -80,8 +96,8 @@ internal static class ChainDirectory
         return opened;
     }
 
-    /// <summary>Keeps beside the blocks of a chain what its rollup file says.</summary>
-    /// <param name="from">Where that file is, if it will be wanted again.</param>
+    /// <summary>Saves a copy of the rollup file next to the chain's blocks.</summary>
+    /// <param name="from">Path of the rollup file, if it should be recorded.</param>
     public static void SaveRollup(string directory, ReadOnlyMemory<byte> json, string? from)
     {
         if (!DataDirectory.HasBlocks(directory)) throw new IOException($"{directory} holds no blocks yet.");

@@ -4,11 +4,11 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Stores;
 
-/// <summary>What one chain is served from.</summary>
-/// <param name="Owner">Closes it.</param>
+/// <summary>The stores of one chain.</summary>
+/// <param name="Owner">Closes the stores when disposed.</param>
 internal sealed record ChainStore(IBlockStore Blocks, StateTries Tries, IAsyncDisposable Owner) : IAsyncDisposable
 {
-    /// <summary>Holds room on its disk, if it has one of its own.</summary>
+    /// <summary>Reserves space on the chain's disk, if it has a separate one.</summary>
     public DiskBallast? Ballast { get; init; }
 
     public async ValueTask DisposeAsync()

@@ -5,9 +5,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Hosting.Stores;
 
-/// <summary>The store of a chain that could not be opened at the start: its disk is not there or hangs, or a file is
-/// damaged. Other chains need the service all the same. Until it can be opened, which is tried again and again, whoever uses
-/// it hears why not.</summary>
+/// <summary>
+/// Proxy for a chain's store that could not be opened at startup because its disk is missing or hung, or a file is corrupt. This
+/// lets the service run the other chains. Opening is retried periodically; until it succeeds, calls fail with the reason.
+/// </summary>
 internal class DeferredStoreProxy : DispatchProxy
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10), CloseMax = TimeSpan.FromSeconds(2);
@@ -20,9 +21,9 @@ internal class DeferredStoreProxy : DispatchProxy
     private volatile ChainStore? _store;
     private volatile string _reason = "";
 
-    /// <param name="open">Opens it.</param>
-    /// <param name="first">The first try, which has failed or goes on.</param>
-    /// <param name="reason">What to say while it goes on.</param>
+    /// <param name="open">Opens the store.</param>
+    /// <param name="first">The first attempt, which has failed or is still running.</param>
+    /// <param name="reason">The error message while that attempt is running.</param>
     public static ChainStore Create(ChainIdentity chain, Func<Task<ChainStore>> open, Task<ChainStore> first, string reason)
     {
         IBlockStore store = Create<IBlockStore, DeferredStoreProxy>();
@@ -51,8 +52,10 @@ internal class DeferredStoreProxy : DispatchProxy
             : throw new StoreUnavailableException(_reason);
     }
 
-    /// <summary>The store if it is open. Else tries to open it, if the last time is a while ago. Nobody waits for that: the disk
-    /// may hang.</summary>
+    /// <summary>
+    /// Returns the store if it is open. Otherwise starts another attempt if one is due, without waiting for it, because the disk
+    /// may hang.
+    /// </summary>
     private ChainStore? Find()
     {
         if (_store is { } open) return open;

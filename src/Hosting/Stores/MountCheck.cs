@@ -3,20 +3,22 @@ using OpSync.Storage;
 
 namespace OpSync.Hosting.Stores;
 
-/// <summary>Tells an empty directory whose disk is not mounted yet from one of a first start.</summary>
-/// <remarks>There are two signs. The system lists the disk, and has not mounted it. Or the service has noted that the blocks of a
-/// chain lay on another disk than the one that is there now. A directory that somebody has emptied shows neither.</remarks>
-/// <param name="mounted">File with what is mounted, in the form of fstab(5).</param>
-/// <param name="listed">File with what is to be mounted.</param>
+/// <summary>Distinguishes a directory whose disk is not mounted yet from an empty directory on first start.</summary>
+/// <remarks>
+/// A disk is considered missing if it is listed in fstab but not mounted, or if the service recorded that the chain's blocks were
+/// on a different disk. Neither applies to a directory that was deliberately emptied.
+/// </remarks>
+/// <param name="mounted">File listing the mounted file systems, in fstab(5) format.</param>
+/// <param name="listed">File listing the file systems to mount.</param>
 internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", string listed = "/etc/fstab")
 {
-    /// <summary>Links on the way to one directory, as Linux bounds them.</summary>
+    /// <summary>Maximum number of symlinks to follow, as on Linux.</summary>
     private const int LinksMax = 40;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Waits until a directory has a file, or no disk is missing for it.</summary>
-    /// <param name="report">Hears once what is waited for.</param>
+    /// <summary>Waits until a directory contains a file or its disk is mounted.</summary>
+    /// <param name="report">Called once with a message about the missing disk.</param>
     public async Task WaitAsync(string directory, Action<string> report, CancellationToken cancellationToken)
     {
         for (bool isReported = false; FindAwaited(directory) is { } text; isReported = true)
@@ -27,9 +29,9 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
         }
     }
 
-    /// <summary>Refuses to begin a store in a directory whose disk is not there.</summary>
-    /// <param name="recordFile">Where <see cref="RecordMount"/> has written.</param>
-    /// <exception cref="DiskNotMountedException">Says what is waited for.</exception>
+    /// <summary>Prevents creating a store in a directory whose disk is not mounted.</summary>
+    /// <param name="recordFile">The file written by <see cref="RecordMount"/>.</param>
+    /// <exception cref="DiskNotMountedException">The disk is not mounted.</exception>
     public void Check(string directory, string recordFile)
     {
         if (DataDirectory.HasBlocks(directory)) return;
@@ -42,7 +44,7 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
         }
     }
 
-    /// <summary>Notes the disk of a directory, if that is another one than the note's own.</summary>
+    /// <summary>Records a directory's disk, unless the record file is on the same disk.</summary>
     public void RecordMount(string directory, string recordFile)
     {
         string disk = NameOf(directory), text = $"{directory}\n{disk}\n";
@@ -53,12 +55,14 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The disk is full: the blocks are served all the same.
+            // The disk is full. The blocks can still be served.
         }
     }
 
-    /// <summary>The file system that a path leads to if it has no links; null where the system does not tell. No disk is touched
-    /// for it, so none can hang.</summary>
+    /// <summary>
+    /// Returns the file system type of a path, without resolving symlinks, or null if unknown. Does not access the disk, so it
+    /// cannot hang.
+    /// </summary>
     public string? FormatOf(string path) => Find(path)?.Format;
 
     private string NameOf(string path) => Find(Resolve(path)) is { } disk ? $"{disk.Source} at {disk.Point}" : "";
@@ -80,7 +84,7 @@ internal sealed partial class MountCheck(string mounted = "/proc/self/mounts", s
     private static bool IsWithin(string path, string point) =>
         (path + "/").StartsWith(point.TrimEnd('/') + "/", StringComparison.Ordinal);
 
-    /// <summary>A path without links, also if it leads to nothing yet.</summary>
+    /// <summary>Resolves the symlinks in a path, even if the target does not exist yet.</summary>
     private static string Resolve(string path, int links = 0)
     {
         path = Path.TrimEndingDirectorySeparator(path);

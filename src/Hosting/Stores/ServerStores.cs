@@ -7,14 +7,16 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Hosting.Stores;
 
-/// <summary>Everything that a process with a silo keeps: in directories, or in one schema of PostgreSQL. Nobody but its cluster writes there
-/// meanwhile.</summary>
+/// <summary>
+/// The stores of a process with a silo, in directories or in one PostgreSQL schema. While they are open, only its cluster writes
+/// to them.
+/// </summary>
 internal sealed class ServerStores : IAsyncDisposable
 {
-    /// <summary>For so long the other chains wait for one whose directory does not open.</summary>
+    /// <summary>How long startup waits for a chain's directory to open before continuing with the other chains.</summary>
     private static readonly TimeSpan OpenGracePeriod = TimeSpan.FromSeconds(15);
 
-    /// <summary>What to close, in reverse.</summary>
+    /// <summary>Resources to dispose, in reverse order.</summary>
     private readonly Stack<IAsyncDisposable> _owned = [];
 
     private readonly List<ServedChain> _chains = [];
@@ -27,21 +29,21 @@ internal sealed class ServerStores : IAsyncDisposable
 
     public IReadOnlyList<ServedChain> Chains => _chains;
 
-    /// <summary>What an operator should hear of their opening.</summary>
+    /// <summary>Warnings for the operator from opening the stores.</summary>
     public IReadOnlyList<string> Notices => [.. _notices];
 
     /// <summary>Grain state and reminders, if they are in a directory.</summary>
     public IStateStore? State { get; private set; }
 
-    /// <summary>The database, if everything is there.</summary>
+    /// <summary>The database, if PostgreSQL is used.</summary>
     public PostgresDatabase? Database { get; private set; }
 
-    /// <summary>Completes if another process took over what this one held.</summary>
+    /// <summary>Completes if another process takes over the database lock.</summary>
     public Task Lost { get; private set; } = new TaskCompletionSource().Task;
 
-    /// <summary>Opens what the plan names. A refusal is an <see cref="IOException"/> that says what to do.</summary>
-    /// <param name="disks">Null for those of this machine.</param>
-    /// <param name="gracePeriod">Null for the usual one.</param>
+    /// <summary>Opens the configured stores. A failure is an <see cref="IOException"/> that suggests a fix.</summary>
+    /// <param name="disks">Null for this machine's disks.</param>
+    /// <param name="gracePeriod">Null for the default grace period.</param>
     public static async Task<ServerStores> OpenAsync(
         ServiceConfig plan, CancellationToken cancellationToken, MountCheck? disks = null, TimeSpan? gracePeriod = null)
     {
@@ -72,7 +74,7 @@ internal sealed class ServerStores : IAsyncDisposable
         plan.Paths.Save();
         StagingDirectory.DeleteLeftovers(plan.DataDir);
 
-        // Each has a thread of its own: a disk that hangs never gives it back.
+        // Use a dedicated thread per chain, because a hung disk blocks it forever.
         await AddAsync(
             plan, plan.Chains, plan.Chains.Count > 1 ? gracePeriod : Timeout.InfiniteTimeSpan, chain => Task.Factory.StartNew(
                 () => OpenDirectory(chain, plan.Paths, disks), CancellationToken.None, TaskCreationOptions.LongRunning,
@@ -95,7 +97,7 @@ internal sealed class ServerStores : IAsyncDisposable
         };
     }
 
-    /// <summary>Whether somebody has to decide what is right. Anything else is the trouble of one chain.</summary>
+    /// <summary>True if the error needs operator action and must fail startup. Any other error affects only one chain.</summary>
     private static bool IsConfigError(IOException e) => e is DatabaseRefusedException or DataDirectoryException
     {
         Reason: DataDirectoryReason.OtherChain or DataDirectoryReason.NewerSchema or DataDirectoryReason.InUse,
@@ -103,7 +105,7 @@ internal sealed class ServerStores : IAsyncDisposable
 
     private async Task OpenDatabaseAsync(ServiceConfig plan, PostgresOptions postgres, CancellationToken cancellationToken)
     {
-        // The identity lies there all the same, unless it is one of the cluster's.
+        // The data directory still holds the identity, unless a key directory is configured.
         if (!plan.HasKeyDir) Directory.CreateDirectory(plan.DataDir);
         PostgresDatabase database = Own(await PostgresDatabase.OpenAsync(postgres, null, cancellationToken));
         Database = database;
@@ -119,14 +121,15 @@ internal sealed class ServerStores : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens the stores of chains, all at once. If one fails or takes too long, the others are served all the same, and
-    /// it is tried again.</summary>
+    /// <summary>
+    /// Opens the chains' stores in parallel. If one fails or is slow, the others are served while it is retried.
+    /// </summary>
     private async Task AddAsync(
         ServiceConfig plan, IReadOnlyList<ChainConfig> chains, TimeSpan gracePeriod, Func<ChainConfig, Task<ChainStore>> open)
     {
         Task<ChainStore>[] openings = [.. chains.Select(open)];
         await ((Task)Task.WhenAll(openings)).WaitAsync(gracePeriod).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Task? refused = null;   // thrown once the others can be closed
+        Task? refused = null;   // thrown after the other stores are registered for disposal
         foreach ((ChainConfig chain, Task<ChainStore> opening) in chains.Zip(openings))
         {
             if (opening.IsCanceled || (opening.Exception?.InnerException is { } fault && !IsTransient(fault)))

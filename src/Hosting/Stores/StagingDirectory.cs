@@ -4,25 +4,26 @@ using OpSync.Storage.Schema;
 
 namespace OpSync.Hosting.Stores;
 
-/// <summary>Where a backup or a restore grows, on the disk of its final place, so that it appears there whole. What an earlier
-/// one left when it was killed is cleaned up first: it is known by the mark in it, and what somebody else keeps under the same
-/// name stays.</summary>
+/// <summary>
+/// Staging directory for a backup or restore, on the destination's disk so that the result appears complete. Leftovers of a
+/// killed run are identified by a marker file and removed first; unrelated data with the same name is preserved.
+/// </summary>
 /// <remarks>
 /// <code>
-/// DIR.partial/       grows, and becomes DIR
-/// DIR/.partial/      if DIR is there already: it may be the root of a disk, which no other directory can replace
-///   .running         locked while somebody writes here
-///   .moved           the names that are being moved up
+/// DIR.partial/       staging directory, renamed to DIR
+/// DIR/.partial/      used if DIR exists: it may be a mount point, which cannot be replaced
+///   .running         locked while a process writes here
+///   .moved           names of the entries being moved into DIR
 /// </code>
 /// </remarks>
 internal sealed class StagingDirectory : IDisposable
 {
     private const string Partial = StagingMarkers.Partial, Running = StagingMarkers.Running, Moved = StagingMarkers.Moved;
 
-    /// <summary>What a file system puts into the root of a disk.</summary>
+    /// <summary>Directory that a file system creates at its root.</summary>
     private const string LostAndFound = "lost+found";
 
-    /// <summary>Bytes that scratch files leave free, or a twentieth of a small disk.</summary>
+    /// <summary>Bytes that scratch files must leave free, or 5% of the disk if that is less.</summary>
     private const long ReservedBytes = 1_000_000_000;
 
     private readonly string _target;
@@ -34,8 +35,8 @@ internal sealed class StagingDirectory : IDisposable
 
     public string Location { get; }
 
-    /// <summary>Makes one for a new directory, or for an empty one.</summary>
-    /// <exception cref="UsageException">The target, or the place where the copy would grow, has something of others.</exception>
+    /// <summary>Creates a staging directory for a new or empty target directory.</summary>
+    /// <exception cref="UsageException">The target or the staging path contains unrelated data.</exception>
     public static StagingDirectory For(string target)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(target));
@@ -58,14 +59,14 @@ internal sealed class StagingDirectory : IDisposable
         }
     }
 
-    /// <summary>Deletes the scratch files that killed backups have left in a directory.</summary>
+    /// <summary>Deletes scratch files left in a directory by killed backups.</summary>
     public static void DeleteLeftovers(string location)
     {
         foreach (string old in Directory.GetDirectories(location, "backup-*" + Partial)) DeleteIfAbandoned(old);
     }
 
-    /// <summary>A new directory for scratch files with some room. What a killed process left there is deleted.</summary>
-    /// <param name="candidates">Where it may be, the best first.</param>
+    /// <summary>Creates a scratch directory with enough free space, deleting leftovers of killed processes.</summary>
+    /// <param name="candidates">Candidate parent directories, in order of preference.</param>
     public static StagingDirectory In(IEnumerable<string> candidates, long requiredBytes)
     {
         string tried = "";
@@ -74,7 +75,7 @@ internal sealed class StagingDirectory : IDisposable
             try
             {
                 DeleteLeftovers(location);
-                // A slow reader may take hours for it, and the service writes meanwhile.
+                // Leave free space: a slow reader may take hours, during which the service keeps writing.
                 DriveInfo disk = new(location);
                 long free = Math.Max(0, disk.AvailableFreeSpace - Math.Min(ReservedBytes, disk.TotalSize / 20));
                 if (free > requiredBytes)
@@ -92,19 +93,21 @@ internal sealed class StagingDirectory : IDisposable
         }
 
         throw new IOException(
-            $"The copy of the databases needs {requiredBytes / 1e6:N1} MB for a while.{tried} Name a directory with room in TMPDIR.");
+            $"The copy of the databases needs {requiredBytes / 1e6:N1} MB for a while.{tried} "
+            + $"Name a directory with room in TMPDIR.");
     }
 
-    /// <summary>Puts what was written in its place.</summary>
+    /// <summary>Moves the staged files to the target.</summary>
     public void Finish()
     {
-        foreach (string directory in (string[])[Location, .. Directory.GetDirectories(Location, "*", SearchOption.AllDirectories)])
+        foreach (string directory in
+            (string[])[Location, .. Directory.GetDirectories(Location, "*", SearchOption.AllDirectories)])
             DirectorySync.Flush(directory);
         if (!_isInside)
         {
             _lockFile.Dispose();
             Directory.Move(Location, _target);
-            File.Delete(Path.Combine(_target, Running));   // not before: without it, nobody knew what a killed run has left
+            File.Delete(Path.Combine(_target, Running));   // only after the move: the marker identifies leftovers of a killed run
             DirectorySync.Flush(Path.GetDirectoryName(_target)!);
             return;
         }
@@ -125,7 +128,7 @@ internal sealed class StagingDirectory : IDisposable
     public void Dispose()
     {
         _lockFile.Dispose();
-        if (StagingMarkers.IsPartlyRestored(_target)) return;   // what is still here belongs to what has moved
+        if (StagingMarkers.IsPartlyRestored(_target)) return;   // the move is half done, so keep the remaining files
         if (Directory.Exists(Location)) Directory.Delete(Location, recursive: true);
     }
 
@@ -150,7 +153,7 @@ internal sealed class StagingDirectory : IDisposable
         }
     }
 
-    /// <summary>True if a run before this one has left its mark, or nothing at all.</summary>
+    /// <summary>True if the directory is empty or has the marker of an earlier run.</summary>
     private static bool IsOurs(string location) =>
         File.Exists(Path.Combine(location, Running)) || !Directory.EnumerateFileSystemEntries(location).Any();
 
@@ -163,12 +166,14 @@ internal sealed class StagingDirectory : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Somebody still writes there, or it is another user's.
+            // The directory is still in use or belongs to another user.
         }
     }
 
-    /// <summary>Undoes the last step of one that was killed in it. If there is more than that step left, a service has run there
-    /// since.</summary>
+    /// <summary>
+    /// Rolls back the final move of a killed run. Does nothing if the target has other entries, which means that a service has
+    /// run there since.
+    /// </summary>
     private void RollBackMove()
     {
         string list = Path.Combine(Location, Moved);

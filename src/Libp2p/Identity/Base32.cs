@@ -5,7 +5,9 @@ internal static class Base32
 {
     private const string Alphabet = "abcdefghijklmnopqrstuvwxyz234567";
 
-    /// <summary>Decodes into <paramref name="target"/>; false for another digit, bits left over that are not zero, or no room.</summary>
+    /// <summary>
+    /// Decodes into <paramref name="target"/>; false for another digit, bits left over that are not zero, or no room.
+    /// </summary>
     public static bool TryDecode(ReadOnlySpan<char> text, Span<byte> target, out int written)
     {
         written = 0;

@@ -2,7 +2,7 @@ namespace OpSync.Libp2p.Identity;
 
 public enum KeyFileFault
 {
-    /// <summary>It did give one.</summary>
+    /// <summary>The key was loaded.</summary>
     None,
 
     NotFound,

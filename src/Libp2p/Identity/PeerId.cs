@@ -4,7 +4,9 @@ using System.Security.Cryptography;
 namespace OpSync.Libp2p.Identity;
 
 /// <summary>Name of a peer: the multihash of its public key. See the libp2p peer-ids spec.</summary>
-/// <remarks>Immutable. Only the two multihash forms libp2p creates exist: the key itself (identity, up to 42 bytes) and SHA-256.</remarks>
+/// <remarks>
+/// Immutable. Only the two multihash forms libp2p creates exist: the key itself (identity, up to 42 bytes) and SHA-256.
+/// </remarks>
 public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
 {
     /// <summary>Longest public key message that is embedded instead of hashed, in bytes (peer-ids spec, "Peer Ids").</summary>
@@ -27,7 +29,7 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     {
         _bytes = bytes;
         _text = Base58.Encode(bytes);
-        HashCode hash = default;   // seeded per process, so that nobody can pick ids that collide
+        HashCode hash = default;   // seeded per process, so that attackers cannot choose colliding IDs
         hash.AddBytes(bytes);
         _hash = hash.ToHashCode();
     }

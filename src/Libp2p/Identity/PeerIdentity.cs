@@ -41,8 +41,11 @@ public abstract class PeerIdentity : IDisposable
         }
     }
 
-    /// <summary>The identity of a raw private key of 32 bytes: an Ed25519 seed, or a secp256k1 scalar from 1 to the order - 1.</summary>
-    public static bool TryFromPrivateKey(KeyType type, ReadOnlySpan<byte> privateKey, [NotNullWhen(true)] out PeerIdentity? identity)
+    /// <summary>
+    /// The identity of a raw private key of 32 bytes: an Ed25519 seed, or a secp256k1 scalar from 1 to the order - 1.
+    /// </summary>
+    public static bool TryFromPrivateKey(
+        KeyType type, ReadOnlySpan<byte> privateKey, [NotNullWhen(true)] out PeerIdentity? identity)
     {
         identity = null;
         if (privateKey.Length != PrivateKeySize) return false;
@@ -86,7 +89,9 @@ public abstract class PeerIdentity : IDisposable
         return identity is not null;
     }
 
-    /// <summary>Writes the key to a new file that only its owner may read (mode 0600), in a form <see cref="TryLoad"/> reads.</summary>
+    /// <summary>
+    /// Writes the key to a new file that only its owner may read (mode 0600), in a form <see cref="TryLoad"/> reads.
+    /// </summary>
     /// <remarks>The file appears complete or not at all, and an existing one is never replaced.</remarks>
     /// <exception cref="IOException">The file exists, or could not be written.</exception>
     public void Save(string path) => PeerKeyFile.Write(path, ToText());
@@ -95,13 +100,13 @@ public abstract class PeerIdentity : IDisposable
     /// secp256k1.</summary>
     public abstract byte[] Sign(ReadOnlySpan<byte> message);
 
-    /// <summary>Copies the private key for the other networks in which a node with a secp256k1 key has the same name.</summary>
+    /// <summary>Copies the secp256k1 private key, so that the node has the same identity on other networks.</summary>
     /// <param name="key">Receives <see cref="PrivateKeySize"/> bytes. The caller erases them.</param>
-    /// <returns>False for a key of another kind.</returns>
+    /// <returns>False for other key types.</returns>
     public bool TryCopySecp256k1(Span<byte> key) => PublicKey.Type == KeyType.Secp256k1 && _privateKey.AsSpan().TryCopyTo(key);
 
-    /// <summary>A key of 32 bytes for another use. It tells nothing of this one.</summary>
-    /// <param name="purpose">Names the use: each has a key of its own.</param>
+    /// <summary>Derives a 32-byte key for another purpose. It reveals nothing about the identity key.</summary>
+    /// <param name="purpose">Domain separator: each purpose yields a different key.</param>
     public byte[] DeriveKey(string purpose) => HKDF.DeriveKey(
         HashAlgorithmName.SHA256, _privateKey, PrivateKeySize, info: System.Text.Encoding.UTF8.GetBytes(purpose));
 

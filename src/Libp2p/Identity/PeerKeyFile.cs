@@ -7,7 +7,9 @@ namespace OpSync.Libp2p.Identity;
 /// <summary>Reads and writes the file that holds an identity's private key.</summary>
 internal static class PeerKeyFile
 {
-    /// <summary>Longest file read, in bytes: an RSA key message in base64 fits, so that its kind can be named in the refusal.</summary>
+    /// <summary>
+    /// Longest file read, in bytes: an RSA key message in base64 fits, so that its kind can be named in the refusal.
+    /// </summary>
     private const int SizeMax = 16_384;
 
     public static KeyFileFault TryRead(string path, out PeerIdentity? identity)
@@ -35,7 +37,9 @@ internal static class PeerKeyFile
         CryptographicOperations.ZeroMemory(bytes);
         Span<byte> key = stackalloc byte[PeerIdentity.PrivateKeySize];
         if (Hex.TryDecodeExact(text, key))
-            return PeerIdentity.TryFromPrivateKey(KeyType.Secp256k1, key, out identity) ? KeyFileFault.None : KeyFileFault.Malformed;
+            return PeerIdentity.TryFromPrivateKey(KeyType.Secp256k1, key, out identity)
+                ? KeyFileFault.None
+                : KeyFileFault.Malformed;
 
         byte[] message = new byte[text.Length];
         return Convert.TryFromBase64String(text, message, out int written)
@@ -45,7 +49,7 @@ internal static class PeerKeyFile
 
     public static void Write(string path, string text)
     {
-        // Written beside its place and renamed: a crash leaves no half key that a later start would trip over.
+        // Write to a temporary file and rename it, so that a crash cannot leave a partial key.
         string full = Path.GetFullPath(path);
         string draft = $"{full}.{Guid.NewGuid():n}.tmp";
         FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
@@ -55,7 +59,7 @@ internal static class PeerKeyFile
             using (FileStream file = new(draft, options))
             {
                 file.Write(Encoding.ASCII.GetBytes(text + "\n"));
-#pragma warning disable RS0030 // It may pass over an error of the disk. Then the next line fails.
+#pragma warning disable RS0030 // The flush may swallow a disk error; the next line then fails.
                 file.Flush(flushToDisk: true);
 #pragma warning restore RS0030
             }

@@ -18,13 +18,18 @@ public sealed class PublicKey : IEquatable<PublicKey>
 
     // SubjectPublicKeyInfo of RFC 5480 up to the coordinates: algorithm, named curve, uncompressed point.
     private static ReadOnlySpan<byte> P256Header =>
-        [0x30, 0x59, 0x30, 0x13, 6, 7, 0x2a, 0x86, 0x48, 0xce, 0x3d, 2, 1, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7, 3, 0x42, 0, 4];
+    [
+        0x30, 0x59, 0x30, 0x13, 6, 7, 0x2a, 0x86, 0x48, 0xce, 0x3d, 2,
+        1, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7, 3, 0x42, 0, 4
+    ];
 
     private static ReadOnlySpan<byte> P384Header =>
         [0x30, 0x76, 0x30, 0x10, 6, 7, 0x2a, 0x86, 0x48, 0xce, 0x3d, 2, 1, 6, 5, 0x2b, 0x81, 4, 0, 0x22, 3, 0x62, 0, 4];
 
     private static ReadOnlySpan<byte> P521Header =>
-        [0x30, 0x81, 0x9b, 0x30, 0x10, 6, 7, 0x2a, 0x86, 0x48, 0xce, 0x3d, 2, 1, 6, 5, 0x2b, 0x81, 4, 0, 0x23, 3, 0x81, 0x86, 0, 4];
+    [
+        0x30, 0x81, 0x9b, 0x30, 0x10, 6, 7, 0x2a, 0x86, 0x48, 0xce, 0x3d, 2, 1, 6, 5, 0x2b, 0x81, 4, 0, 0x23, 3, 0x81, 0x86, 0, 4
+    ];
 
     private const int TypeField = 1;
     private const int DataField = 2;
@@ -47,7 +52,9 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <summary>The key in its kind's own form: 32 bytes (Ed25519), 33 (secp256k1, compressed), or DER.</summary>
     public ReadOnlyMemory<byte> Data => _data;
 
-    /// <summary>Reads a key message. It must be canonical, as the peer id depends on its bytes, and hold a key of its type.</summary>
+    /// <summary>
+    /// Reads a key message. It must be canonical, as the peer id depends on its bytes, and hold a key of its type.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> protobuf, [NotNullWhen(true)] out PublicKey? key)
     {
         key = null;
@@ -88,7 +95,7 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// <summary>The key of an identity whose key material was derived here.</summary>
     public static PublicKey Create(KeyType type, byte[] data) => new(type, data);
 
-    /// <summary>The key of a node of the execution network, which has the same name in both.</summary>
+    /// <summary>Converts a devp2p node key, so that the node has the same identity on both networks.</summary>
     internal static PublicKey From(NodePublicKey key)
     {
         byte[] data = new byte[NodePublicKey.CompressedSize];
@@ -108,7 +115,8 @@ public sealed class PublicKey : IEquatable<PublicKey>
                     && node.VerifyDer(SHA256.HashData(message), signature);
             case KeyType.Rsa:
                 using (RSA? rsa = OpenRsa(_data))
-                    return rsa is not null && rsa.VerifyData(message, signature, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+                    return rsa is not null
+                        && rsa.VerifyData(message, signature, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
             default:
                 using (ECDsa? ecdsa = OpenEcdsa(_data))
                     return ecdsa is not null
@@ -116,7 +124,8 @@ public sealed class PublicKey : IEquatable<PublicKey>
         }
     }
 
-    public bool Equals([NotNullWhen(true)] PublicKey? other) => other is not null && _protobuf.AsSpan().SequenceEqual(other._protobuf);
+    public bool Equals([NotNullWhen(true)] PublicKey? other) =>
+        other is not null && _protobuf.AsSpan().SequenceEqual(other._protobuf);
 
     public override bool Equals([NotNullWhen(true)] object? obj) => Equals(obj as PublicKey);
 
@@ -152,7 +161,7 @@ public sealed class PublicKey : IEquatable<PublicKey>
         }
         catch (CryptographicException)
         {
-            // Not a key in this form: the peer's doing, answered like any other malformed key.
+            // The peer sent an invalid encoding; treat it like any other malformed key.
         }
 
         rsa.Dispose();

@@ -2,7 +2,7 @@ namespace OpSync.Libp2p.Multiaddrs;
 
 public enum HostKind : byte
 {
-    /// <summary>Not at all: the address is only a peer id.</summary>
+    /// <summary>No host: the address is only a peer ID.</summary>
     None,
 
     Ip4,

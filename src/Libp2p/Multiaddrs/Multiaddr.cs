@@ -8,9 +8,9 @@ namespace OpSync.Libp2p.Multiaddrs;
 
 /// <summary>Where a peer can be reached over TCP, and who it should be: <c>/ip4/1.2.3.4/tcp/9222/p2p/16Uiu2..</c>.</summary>
 /// <remarks>
-/// The subset of the multiaddr spec that a TCP node can use: a host (ip4, ip6, dns, dns4, dns6, dnsaddr), a TCP port, a peer id, in
-/// this order, each optional, at least one present, a port only after a host and not after dnsaddr. Everything else is refused on reading, both as
-/// text and as bytes: an address that cannot be dialled is of no use here.
+/// The subset of the multiaddr spec that a TCP node can use: a host (ip4, ip6, dns, dns4, dns6, dnsaddr), a TCP port, a peer id,
+/// in this order, each optional, at least one present, a port only after a host and not after dnsaddr. Everything else is refused
+/// on reading, both as text and as bytes: an address that cannot be dialled is of no use here.
 /// </remarks>
 public sealed class Multiaddr : IEquatable<Multiaddr>
 {
@@ -46,14 +46,16 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
     /// <summary>TCP port, 0 to 65,535. 0 asks a listener to choose.</summary>
     public int? TcpPort { get; }
 
-    /// <summary>Who must answer there; null leaves it open.</summary>
+    /// <summary>The expected peer, or null for any.</summary>
     public PeerId? PeerId { get; }
 
     /// <summary>Whether it leads to a socket: it has a port, or its name lists addresses that have one.</summary>
     public bool CanBeDialled => TcpPort is not null || HostKind == HostKind.DnsAddr;
 
-    /// <summary>Reads the text form. The older name <c>ipfs</c> is taken for <c>p2p</c>. Slashes behind the address and the final dot of a
-    /// name, which stands for the root of all names, change nothing and are left out.</summary>
+    /// <summary>
+    /// Parses the text form. Accepts the legacy name <c>ipfs</c> for <c>p2p</c>. Strips trailing slashes and the trailing root
+    /// dot of a host name.
+    /// </summary>
     public static bool TryParse([NotNullWhen(true)] string? text, [NotNullWhen(true)] out Multiaddr? address)
     {
         address = null;
@@ -75,7 +77,8 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         MultiaddrBuilder builder = default;
         while (!bytes.IsEmpty)
         {
-            if (MultiaddrProtocols.TryTake(ref bytes, out int code, out ReadOnlySpan<byte> value) && builder.TryAdd(code, value)) continue;
+            if (MultiaddrProtocols.TryTake(ref bytes, out int code, out ReadOnlySpan<byte> value) && builder.TryAdd(code, value))
+                continue;
             address = null;
             return false;
         }
@@ -83,7 +86,7 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
         return builder.TryBuild(out address);
     }
 
-    /// <summary>The address of a socket. An IPv4 address in IPv6 clothes becomes ip4.</summary>
+    /// <summary>Converts a socket address. An IPv4-mapped IPv6 address becomes ip4.</summary>
     public static Multiaddr FromEndPoint(IPEndPoint endPoint)
     {
         IPAddress ip = endPoint.Address.IsIPv4MappedToIPv6 ? endPoint.Address.MapToIPv4() : endPoint.Address;
@@ -105,7 +108,8 @@ public sealed class Multiaddr : IEquatable<Multiaddr>
 
     public override string ToString() => _text;
 
-    public bool Equals([NotNullWhen(true)] Multiaddr? other) => other is not null && string.Equals(_text, other._text, StringComparison.Ordinal);
+    public bool Equals([NotNullWhen(true)] Multiaddr? other) =>
+        other is not null && string.Equals(_text, other._text, StringComparison.Ordinal);
 
     public override bool Equals([NotNullWhen(true)] object? obj) => Equals(obj as Multiaddr);
 

@@ -8,7 +8,7 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Multiaddrs;
 
-/// <summary>Collects the parts of an address as they are read, and holds their order: host, port, peer id.</summary>
+/// <summary>Collects the components of an address during parsing and enforces their order: host, port, peer ID.</summary>
 internal struct MultiaddrBuilder
 {
     private HostKind _kind;
@@ -23,7 +23,7 @@ internal struct MultiaddrBuilder
         switch (code)
         {
             case MultiaddrProtocols.Tcp:
-                // Digits only, and one way to write a number. TryParse alone lets zero characters follow.
+                // Accept only canonical decimal digits. TryParse alone allows trailing NUL characters.
                 return !value.AsSpan().ContainsAnyExceptInRange('0', '9')
                     && ushort.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
                     && (value.Length == 1 || value[0] != '0') && TrySetPort(port);
@@ -54,7 +54,8 @@ internal struct MultiaddrBuilder
                 IPAddress ip = new(value);
                 return TrySetHost(MultiaddrProtocols.KindOf(code), ip.ToString(), ip);
             default:
-                return value.Length <= Multiaddr.DnsNameLengthMax + 1 && Ascii.IsValid(value) && TrySetName(code, Encoding.ASCII.GetString(value));
+                return value.Length <= Multiaddr.DnsNameLengthMax + 1 && Ascii.IsValid(value)
+                    && TrySetName(code, Encoding.ASCII.GetString(value));
         }
     }
 

@@ -77,7 +77,8 @@ internal static class MultiaddrProtocols
                 length = 16;
                 break;
             case Dns or Dns4 or Dns6 or DnsAddr or P2p:
-                if (Uvarint.Read(source, out ulong prefix, out size) != OperationStatus.Done || prefix > (ulong)source.Length) return false;
+                if (Uvarint.Read(source, out ulong prefix, out size) != OperationStatus.Done || prefix > (ulong)source.Length)
+                    return false;
                 source = source[size..];
                 length = (int)prefix;
                 break;
@@ -102,7 +103,9 @@ internal static class MultiaddrProtocols
         }
         else if (address.Host is not null)
         {
-            WriteNumber(target, address.HostKind switch { HostKind.Dns => Dns, HostKind.Dns4 => Dns4, HostKind.Dns6 => Dns6, _ => DnsAddr });
+            WriteNumber(
+                target,
+                address.HostKind switch { HostKind.Dns => Dns, HostKind.Dns4 => Dns4, HostKind.Dns6 => Dns6, _ => DnsAddr });
             WriteNumber(target, address.Host.Length);
             target.Write(Encoding.ASCII.GetBytes(address.Host));
         }

@@ -4,7 +4,7 @@ using OpSync.Codec.Varint;
 
 namespace OpSync.Libp2p.Multistream;
 
-/// <summary>One line as read: a verdict, and the text where the verdict is <see cref="MultistreamVerdict.Selected"/>.</summary>
+/// <summary>A received line: a result, and the text if the result is <see cref="MultistreamVerdict.Selected"/>.</summary>
 internal readonly record struct MultistreamLine(MultistreamVerdict Verdict, string Text)
 {
     public const string NotAvailable = "na";
@@ -41,14 +41,15 @@ internal readonly record struct MultistreamLine(MultistreamVerdict Verdict, stri
 
         if (length > MultistreamSelect.LineSizeMax) return new(MultistreamVerdict.LineTooLong, "");
         if (length == 0) return new(MultistreamVerdict.Malformed, "");
-        int read = await stream.ReadAtLeastAsync(buffer.AsMemory(0, length), length, throwOnEndOfStream: false, cancellationToken);
+        int read = await stream.ReadAtLeastAsync(
+            buffer.AsMemory(0, length), length, throwOnEndOfStream: false, cancellationToken);
         if (read < length) return new(MultistreamVerdict.Closed, "");
         return buffer[length - 1] == '\n'
             ? new(MultistreamVerdict.Selected, Encoding.Latin1.GetString(buffer, 0, length - 1))
             : new(MultistreamVerdict.Malformed, "");
     }
 
-    /// <summary>The answer to "ls": a line whose text is the lines of all protocols.</summary>
+    /// <summary>Builds the response to "ls": one line that contains a line for each protocol.</summary>
     public static byte[] Listing(IReadOnlySet<string> protocols, int sizeMax)
     {
         ArrayBufferWriter<byte> lines = new();

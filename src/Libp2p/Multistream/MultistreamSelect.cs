@@ -4,11 +4,11 @@ using System.Text;
 
 namespace OpSync.Libp2p.Multistream;
 
-/// <summary>multistream-select 1.0: agrees on the protocol of a connection or stream. See the libp2p connections spec.</summary>
+/// <summary>multistream-select 1.0: negotiates the protocol of a connection or stream. See the libp2p connections spec.</summary>
 /// <remarks>
-/// A line is a varint length, the text, and a line feed. Exactly the lines are read, never a byte more, so that the stream is
-/// the protocol's afterwards. Nothing a remote sends throws: broken streams and bad lines are verdicts. Deadlines are the
-/// token's. A stream is reset by its owner after any verdict but <see cref="MultistreamVerdict.Selected"/>.
+/// A line is a varint length, the text and a line feed. No byte beyond the lines is read, so the selected protocol can take over
+/// the stream. Remote input never throws: broken streams and bad lines are returned as results. The cancellation token supplies
+/// the timeout. The owner resets the stream after any result other than <see cref="MultistreamVerdict.Selected"/>.
 /// </remarks>
 public static class MultistreamSelect
 {
@@ -18,13 +18,13 @@ public static class MultistreamSelect
     /// <summary>Longest line in bytes, its line feed included. Longer ones end the negotiation unread.</summary>
     public const int LineSizeMax = 1_024;
 
-    /// <summary>Proposals a listener answers on one stream, and a dialer makes.</summary>
+    /// <summary>Maximum number of proposals per stream, as listener or dialer.</summary>
     public const int ProposalsMax = 64;
 
-    /// <summary>Largest answer to <c>ls</c> in bytes; protocols that do not fit are left out.</summary>
+    /// <summary>Maximum size of the <c>ls</c> response in bytes; protocols that do not fit are omitted.</summary>
     public const int ListingSizeMax = 16_384;
 
-    /// <summary>Refused answers and the agreement wait in a buffer of this size for the next flush.</summary>
+    /// <summary>Size of the buffer that holds rejections and the confirmation until the next flush.</summary>
     private const int OutputSize = 2_048;
 
     private static readonly int s_headerSize = MultistreamLine.SizeOf(ProtocolId);
@@ -54,15 +54,20 @@ public static class MultistreamSelect
         }
     }
 
-    /// <summary>Sends the header, one proposal and the protocol's first bytes in one write, without waiting for the answer.</summary>
-    /// <remarks>For a protocol the remote is known to speak. <see cref="ConfirmAsync"/> must come before the first read.</remarks>
-    /// <exception cref="IOException">The stream broke.</exception>
+    /// <summary>
+    /// Sends the header, one proposal and the protocol's first bytes in one write, without waiting for the response.
+    /// </summary>
+    /// <remarks>
+    /// Use for a protocol that the remote is known to support. Call <see cref="ConfirmAsync"/> before the first read.
+    /// </remarks>
+    /// <exception cref="IOException">The stream failed.</exception>
     public static ValueTask WriteOptimisticAsync(
         Stream stream, string protocol, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken) =>
         ProposeAsync(stream, protocol, withHeader: true, payload, cancellationToken);
 
-    /// <summary>Reads the answer to <see cref="WriteOptimisticAsync"/>.</summary>
-    public static async ValueTask<MultistreamResult> ConfirmAsync(Stream stream, string protocol, CancellationToken cancellationToken)
+    /// <summary>Reads the response to <see cref="WriteOptimisticAsync"/>.</summary>
+    public static async ValueTask<MultistreamResult> ConfirmAsync(
+        Stream stream, string protocol, CancellationToken cancellationToken)
     {
         try
         {
@@ -74,10 +79,10 @@ public static class MultistreamSelect
         }
     }
 
-    /// <summary>Answers the remote's proposals until one of <paramref name="protocols"/> is among them.</summary>
+    /// <summary>Responds to the remote's proposals until it proposes one of <paramref name="protocols"/>.</summary>
     /// <remarks>
-    /// Answers wait until the remote's next line would have to be waited for: the common dialer, which sends header and
-    /// proposal at once, costs a single write.
+    /// Responses are buffered until a read would block, so a typical dialer that sends header and proposal together costs a
+    /// single write.
     /// </remarks>
     public static async ValueTask<MultistreamResult> ListenAsync(
         Stream stream, IReadOnlySet<string> protocols, CancellationToken cancellationToken)
@@ -102,7 +107,7 @@ public static class MultistreamSelect
                 MultistreamLine line = await reading;
                 if (line.Verdict != MultistreamVerdict.Selected)
                 {
-                    // A refused optimistic dialer's first bytes follow its proposal: it must still hear the refusal.
+                    // An optimistic dialer's payload follows its rejected proposal. It must still receive the rejection.
                     if (proposals > 0 && pending > 0)
                         await stream.WriteAsync(output.AsMemory(0, pending), cancellationToken);
                     result = new(line.Verdict, null);
@@ -145,7 +150,7 @@ public static class MultistreamSelect
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // The buffers are not returned: a read that was still under way may own one of them.
+            // Do not return the buffers to the pool: a pending read may still own one.
             return new(MultistreamVerdict.Closed, null);
         }
 
@@ -166,8 +171,10 @@ public static class MultistreamSelect
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
-    /// <summary>An agreement repeats the proposal byte for byte, so that the answer can be compared instead of parsed, and its
-    /// size is known but for "na", which is as short as the shortest line.</summary>
+    /// <summary>
+    /// Reads the reply by comparison instead of parsing, because a confirmation echoes the proposal exactly. The only other valid
+    /// reply is "na", which is as short as the shortest line.
+    /// </summary>
     private static async ValueTask<MultistreamResult> ReadReplyAsync(
         Stream stream, string protocol, bool withHeader, CancellationToken cancellationToken)
     {

@@ -5,10 +5,10 @@ public enum MultistreamVerdict
     /// <summary>Both sides agree on a protocol; the stream is at its first byte.</summary>
     Selected,
 
-    /// <summary>The remote speaks none of the proposed protocols.</summary>
+    /// <summary>The remote supports none of the proposed protocols.</summary>
     Refused,
 
-    /// <summary>The remote does not speak multistream-select 1.0, or answered what was not asked.</summary>
+    /// <summary>The remote does not support multistream-select 1.0, or sent an unexpected response.</summary>
     Malformed,
 
     /// <summary>The remote announced a line above the limit.</summary>

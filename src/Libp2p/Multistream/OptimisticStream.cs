@@ -2,10 +2,12 @@ using OpSync.Libp2p.Streams;
 
 namespace OpSync.Libp2p.Multistream;
 
-/// <summary>A stream whose protocol is proposed with its first write and confirmed at its first read: no round trip of its own.</summary>
+/// <summary>
+/// A stream that proposes its protocol with the first write and confirms it on the first read, saving a round trip.
+/// </summary>
 /// <remarks>
-/// For protocols the remote is known to speak and where the dialer writes first. A first write, or the half-close, must be
-/// done before the first read begins. Rules of use are otherwise those of <see cref="Libp2pStream"/>.
+/// For protocols that the remote is known to support and where the dialer writes first. Write or half-close before the first
+/// read. Otherwise the rules of <see cref="Libp2pStream"/> apply.
 /// </remarks>
 public sealed class OptimisticStream(Libp2pStream inner, string protocol) : Libp2pStream
 {

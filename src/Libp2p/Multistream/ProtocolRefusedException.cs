@@ -4,6 +4,8 @@ namespace OpSync.Libp2p.Multistream;
 public sealed class ProtocolRefusedException(string protocol, MultistreamVerdict verdict)
     : IOException($"The remote did not agree to {protocol}: {verdict}.")
 {
-    /// <summary>What the remote answered; <see cref="MultistreamVerdict.Refused"/> means it no longer speaks the protocol.</summary>
+    /// <summary>
+    /// The negotiation result; <see cref="MultistreamVerdict.Refused"/> means that the remote no longer supports the protocol.
+    /// </summary>
     public MultistreamVerdict Verdict { get; } = verdict;
 }

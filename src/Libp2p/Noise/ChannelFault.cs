@@ -14,7 +14,7 @@ public enum ChannelFault
     /// <summary>2^64 - 1 frames were sent or received under one key.</summary>
     CounterExhausted,
 
-    /// <summary>An earlier write was cancelled or failed half way, so that the remote cannot make sense of another.</summary>
+    /// <summary>An earlier write was canceled or failed partway, so the remote could not decode further frames.</summary>
     WriteBroken,
 
     /// <summary>The channel was closed on this side.</summary>

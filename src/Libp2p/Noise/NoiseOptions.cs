@@ -1,6 +1,6 @@
 namespace OpSync.Libp2p.Noise;
 
-/// <summary>Limits of a Noise handshake. Its deadline is the token's.</summary>
+/// <summary>Limits of a Noise handshake. The cancellation token supplies the timeout.</summary>
 public sealed record NoiseOptions
 {
     /// <summary>The limits used where none are given.</summary>
@@ -10,6 +10,6 @@ public sealed record NoiseOptions
     /// and its signature, about 2.3 kB.</summary>
     public int HandshakeMessageSizeMax { get; init; } = 4_096;
 
-    /// <summary>Muxers looked at in the remote's offer, in count. The rest is ignored.</summary>
+    /// <summary>Maximum number of muxers read from the remote's offer. The rest are ignored.</summary>
     public int MuxersMax { get; init; } = 16;
 }

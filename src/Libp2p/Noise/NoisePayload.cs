@@ -5,7 +5,7 @@ using OpSync.Libp2p.Protobuf;
 
 namespace OpSync.Libp2p.Noise;
 
-/// <summary>The NoiseHandshakePayload message: who I am, the proof, and the muxers I speak.</summary>
+/// <summary>The NoiseHandshakePayload message: identity key, signature and supported muxers.</summary>
 internal static class NoisePayload
 {
     private const int IdentityKeyField = 1;
@@ -13,7 +13,7 @@ internal static class NoisePayload
     private const int ExtensionsField = 4;
     private const int StreamMuxersField = 2;
 
-    /// <summary>Longest muxer name looked at, in bytes; a longer one is none of ours.</summary>
+    /// <summary>Maximum length of a muxer name in bytes. Longer names cannot be ours and are ignored.</summary>
     private const int MuxerLengthMax = 128;
 
     public static byte[] Write(PeerIdentity local, ReadOnlySpan<byte> signature, IReadOnlyList<string> muxers)
@@ -67,8 +67,10 @@ internal static class NoisePayload
         return NoiseVerdict.Ok;
     }
 
-    /// <summary>The first of the initiator's muxers that the responder has too (libp2p inlined muxer negotiation spec). Null
-    /// where one side offers none: the spec's way back to multistream-select.</summary>
+    /// <summary>
+    /// Selects the first of the initiator's muxers that the responder supports (libp2p inlined muxer negotiation spec). Null if
+    /// either side offers none, which falls back to multistream-select.
+    /// </summary>
     public static NoiseVerdict ChooseMuxer(IReadOnlyList<string> initiators, IReadOnlyList<string> responders, out string? muxer)
     {
         muxer = null;
@@ -89,7 +91,8 @@ internal static class NoisePayload
         while (reader.Next())
         {
             if (reader is not { Field: StreamMuxersField, Wire: WireType.Bytes }) continue;
-            if (muxers.Count < muxersMax && reader.Bytes.Length <= MuxerLengthMax) muxers.Add(Encoding.UTF8.GetString(reader.Bytes));
+            if (muxers.Count < muxersMax && reader.Bytes.Length <= MuxerLengthMax)
+                muxers.Add(Encoding.UTF8.GetString(reader.Bytes));
         }
 
         return !reader.Malformed;

@@ -3,11 +3,13 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Noise;
 
-/// <summary>The static key of a local identity with the identity's signature: made at first use, kept while the identity lives.</summary>
+/// <summary>
+/// The signed Noise static key of a local identity, created on first use and cached for the identity's lifetime.
+/// </summary>
 /// <remarks>
-/// One key for the life of the process is what the libp2p noise spec offers beside one per session ("Static Key
-/// Authentication"). It saves a signature and a key for each inbound handshake, which a stranger gets before having proven
-/// anything; forward secrecy comes from the ephemeral keys.
+/// The libp2p noise spec allows one key per process instead of one per session ("Static Key Authentication"). This saves a key
+/// generation and a signature per inbound handshake, which unauthenticated peers can trigger. The ephemeral keys provide forward
+/// secrecy.
 /// </remarks>
 internal sealed class NoiseStaticKey
 {
@@ -26,6 +28,8 @@ internal sealed class NoiseStaticKey
 
     public static NoiseStaticKey For(PeerIdentity identity) => s_keys.GetValue(identity, static i => new NoiseStaticKey(i));
 
-    /// <summary>What an identity signs: a prefix and the static key (libp2p noise spec, "The libp2p Handshake Payload").</summary>
+    /// <summary>
+    /// What an identity signs: a prefix and the static key (libp2p noise spec, "The libp2p Handshake Payload").
+    /// </summary>
     public static byte[] SignedText(ReadOnlySpan<byte> staticKey) => [.. "noise-libp2p-static-key:"u8, .. staticKey];
 }

@@ -4,12 +4,14 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Noise;
 
-/// <summary>Turns a raw connection into an encrypted channel to a proven peer: Noise_XX_25519_ChaChaPoly_SHA256 with the libp2p
-/// payload. See the libp2p noise spec.</summary>
+/// <summary>
+/// Upgrades a raw connection to an encrypted, authenticated channel: Noise_XX_25519_ChaChaPoly_SHA256 with the libp2p payload.
+/// See the libp2p noise spec.
+/// </summary>
 /// <remarks>
-/// The remote's identity is verified, and compared with the expected one, before anything is handed on; a dialer that finds
-/// another peer does not even tell its own name. After success the channel owns the transport; after any other verdict, and
-/// after cancellation, the caller closes it. Needs a platform with ChaCha20-Poly1305, as OpenSSL 1.1 and later have.
+/// The remote's identity is verified and compared with the expected one before the channel is returned; a dialer that reaches the
+/// wrong peer does not reveal its own identity. On success the channel owns the transport; on failure or cancellation the caller
+/// closes it. Requires platform support for ChaCha20-Poly1305, such as OpenSSL 1.1 or later.
 /// </remarks>
 public static class NoiseUpgrade
 {
@@ -18,9 +20,11 @@ public static class NoiseUpgrade
 
     private const int LengthSize = 2;
 
-    /// <summary>Handshake as the side that opened the connection.</summary>
-    /// <param name="expected">Who must answer; null accepts anybody.</param>
-    /// <param name="muxers">Muxers offered inside the handshake, best first; none leaves the choice to multistream-select.</param>
+    /// <summary>Runs the handshake as the initiator.</summary>
+    /// <param name="expected">The expected peer, or null to accept any.</param>
+    /// <param name="muxers">
+    /// Muxers to offer in the handshake, in order of preference; if empty, multistream-select negotiates one.
+    /// </param>
     /// <param name="options">Limits; null for the defaults.</param>
     public static ValueTask<NoiseResult> DialAsync(
         Stream transport, PeerIdentity local, PeerId? expected, IReadOnlyList<string> muxers,
@@ -40,7 +44,8 @@ public static class NoiseUpgrade
         NoiseStaticKey key = NoiseStaticKey.For(local);
         using XxHandshake handshake = new(initiator, key.Pair, DhKeyPair.Create());
         byte[] ownPayload = NoisePayload.Write(local, key.Signature, muxers);
-        byte[] buffer = new byte[Math.Max(options.HandshakeMessageSizeMax, LengthSize + XxHandshake.OverheadMax + ownPayload.Length)];
+        byte[] buffer = new byte[Math.Max(
+            options.HandshakeMessageSizeMax, LengthSize + XxHandshake.OverheadMax + ownPayload.Length)];
         PublicKey? remoteKey = null;
         PeerId? remote = null;
         string? muxer = null;
@@ -50,7 +55,7 @@ public static class NoiseUpgrade
             {
                 if ((message % 2 == 0) == initiator)
                 {
-                    // The first message travels in the clear and names nobody.
+                    // The first message is unencrypted and carries no identity.
                     if (!handshake.TryWrite(message == 0 ? [] : ownPayload, buffer.AsSpan(LengthSize), out int written))
                         return Failed(NoiseVerdict.BadHandshake);
                     BinaryPrimitives.WriteUInt16BigEndian(buffer, (ushort)written);
@@ -58,7 +63,8 @@ public static class NoiseUpgrade
                     continue;
                 }
 
-                (NoiseVerdict verdict, int length) = await ReadMessageAsync(transport, buffer, options.HandshakeMessageSizeMax, cancellationToken);
+                (NoiseVerdict verdict, int length) = await ReadMessageAsync(
+                    transport, buffer, options.HandshakeMessageSizeMax, cancellationToken);
                 if (verdict != NoiseVerdict.Ok) return Failed(verdict);
                 byte[] payload = ArrayPool<byte>.Shared.Rent(length);
                 verdict = NoiseVerdict.BadHandshake;
@@ -78,11 +84,14 @@ public static class NoiseUpgrade
 
         NoiseVerdict VerifyPayload(ReadOnlySpan<byte> payload)
         {
-            NoiseVerdict verdict = NoisePayload.Verify(payload, handshake.RemoteStatic, options.MuxersMax, out remoteKey, out List<string> theirs);
+            NoiseVerdict verdict = NoisePayload.Verify(
+                payload, handshake.RemoteStatic, options.MuxersMax, out remoteKey, out List<string> theirs);
             if (verdict != NoiseVerdict.Ok) return verdict;
             remote = PeerId.FromPublicKey(remoteKey!);
             if (expected is not null && !remote.Equals(expected)) return NoiseVerdict.PeerIdMismatch;
-            return initiator ? NoisePayload.ChooseMuxer(muxers, theirs, out muxer) : NoisePayload.ChooseMuxer(theirs, muxers, out muxer);
+            return initiator
+                ? NoisePayload.ChooseMuxer(muxers, theirs, out muxer)
+                : NoisePayload.ChooseMuxer(theirs, muxers, out muxer);
         }
 
         NoiseResult Failed(NoiseVerdict verdict) =>
@@ -92,7 +101,8 @@ public static class NoiseUpgrade
     private static async ValueTask<(NoiseVerdict Verdict, int Length)> ReadMessageAsync(
         Stream transport, byte[] buffer, int sizeMax, CancellationToken cancellationToken)
     {
-        int read = await transport.ReadAtLeastAsync(buffer.AsMemory(0, LengthSize), LengthSize, throwOnEndOfStream: false, cancellationToken);
+        int read = await transport.ReadAtLeastAsync(
+            buffer.AsMemory(0, LengthSize), LengthSize, throwOnEndOfStream: false, cancellationToken);
         if (read == 0) return (NoiseVerdict.TransportFailed, 0);
         if (read < LengthSize) return (NoiseVerdict.Truncated, 0);
         int length = BinaryPrimitives.ReadUInt16BigEndian(buffer);

@@ -15,7 +15,7 @@ public enum NoiseVerdict
     /// <summary>The remote announced a message above <see cref="NoiseOptions.HandshakeMessageSizeMax"/>.</summary>
     MessageTooLong,
 
-    /// <summary>A message too short for its place, a tag that does not fit, or a key of low order.</summary>
+    /// <summary>A truncated message, an invalid tag or a low-order key.</summary>
     BadHandshake,
 
     /// <summary>The message was genuine Noise, but its content is no libp2p handshake payload.</summary>

@@ -4,12 +4,14 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Noise;
 
-/// <summary>The channel after the handshake: frames of two bytes of length, ciphertext and tag. See the libp2p noise spec, "Wire
-/// Format".</summary>
+/// <summary>
+/// The encrypted channel after the handshake. Each frame is a 2-byte length, ciphertext and tag. See the libp2p noise spec, "Wire
+/// Format".
+/// </summary>
 /// <remarks>
-/// One reader and one writer at a time; closing may come from any thread. Each read of the transport takes what is there, up to
-/// <see cref="ReceiveBufferMax"/>, and frames are decrypted where they lie. Each write of the transport carries as many frames
-/// as fit <see cref="SendBufferMax"/>, encrypted straight from the caller's memory where a frame has no part of the head.
+/// One reader and one writer at a time; any thread may close it. Each transport read takes the available bytes, up to
+/// <see cref="ReceiveBufferMax"/>, and frames are decrypted in place. Each transport write carries as many frames as fit in
+/// <see cref="SendBufferMax"/>. Frames that contain no part of the head are encrypted directly from the caller's memory.
 /// </remarks>
 public sealed class SecureChannel : ISecureChannel
 {
@@ -33,7 +35,7 @@ public sealed class SecureChannel : ISecureChannel
     private readonly Stream _transport;
     private readonly CipherState _send;
     private readonly CipherState _receive;
-    private readonly Lock _sendGate = new();      // against closing, which disposes the ciphers
+    private readonly Lock _sendGate = new();      // guards against Abort, which disposes the ciphers
     private readonly Lock _receiveGate = new();
     private byte[] _buffer = [];
     private int _start;
@@ -64,7 +66,7 @@ public sealed class SecureChannel : ISecureChannel
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> head, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
     {
         if (_writeBroken) throw new SecureChannelException(_closed ? ChannelFault.Closed : ChannelFault.WriteBroken);
-        _writeBroken = true;   // until it is known to have gone out whole
+        _writeBroken = true;   // cleared once the write has completed
         try
         {
             while (head.Length + body.Length > 0)
@@ -240,7 +242,10 @@ public sealed class SecureChannel : ISecureChannel
         return fault;
     }
 
-    /// <summary>Gives the buffer back. Only the reader does, since views of it are the reader's until its next call.</summary>
+    /// <summary>
+    /// Returns the buffer to the pool. Only the reader calls this, because its views of the buffer stay valid until its next
+    /// call.
+    /// </summary>
     private void ReleaseBuffer()
     {
         if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);

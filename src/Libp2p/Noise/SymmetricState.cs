@@ -46,12 +46,15 @@ internal sealed class SymmetricState : IDisposable
     {
         int size = plaintext.Length + Overhead;
         if (_cipher is null) plaintext.CopyTo(target);
-        else if (!_cipher.TryEncrypt(plaintext, target[..size], _hash)) throw new CryptographicException("Handshake counter used up.");
+        else if (!_cipher.TryEncrypt(plaintext, target[..size], _hash))
+            throw new CryptographicException("Handshake counter used up.");
         MixHash(target[..size]);
         return size;
     }
 
-    /// <summary>Decrypts, or copies while there is no key. <paramref name="target"/> is shorter than the source by the overhead.</summary>
+    /// <summary>
+    /// Decrypts, or copies while there is no key. <paramref name="target"/> is shorter than the source by the overhead.
+    /// </summary>
     public bool TryDecryptAndHash(ReadOnlySpan<byte> source, Span<byte> target)
     {
         if (_cipher is null) source.CopyTo(target);
@@ -78,7 +81,9 @@ internal sealed class SymmetricState : IDisposable
         CryptographicOperations.ZeroMemory(_chainingKey);
     }
 
-    /// <summary>HKDF of section 4.3 with two outputs. Written out, because OpenSSL's own refuses the empty input of a split.</summary>
+    /// <summary>
+    /// HKDF of section 4.3 with two outputs. Written out, because OpenSSL's own refuses the empty input of a split.
+    /// </summary>
     private void Derive(ReadOnlySpan<byte> input, Span<byte> first, Span<byte> second)
     {
         Span<byte> key = stackalloc byte[HashSize];

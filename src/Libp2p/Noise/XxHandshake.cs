@@ -3,12 +3,15 @@ using OpSync.Libp2p.Crypto;
 
 namespace OpSync.Libp2p.Noise;
 
-/// <summary>The XX pattern as a state machine over spans, without I/O: e; e, ee, s, es; s, se. Noise specification, section 7.5.</summary>
+/// <summary>
+/// The XX pattern as a state machine over spans, without I/O: e; e, ee, s, es; s, se. Noise specification, section 7.5.
+/// </summary>
 /// <remarks>
 /// The owner writes and reads the three messages in turn, starting with the initiator's, and splits afterwards. A call out of
 /// turn is a bug and throws; a bad message is false and ends the handshake. Owns the ephemeral key, not the static one.
 /// </remarks>
-internal sealed class XxHandshake(bool initiator, DhKeyPair local, DhKeyPair ephemeral, ReadOnlySpan<byte> prologue = default) : IDisposable
+internal sealed class XxHandshake(bool initiator, DhKeyPair local, DhKeyPair ephemeral, ReadOnlySpan<byte> prologue = default)
+    : IDisposable
 {
     public const int Messages = 3;
 

@@ -4,11 +4,11 @@ using OpSync.Codec.Varint;
 
 namespace OpSync.Libp2p.Protobuf;
 
-/// <summary>Walks the fields of one protobuf message in a span. Allocates nothing; values are views of the input.</summary>
+/// <summary>Iterates over the fields of a protobuf message. Allocates nothing; values are views of the input.</summary>
 /// <remarks>
-/// Loop on <see cref="Next"/>, pick the known (<see cref="Field"/>, <see cref="Wire"/>) pairs, ignore the rest, and look at
-/// <see cref="Malformed"/> after the loop. The caller bounds the message's size before it has the bytes; the reader bounds
-/// the number of fields.
+/// Loop on <see cref="Next"/>, handle the known (<see cref="Field"/>, <see cref="Wire"/>) pairs, ignore the rest, and check
+/// <see cref="Malformed"/> after the loop. The caller limits the message size before reading it; the reader limits the number of
+/// fields.
 /// </remarks>
 public ref struct ProtobufReader
 {
@@ -34,7 +34,9 @@ public ref struct ProtobufReader
     /// <summary>Layout of the field last read.</summary>
     public WireType Wire { get; private set; }
 
-    /// <summary>Value of a <see cref="WireType.Varint"/>, <see cref="WireType.Fixed32"/> or <see cref="WireType.Fixed64"/> field.</summary>
+    /// <summary>
+    /// Value of a <see cref="WireType.Varint"/>, <see cref="WireType.Fixed32"/> or <see cref="WireType.Fixed64"/> field.
+    /// </summary>
     public ulong Number { get; private set; }
 
     /// <summary>Value of a <see cref="WireType.Bytes"/> field: a view of the message.</summary>

@@ -1,6 +1,8 @@
 namespace OpSync.Libp2p.Streams;
 
-/// <summary>A count of bytes in use with a cap, optionally inside a larger one (connection within process). Thread-safe.</summary>
+/// <summary>
+/// A count of bytes in use with a cap, optionally inside a larger one (connection within process). Thread-safe.
+/// </summary>
 /// <param name="capacity">Bytes that may be taken at a time.</param>
 /// <param name="parent">Also has to grant each request.</param>
 public sealed class ByteQuota(long capacity, ByteQuota? parent = null)

@@ -18,7 +18,7 @@ public abstract class Libp2pStream : Stream
 
     public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-    /// <summary>Half-close: tells the remote that nothing more will be written. Idempotent.</summary>
+    /// <summary>Half-closes the stream: signals that nothing more will be written. Idempotent.</summary>
     public abstract ValueTask CloseWriteAsync(CancellationToken cancellationToken);
 
     /// <summary>Ends the stream in both directions at once; the remote sees a reset. Idempotent, never throws.</summary>

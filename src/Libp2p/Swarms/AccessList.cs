@@ -7,20 +7,22 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Who may be connected to us, by peer id and by network, each rule with an end if it has one. Thread-safe.</summary>
+/// <summary>Allow and block rules by peer ID and IP network, each with an optional expiry. Thread-safe.</summary>
 /// <remarks>
-/// A rule about the peer decides before one about its network, so that one liar can be kept out of an allowed network and one
-/// friend let in from a blocked one; of two rules of a kind, allowed beats blocked. A peer is known after its handshake only: one
-/// that is allowed inside a blocked network can be dialled, but not dial us, unless its address is allowed as well.
-/// A rule that has ended counts no more from that moment on.
+/// Peer rules take precedence over network rules, so a malicious peer can be blocked within an allowed network, and a trusted
+/// peer allowed within a blocked one. Between rules of the same kind, allow wins. A peer ID is known only after the handshake, so
+/// an allowed peer in a blocked network can be dialed, but cannot connect inbound unless its address is also allowed.
+/// An expired rule stops applying immediately.
 /// </remarks>
-/// <param name="time">Clock of the ends.</param>
-/// <param name="rulesMax">Rules kept, 1 or more. Above it the one that ends first gives way; with none that ends, a new one is
-/// refused. Either is counted as a refusal of the limit <c>AccessRulesMax</c>.</param>
-/// <param name="log">Told once a minute at most that rules give way; null for nobody.</param>
+/// <param name="time">Clock for expiry.</param>
+/// <param name="rulesMax">
+/// Maximum number of rules, at least 1. At the limit, the rule that expires first is evicted; if none expires, the new rule is
+/// rejected. Both count as a rejection at the limit <c>AccessRulesMax</c>.
+/// </param>
+/// <param name="log">Receives an eviction warning at most once per minute; null disables it.</param>
 public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.RulesMaxDefault, ILogger? log = null)
 {
-    /// <summary>Rules kept where nothing else is said.</summary>
+    /// <summary>Default maximum number of rules.</summary>
     public const int RulesMaxDefault = 16_384;
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -38,10 +40,12 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     private bool _allowOnly;
     private long? _warnedAt;
 
-    /// <summary>Something that was allowed may be so no more. Called on the changing thread, outside any lock.</summary>
+    /// <summary>
+    /// Raised when a change may forbid previously allowed connections. Runs on the changing thread, outside any lock.
+    /// </summary>
     internal event Action? Narrowed;
 
-    /// <summary>Only what a rule allows is let in. Without a rule that allows, that is nobody.</summary>
+    /// <summary>If true, only peers that match an allow rule may connect. Without allow rules, none can.</summary>
     public bool AllowOnly
     {
         get
@@ -59,9 +63,9 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
         }
     }
 
-    /// <summary>Whether a connection with the peer at the address may be.</summary>
-    /// <param name="peer">Null where it is not known yet: then the address alone decides, and the question is asked again later.</param>
-    /// <param name="address">The remote address; an IPv4 address in IPv6 form counts as the former.</param>
+    /// <summary>Whether a connection with the peer at this address is allowed.</summary>
+    /// <param name="peer">Null if not yet known; only the address is then checked, and the caller checks again later.</param>
+    /// <param name="address">The remote address; an IPv4-mapped IPv6 address is treated as IPv4.</param>
     public bool IsAllowed(PeerId? peer, IPAddress address)
     {
         lock (_gate)
@@ -84,36 +88,37 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
         }
     }
 
-    /// <summary>Keeps a peer out; an earlier block of it is replaced. Its connections are closed.</summary>
-    /// <returns>False when the list is full of rules without end.</returns>
+    /// <summary>Blocks a peer and closes its connections. Replaces an existing block of the peer.</summary>
+    /// <returns>False if the list is full of permanent rules.</returns>
     public bool BlockPeer(PeerId peer, DateTimeOffset? until) => Add(new RuleKey(AccessEffect.Block, peer, null), until);
 
     public bool HasBlock(PeerId peer) => Has(new RuleKey(AccessEffect.Block, peer, null));
 
     /// <summary>Whether a rule blocks exactly this network.</summary>
-    public bool HasBlock(IPNetwork network) => Has(new RuleKey(AccessEffect.Block, null, PrefixOf(network.BaseAddress, network.PrefixLength)));
+    public bool HasBlock(IPNetwork network) =>
+        Has(new RuleKey(AccessEffect.Block, null, PrefixOf(network.BaseAddress, network.PrefixLength)));
 
     public void UnblockPeer(PeerId peer) => Remove(new RuleKey(AccessEffect.Block, peer, null));
 
-    /// <summary>Keeps a network out; an earlier block of the same network is replaced. Its connections are closed.</summary>
-    /// <returns>False when the list is full of rules without end.</returns>
+    /// <summary>Blocks a network and closes its connections. Replaces an existing block of the same network.</summary>
+    /// <returns>False if the list is full of permanent rules.</returns>
     public bool BlockNetwork(IPNetwork network, DateTimeOffset? until) =>
         Add(new RuleKey(AccessEffect.Block, null, PrefixOf(network.BaseAddress, network.PrefixLength)), until);
 
-    /// <summary>Takes the block of exactly this network back.</summary>
+    /// <summary>Removes the block of exactly this network.</summary>
     public void UnblockNetwork(IPNetwork network) =>
         Remove(new RuleKey(AccessEffect.Block, null, PrefixOf(network.BaseAddress, network.PrefixLength)));
 
-    /// <summary>Lets a peer in whatever is said of it otherwise.</summary>
-    /// <returns>False when the list is full of rules without end.</returns>
+    /// <summary>Allows a peer, overriding all block rules.</summary>
+    /// <returns>False if the list is full of permanent rules.</returns>
     public bool AllowPeer(PeerId peer, DateTimeOffset? until = null) => Add(new RuleKey(AccessEffect.Allow, peer, null), until);
 
-    /// <summary>Lets a network in whatever is said of it or of a part of it otherwise, but for blocked peers.</summary>
-    /// <returns>False when the list is full of rules without end.</returns>
+    /// <summary>Allows a network, overriding network blocks but not peer blocks.</summary>
+    /// <returns>False if the list is full of permanent rules.</returns>
     public bool AllowNetwork(IPNetwork network, DateTimeOffset? until = null) =>
         Add(new RuleKey(AccessEffect.Allow, null, PrefixOf(network.BaseAddress, network.PrefixLength)), until);
 
-    /// <summary>The rules that hold now, in no order.</summary>
+    /// <summary>Returns the active rules, unordered.</summary>
     public ImmutableArray<AccessRule> List()
     {
         lock (_gate)
@@ -174,7 +179,7 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
             return true;
         ReportFull();
         RuleKey? first = null;
-        DateTimeOffset end = until ?? DateTimeOffset.MaxValue;   // a rule does not give way to one that ends sooner
+        DateTimeOffset end = until ?? DateTimeOffset.MaxValue;   // never evict a rule for one that expires sooner
         foreach ((RuleKey key, DateTimeOffset? ruleEnd) in _rules)
         {
             if (ruleEnd is { } sooner && sooner <= end)
@@ -222,7 +227,9 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
         if (address.IsIPv4MappedToIPv6)
         {
             address.MapToIPv4().TryWriteBytes(bytes, out _);
-            return Cut(new Prefix(true, 32, BinaryPrimitives.ReadUInt128BigEndian(bytes)), length >= 96 && length <= 128 ? length - 96 : length);
+            return Cut(
+                new Prefix(true, 32, BinaryPrimitives.ReadUInt128BigEndian(bytes)),
+                length >= 96 && length <= 128 ? length - 96 : length);
         }
         bool isV4 = address.AddressFamily == AddressFamily.InterNetwork;
         address.TryWriteBytes(bytes, out _);
@@ -233,7 +240,11 @@ public sealed class AccessList(TimeProvider time, int rulesMax = AccessList.Rule
     {
         if (length >= prefix.Length)
             return prefix;
-        return prefix with { Length = length, Bits = length == 0 ? UInt128.Zero : prefix.Bits & (UInt128.MaxValue << (128 - length)) };
+        return prefix with
+        {
+            Length = length,
+            Bits = length == 0 ? UInt128.Zero : prefix.Bits & (UInt128.MaxValue << (128 - length))
+        };
     }
 
     private static IPNetwork NetworkOf(Prefix prefix)

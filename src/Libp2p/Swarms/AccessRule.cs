@@ -3,8 +3,8 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>One rule of an <see cref="AccessList"/>: about a peer or about a network, never both.</summary>
-/// <param name="Peer">The peer it is about, or null.</param>
-/// <param name="Network">The network it is about, or null. One address is a network of its full length.</param>
-/// <param name="Until">When it ends; null means when it is taken back.</param>
+/// <summary>One rule of an <see cref="AccessList"/>, for either a peer or a network.</summary>
+/// <param name="Peer">The peer, or null.</param>
+/// <param name="Network">The network, or null. A single address is a full-length prefix.</param>
+/// <param name="Until">The expiry time; null if the rule lasts until it is removed.</param>
 public sealed record AccessRule(AccessEffect Effect, PeerId? Peer, IPNetwork? Network, DateTimeOffset? Until);

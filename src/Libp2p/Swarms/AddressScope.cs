@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Whom an address stands for when things are counted: what costs nothing to have many of must not count as many.</summary>
+/// <summary>Groups addresses for limits, so that addresses that are cheap to obtain in bulk count as one.</summary>
 public static class AddressScope
 {
     /// <summary>One host: an IPv4 address, or a whole IPv6 /64.</summary>

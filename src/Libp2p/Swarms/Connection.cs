@@ -4,7 +4,7 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>One connection: its muxer, and what its peer is known to speak.</summary>
+/// <summary>One connection: its muxer and the protocols that its peer is known to support.</summary>
 internal sealed class Connection(ConnectionInfo info, YamuxSession session, TimeProvider time)
 {
     private readonly CancellationTokenSource _ended = new();
@@ -24,13 +24,13 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     /// <summary>Cancelled when the connection has ended.</summary>
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>Whether it takes a place in the table. Belongs to the table's lock.</summary>
+    /// <summary>Whether it occupies a slot in the connection table. Guarded by the table's lock.</summary>
     public bool IsCounted { get; set; } = true;
 
-    /// <summary>Protocols below these last as long as a connection, and do not show that anybody needs it.</summary>
+    /// <summary>Prefixes of protocols whose streams last as long as the connection and so do not count as use.</summary>
     private static readonly string[] LongLivedPrefixes = ["/ipfs/", "/meshsub/", "/floodsub/"];
 
-    /// <summary>Time since it was last of use to one of the two sides; what only keeps it alive does not count.</summary>
+    /// <summary>Time since either side last used the connection, excluding keep-alive traffic.</summary>
     public TimeSpan IdleTime =>
         Volatile.Read(ref _uses) > 0 || session.ShortLivedCount > 0
             ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _usedAt));
@@ -39,7 +39,7 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     public static bool IsLongLived(string protocol) =>
         Array.Exists(LongLivedPrefixes, p => protocol.StartsWith(p, StringComparison.Ordinal));
 
-    /// <summary>A protocol begins (1) or ends (-1) to be served, or the connection is of use otherwise (0).</summary>
+    /// <summary>Records that a handler started (1) or finished (-1), or another kind of use (0).</summary>
     public void CountUse(int change)
     {
         Interlocked.Add(ref _uses, change);
@@ -47,9 +47,11 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
     }
 
     /// <summary>Why it was closed by this side, or how the session ended.</summary>
-    public string ReasonOf(YamuxEnd end) => Volatile.Read(ref _closeReason) ?? (end == YamuxEnd.RemoteGoAway ? $"closed by the peer: {YamuxGoAway.Explain(session.RemoteCode)}" : end.ToString());
+    public string ReasonOf(YamuxEnd end) =>
+        Volatile.Read(ref _closeReason)
+        ?? (end == YamuxEnd.RemoteGoAway ? $"closed by the peer: {YamuxGoAway.Explain(session.RemoteCode)}" : end.ToString());
 
-    /// <summary>The first of the protocols that the peer is known to speak.</summary>
+    /// <summary>Returns the first of the protocols that the peer is known to support.</summary>
     public string? FirstSupported(IReadOnlyList<string> protocols)
     {
         FrozenSet<string> supported = Volatile.Read(ref _supported);
@@ -61,10 +63,10 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
         return null;
     }
 
-    /// <summary>Takes what the peer tells of itself.</summary>
+    /// <summary>Applies an identify message from the peer.</summary>
     /// <param name="message">All parts of the message.</param>
-    /// <param name="isPush">It may name a part of it: the rest stays as it was.</param>
-    /// <param name="identified">All that the peer has told.</param>
+    /// <param name="isPush">True for a push, which may be partial; omitted fields keep their values.</param>
+    /// <param name="identified">The merged identify information.</param>
     public bool TryApplyIdentify(ReadOnlySpan<byte> message, bool isPush, out IdentifyInfo identified)
     {
         lock (_gate)
@@ -79,25 +81,27 @@ internal sealed class Connection(ConnectionInfo info, YamuxSession session, Time
         }
     }
 
-    /// <summary>The peer has agreed to a protocol, or refused one it was thought to speak.</summary>
+    /// <summary>Records that the peer accepted a protocol, or rejected one that it was assumed to support.</summary>
     public void SetSupported(string protocol, bool isSupported)
     {
         lock (_gate)
         {
             if (_supported.Contains(protocol) == isSupported || (isSupported && _supported.Count >= IdentifyInfo.ProtocolsMax))
                 return;
-            _supported = isSupported ? _supported.Append(protocol).ToFrozenSet() : _supported.Where(p => p != protocol).ToFrozenSet();
+            _supported = isSupported
+                ? _supported.Append(protocol).ToFrozenSet()
+                : _supported.Where(p => p != protocol).ToFrozenSet();
         }
     }
 
-    /// <summary>Whether one more identify push may be read: 8 at once and one a second in the long run.</summary>
+    /// <summary>Whether another identify push may be read: a burst of 8, then 1 per second.</summary>
     public bool MayPush()
     {
         lock (_gate)
             return _pushes.TryTake(1);
     }
 
-    /// <summary>Whether one more identify request may be answered, in the same measure. Honest peers ask once.</summary>
+    /// <summary>Whether another identify request may be served, at the same rate as pushes. Honest peers send only one.</summary>
     public bool MayRequestIdentify()
     {
         lock (_gate)

@@ -4,22 +4,26 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Answer to an accepted socket.</summary>
-/// <param name="Refusal">The limit it met; null when it is let in.</param>
-/// <param name="Handshake">To be given back to <see cref="ConnectionTable.EndHandshake"/>.</param>
-/// <param name="Displaced">A handshake that had its chance and gave way; the caller aborts it.</param>
+/// <summary>Admission decision for an accepted socket.</summary>
+/// <param name="Refusal">The exceeded limit; null if admitted.</param>
+/// <param name="Handshake">Must be passed to <see cref="ConnectionTable.EndHandshake"/>.</param>
+/// <param name="Displaced">A handshake evicted after its grace period; the caller aborts it.</param>
 internal readonly record struct Admission(string? Refusal, Handshake? Handshake, Handshake? Displaced);
 
-/// <summary>All connections of a swarm, and the counts that bound them. Thread-safe.</summary>
+/// <summary>Tracks all connections of a swarm and enforces their limits. Thread-safe.</summary>
 internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) : ILimitSource
 {
     /// <summary>What one host or subnet uses; handshakes are included in connections.</summary>
     private readonly record struct Use(int Connections, int Handshakes);
 
-    /// <summary>A subnet with so many times as many connections as the newcomer's,</summary>
+    /// <summary>
+    /// A subnet is dominant if it has this many times the connections of the candidate's subnet and also exceeds the share below.
+    /// </summary>
     private const int DominantSubnetFactor = 4;
 
-    /// <summary>and with more than this part of all places, gives up one even if all of them are used.</summary>
+    /// <summary>
+    /// Divisor of the inbound limit that gives that share. A dominant subnet loses a connection even if none is idle.
+    /// </summary>
     private const int DominantSubnetDivisor = 16;
 
     private readonly Lock _gate = new();
@@ -42,7 +46,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
         }
     }
 
-    /// <summary>Decides on an accepted socket before anything is read from it, the cheapest question first.</summary>
+    /// <summary>Decides whether to admit an accepted socket before reading from it, cheapest check first.</summary>
     public Admission Admit(Socket socket, IPAddress address)
     {
         lock (_gate)
@@ -55,7 +59,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
             if (IsFull && FindEvictable(subnet, SubnetConnections(subnet) + 1) is null)
                 return new Admission(nameof(options.InboundConnectionsMax), null, null);
 
-            // Who is honest is done long before the grace is over: a crowd of half-open connections cannot keep the door.
+            // Honest peers finish well within the grace period, so half-open connections cannot hold all handshake slots.
             Handshake? displaced = null;
             if (_handshakes.Count >= options.HandshakesMax)
             {
@@ -71,25 +75,28 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
         }
     }
 
-    /// <summary>The handshake of an admitted socket is over; without success its place is free.</summary>
+    /// <summary>Ends an admitted socket's handshake. Releases its slot on failure.</summary>
     public void EndHandshake(Handshake handshake, bool succeeded)
     {
         lock (_gate)
             Uncount(handshake, succeeded);
     }
 
-    /// <summary>A connection that another protocol took over has ended. It was counted for its address since <see
-    /// cref="Admit"/>.</summary>
+    /// <summary>
+    /// Releases the per-address count that <see cref="Admit"/> took for a connection handed to another protocol.
+    /// </summary>
     public void Leave(IPAddress address)
     {
         lock (_gate)
             Change(address, -1, 0);
     }
 
-    /// <summary>Adds a connection. False when there is no room for it.</summary>
-    /// <param name="connection">Inbound ones are counted for their address since <see cref="Admit"/>.</param>
-    /// <param name="replaced">A connection that gives way: the peer's oldest when it has one too many, or the one of least use
-    /// when all places are taken. The caller closes it.</param>
+    /// <summary>Adds a connection. Returns false if no slot is available.</summary>
+    /// <param name="connection">An inbound connection is already counted for its address by <see cref="Admit"/>.</param>
+    /// <param name="replaced">
+    /// The evicted connection, which the caller closes: the peer's oldest if the peer is at its limit, or the least useful if all
+    /// slots are taken.
+    /// </param>
     public bool TryAdd(Connection connection, out Connection? replaced)
     {
         replaced = null;
@@ -97,7 +104,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
         {
             bool known = _byPeer.TryGetValue(connection.Info.Peer, out List<Connection>? list);
 
-            // One that gave way before and is still closing frees no second place.
+            // An evicted connection that is still closing cannot free a second slot.
             if (known && list!.Count(static c => c.IsCounted) >= options.ConnectionsPerPeerMax)
             {
                 replaced = list!.Find(static c => c.IsCounted);
@@ -140,7 +147,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
         }
     }
 
-    /// <summary>A protected peer's connections never give way to strangers.</summary>
+    /// <summary>Protects a peer's connections from eviction by other peers, or removes the protection.</summary>
     public void Protect(PeerId peer, bool isProtected)
     {
         lock (_gate)
@@ -190,11 +197,19 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
             [
                 new(nameof(options.ConnectionsMax), _inbound + _outbound, options.ConnectionsMax),
                 new(nameof(options.InboundConnectionsMax), _inbound, options.InboundConnectionsMax),
-                new(nameof(options.ConnectionsPerAddressMax), Largest(_byHost, static u => u.Connections), options.ConnectionsPerAddressMax),
-                new(nameof(options.ConnectionsPerSubnetMax), Largest(_bySubnet, static u => u.Connections), options.ConnectionsPerSubnetMax),
+                new(
+                    nameof(options.ConnectionsPerAddressMax),
+                    Largest(_byHost, static u => u.Connections), options.ConnectionsPerAddressMax),
+                new(
+                    nameof(options.ConnectionsPerSubnetMax),
+                    Largest(_bySubnet, static u => u.Connections), options.ConnectionsPerSubnetMax),
                 new(nameof(options.HandshakesMax), _handshakes.Count, options.HandshakesMax),
-                new(nameof(options.HandshakesPerAddressMax), Largest(_byHost, static u => u.Handshakes), options.HandshakesPerAddressMax),
-                new(nameof(options.HandshakesPerSubnetMax), Largest(_bySubnet, static u => u.Handshakes), options.HandshakesPerSubnetMax),
+                new(
+                    nameof(options.HandshakesPerAddressMax),
+                    Largest(_byHost, static u => u.Handshakes), options.HandshakesPerAddressMax),
+                new(
+                    nameof(options.HandshakesPerSubnetMax),
+                    Largest(_bySubnet, static u => u.Handshakes), options.HandshakesPerSubnetMax),
             ];
         }
 
@@ -216,11 +231,13 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
 
     private int SubnetConnections(IPAddress subnet) => _bySubnet.GetValueOrDefault(subnet).Connections;
 
-    /// <summary>The inbound connection that would be missed least: of the subnet that has most, and there the one unused longest.
-    /// Whoever belongs to a smaller crowd than the newcomer stays: strangers of few subnets can neither keep others out nor, by
-    /// coming again and again, put out those who were here before. Use alone keeps no place, since it costs a request now and then:
-    /// where all are used, one of a far larger crowd has to go.</summary>
-    /// <param name="candidateCount">Its connections, the newcomer's own included.</param>
+    /// <summary>
+    /// Selects the inbound connection to evict: the longest idle one in the subnet with the most connections. Subnets with fewer
+    /// connections than the candidate's are exempt, so attackers in a few subnets can neither block others nor displace existing
+    /// peers by reconnecting. Activity alone does not protect a slot, since it costs only an occasional request: if none is idle,
+    /// a connection of a dominant subnet is evicted.
+    /// </summary>
+    /// <param name="candidateCount">Number of connections from the candidate's subnet, including the candidate.</param>
     private Connection? FindEvictable(IPAddress candidateSubnet, int candidateCount)
     {
         Connection? found = null, used = null;
@@ -233,11 +250,15 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
                     continue;
                 IPAddress subnet = AddressScope.Subnet(connection.Info.RemoteIp);
                 int sameSubnet = subnet.Equals(candidateSubnet) ? candidateCount : SubnetConnections(subnet);
-                if (sameSubnet >= DominantSubnetFactor * candidateCount && sameSubnet > options.InboundConnectionsMax / DominantSubnetDivisor && (used is null || sameSubnet > usedSubnetCount))
+                if (sameSubnet >= DominantSubnetFactor * candidateCount
+                    && sameSubnet > options.InboundConnectionsMax / DominantSubnetDivisor
+                    && (used is null || sameSubnet > usedSubnetCount))
                     (used, usedSubnetCount) = (connection, sameSubnet);
-                if (sameSubnet < candidateCount || connection.IdleTime < (sameSubnet > candidateCount ? options.CrowdGrace : options.IdleGrace))
+                if (sameSubnet < candidateCount
+                    || connection.IdleTime < (sameSubnet > candidateCount ? options.CrowdGrace : options.IdleGrace))
                     continue;
-                if (found is null || sameSubnet > foundSubnetCount || (sameSubnet == foundSubnetCount && connection.IdleTime > found.IdleTime))
+                if (found is null || sameSubnet > foundSubnetCount
+                    || (sameSubnet == foundSubnetCount && connection.IdleTime > found.IdleTime))
                     (found, foundSubnetCount) = (connection, sameSubnet);
             }
         }
@@ -253,7 +274,7 @@ internal sealed class ConnectionTable(SwarmOptions options, TimeProvider time) :
         Change(handshake.Address, succeeded ? 0 : -1, -1);
     }
 
-    /// <summary>Frees the connection's place, once.</summary>
+    /// <summary>Releases the connection's slot. Idempotent.</summary>
     private void Uncount(Connection connection)
     {
         if (!connection.IsCounted)

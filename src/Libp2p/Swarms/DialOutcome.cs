@@ -5,10 +5,10 @@ public enum DialOutcome
 {
     Connected,
 
-    /// <summary>No address, no name, or nobody listening.</summary>
+    /// <summary>There is no address, the name did not resolve, or no listener responded.</summary>
     Unreachable,
 
-    /// <summary>Nothing came of it within <see cref="SwarmOptions.DialTimeout"/>.</summary>
+    /// <summary>The dial did not complete within <see cref="SwarmOptions.DialTimeout"/>.</summary>
     Timeout,
 
     /// <summary><see cref="Swarm.Access"/> forbids the peer or the address.</summary>
@@ -17,15 +17,15 @@ public enum DialOutcome
     /// <summary>Secured, but without a common muxer.</summary>
     MuxerFailed,
 
-    /// <summary>The remote does not speak noise, or its handshake is wrong.</summary>
+    /// <summary>The remote does not support Noise, or its handshake is invalid.</summary>
     SecurityFailed,
 
-    /// <summary>Somebody else proved to be there.</summary>
+    /// <summary>The remote has a different peer ID than expected.</summary>
     WrongPeer,
 
     /// <summary>Too many connections or dials on our side.</summary>
     LimitReached,
 
-    /// <summary>That is us.</summary>
+    /// <summary>The remote is the local peer.</summary>
     SelfDial,
 }

@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Outcome of a dial.</summary>
-/// <param name="Connection">The connection, new or one that was there.</param>
-/// <param name="Detail">For people: what exactly failed where.</param>
+/// <summary>Result of a dial.</summary>
+/// <param name="Connection">The new or existing connection.</param>
+/// <param name="Detail">Human-readable description of the failure.</param>
 public sealed record DialResult(DialOutcome Outcome, ConnectionInfo? Connection, string? Detail)
 {
     [MemberNotNullWhen(true, nameof(Connection))]

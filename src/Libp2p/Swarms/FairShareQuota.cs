@@ -2,13 +2,15 @@ using System.Net;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Shares a bounded amount of anything: a subnet gets at most a quarter of what is free, a host at most half of what its
-/// subnet may still take. The last eighth is for those that have nothing, so that something is left for the next, however many are
-/// greedy. Who has nothing gets at least one piece while there is room at all. Thread-safe.</summary>
+/// <summary>
+/// Shares a bounded quota fairly: a subnet gets at most a quarter of the free capacity, and a host at most half of its subnet's
+/// remaining share. The last eighth is reserved for addresses that hold nothing, so greedy peers cannot starve new ones. Such an
+/// address gets its first request as long as it fits. Thread-safe.
+/// </summary>
 public sealed class FairShareQuota(long capacity)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<IPAddress, long> _byHost = [];     // both bounded by the pieces that are out
+    private readonly Dictionary<IPAddress, long> _byHost = [];     // both bounded by the outstanding reservations
     private readonly Dictionary<IPAddress, long> _bySubnet = [];
     private long _used;
 
@@ -16,7 +18,7 @@ public sealed class FairShareQuota(long capacity)
 
     public long Used => Volatile.Read(ref _used);
 
-    /// <summary>Takes an amount for an address; it is given back with <see cref="Return"/>.</summary>
+    /// <summary>Reserves an amount for an address. Release it with <see cref="Return"/>.</summary>
     public bool TryTake(IPAddress address, long amount)
     {
         (IPAddress host, IPAddress subnet) = (AddressScope.Host(address), AddressScope.Subnet(address));

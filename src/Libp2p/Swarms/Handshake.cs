@@ -13,7 +13,7 @@ internal sealed class Handshake(Socket socket, IPAddress address, long startedAt
 
     public long StartedAt => startedAt;
 
-    /// <summary>Its place among those under way; null once it is no more counted.</summary>
+    /// <summary>Its node in the list of pending handshakes; null once it is no longer counted.</summary>
     public LinkedListNode<Handshake>? ListNode { get; set; }
 
     /// <summary>Ends it with a TCP reset: nothing lingers on our side. Its reads fail.</summary>

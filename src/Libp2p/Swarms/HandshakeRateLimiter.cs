@@ -3,10 +3,12 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>How many handshakes may begin: they are the dearest thing a stranger can ask for. Not thread-safe.</summary>
+/// <summary>
+/// Rate-limits inbound handshakes, the most expensive work that an unauthenticated peer can trigger. Not thread-safe.
+/// </summary>
 internal sealed class HandshakeRateLimiter(SwarmOptions options, TimeProvider time)
 {
-    /// <summary>Subnets remembered in each of two generations; when the younger is full, the elder is forgotten.</summary>
+    /// <summary>Maximum number of subnets in each of two generations. When the newer is full, the older is dropped.</summary>
     private const int SubnetsMax = 4_096;
 
     private sealed class Rate(SwarmOptions options, TimeProvider time)
@@ -20,7 +22,7 @@ internal sealed class HandshakeRateLimiter(SwarmOptions options, TimeProvider ti
     private Dictionary<IPAddress, Rate> _young = [];
     private Dictionary<IPAddress, Rate> _old = [];
 
-    /// <summary>Null when one may begin, or the limit it met.</summary>
+    /// <summary>Returns null if a handshake may start, or the name of the exceeded limit.</summary>
     public string? TryTake(IPAddress subnet)
     {
         if (!_young.TryGetValue(subnet, out Rate? rate))

@@ -3,14 +3,15 @@ using OpSync.Libp2p.Protocols.Identify;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Hears of connections. Calls come one at a time, in order, from a task of their own: a slow observer delays later
-/// news and nothing else.</summary>
+/// <summary>
+/// Receives connection events one at a time, in order, on a dedicated task. A slow observer delays only later events.
+/// </summary>
 public interface ISwarmObserver
 {
     void Connected(ConnectionInfo connection);
 
     void Disconnected(ConnectionInfo connection, string reason);
 
-    /// <summary>A peer has told, or told anew, what it is and speaks.</summary>
+    /// <summary>Called when a peer sends or updates its identify information.</summary>
     void Identified(PeerId peer, IdentifyInfo info);
 }

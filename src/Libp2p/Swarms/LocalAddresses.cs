@@ -4,7 +4,7 @@ using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>What a listening socket can be told to others as.</summary>
+/// <summary>Computes the addresses to advertise for a listening socket.</summary>
 internal static class LocalAddresses
 {
     /// <summary>Addresses named for one socket that listens on all interfaces.</summary>

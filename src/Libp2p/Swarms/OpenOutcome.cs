@@ -2,7 +2,7 @@ namespace OpSync.Libp2p.Swarms;
 
 public enum OpenOutcome
 {
-    /// <summary>The stream is open and speaks the protocol, or will once its first read has confirmed it.</summary>
+    /// <summary>The stream is open. Its protocol is negotiated, or will be confirmed by the first read.</summary>
     Opened,
 
     /// <summary>There is no usable connection to the peer.</summary>
@@ -11,7 +11,7 @@ public enum OpenOutcome
     /// <summary>The connection has all its streams in use.</summary>
     LimitReached,
 
-    /// <summary>The peer speaks none of the protocols.</summary>
+    /// <summary>The peer supports none of the protocols.</summary>
     Unsupported,
 
     /// <summary>No agreement within <see cref="SwarmOptions.NegotiateTimeout"/>.</summary>

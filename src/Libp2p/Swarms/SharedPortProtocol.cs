@@ -3,12 +3,12 @@ using System.Net.Sockets;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>A protocol that shares the ports of a swarm. The first byte of a connection tells whose it is.</summary>
-/// <param name="Matches">True for a first byte that only this protocol sends.</param>
-/// <param name="Accept">Gets the connection, from its first byte on, and where it comes from. It may not block.</param>
+/// <summary>A protocol that shares a swarm's ports, selected by the first byte of a connection.</summary>
+/// <param name="Matches">Returns true for a first byte that only this protocol sends.</param>
+/// <param name="Accept">Receives the unread connection and its remote address. Must not block.</param>
 public sealed record SharedPortProtocol(Func<byte, bool> Matches, Action<Stream, IPAddress> Accept)
 {
-    /// <summary>Waits for the first byte, and leaves it in the socket.</summary>
+    /// <summary>Peeks at the first byte and returns whether it belongs to this protocol.</summary>
     internal async ValueTask<bool> MatchesAsync(Socket socket, CancellationToken cancellationToken)
     {
         byte[] first = new byte[1];
@@ -16,7 +16,7 @@ public sealed record SharedPortProtocol(Func<byte, bool> Matches, Action<Stream,
     }
 }
 
-/// <summary>The connection of a guest, which says when it ends.</summary>
+/// <summary>A shared-port connection that invokes a callback when it is closed.</summary>
 internal sealed class SharedPortStream(Socket socket, Action ended) : NetworkStream(socket, ownsSocket: true)
 {
     private bool _hasEnded;

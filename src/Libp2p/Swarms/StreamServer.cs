@@ -7,10 +7,10 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Agrees with remotes on the protocol of the streams they open, and runs the handlers.</summary>
+/// <summary>Negotiates the protocol of inbound streams and runs their handlers.</summary>
 internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimeProvider time)
 {
-    /// <summary>Bytes a remote may still send after its answer; more resets the stream.</summary>
+    /// <summary>Bytes that a remote may still send after the response; more resets the stream.</summary>
     private const int LingerBytesMax = 64 * 1024;
 
     private sealed record Handlers(FrozenDictionary<string, ProtocolHandler> ById, FrozenSet<string> Ids);
@@ -85,7 +85,7 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
         {
             outcome = "lost";        // reset by the remote, or the connection was lost
         }
-#pragma warning disable CA1031 // a handler's bug ends its stream and is told; other streams go on
+#pragma warning disable CA1031 // a handler bug is logged and ends only its own stream
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -105,7 +105,9 @@ internal sealed class StreamServer(SwarmOptions options, ILogger logger, TimePro
         }
     }
 
-    /// <summary>Half-closes and waits for the remote to do the same: a reset could overtake the answer in the remote's buffers.</summary>
+    /// <summary>
+    /// Half-closes and waits for the remote to do the same, because a reset could discard the response from the remote's buffers.
+    /// </summary>
     private static async ValueTask FinishAsync(Libp2pStream stream, CancellationToken cancellationToken)
     {
         await stream.CloseWriteAsync(cancellationToken);

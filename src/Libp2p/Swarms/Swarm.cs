@@ -13,12 +13,14 @@ using OpSync.Libp2p.Yamux;
 namespace OpSync.Libp2p.Swarms;
 
 /// <summary>The process's libp2p node: dials, listens, keeps connections and their limits, opens and serves streams.</summary>
-/// <remarks>Thread-safe. Nothing a remote does throws out of here: each failure is an outcome. Identify and ping are built in.</remarks>
+/// <remarks>
+/// Thread-safe. Nothing a remote does throws out of here: each failure is an outcome. Identify and ping are built in.
+/// </remarks>
 public sealed class Swarm : IAsyncDisposable, ILimitSource
 {
     private const string ForbiddenReason = "not allowed";
 
-    /// <summary>Interfaces come and go, but rarely.</summary>
+    /// <summary>How long listen addresses are cached. Network interfaces rarely change.</summary>
     private static readonly TimeSpan AddressCacheTtl = TimeSpan.FromSeconds(10);
 
     private sealed record SeenAddresses(IReadOnlyList<SwarmListener> Listeners, IReadOnlyList<Multiaddr> Addresses, long At);
@@ -40,15 +42,16 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     private long _lastConnection;
     private Task? _disposed;
 
-    /// <summary>Makes a swarm that neither listens nor dials yet.</summary>
-    /// <param name="identity">Who we are; stays the caller's.</param>
-    /// <param name="logger">Where changes of state go.</param>
-    /// <param name="time">Clock of all deadlines.</param>
-    /// <param name="observer">Hears of connections, if given.</param>
-    /// <param name="access">Who may be connected; without it, all until <see cref="Access"/> gets a rule.</param>
-    /// <param name="records">Finds what /dnsaddr names list; without it, the name servers of this machine.</param>
+    /// <summary>Creates a swarm that does not listen or dial yet.</summary>
+    /// <param name="identity">The local identity. The caller retains ownership.</param>
+    /// <param name="logger">Receives state changes.</param>
+    /// <param name="time">Clock for all timeouts.</param>
+    /// <param name="observer">Optional receiver of connection events.</param>
+    /// <param name="access">Access rules. By default all peers are allowed until a rule is added to <see cref="Access"/>.</param>
+    /// <param name="records">Resolves /dnsaddr names. Defaults to the system's name servers.</param>
     public Swarm(
-        SwarmOptions options, PeerIdentity identity, ILogger logger, TimeProvider time, ISwarmObserver? observer = null, AccessList? access = null,
+        SwarmOptions options, PeerIdentity identity, ILogger logger,
+        TimeProvider time, ISwarmObserver? observer = null, AccessList? access = null,
         ITxtLookup? records = null)
     {
         _options = options;
@@ -57,7 +60,8 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         LocalPeer = identity.Id;
         _table = new ConnectionTable(options, time);
         _upgrader = new Upgrader(options, identity, time);
-        _dialer = new SwarmDialer(this, options, _upgrader, new DnsAddrExpansion(records ?? new DnsTxtLookup()), time, _work, _stop.Token);
+        _dialer = new SwarmDialer(
+            this, options, _upgrader, new DnsAddrExpansion(records ?? new DnsTxtLookup()), time, _work, _stop.Token);
         _server = new StreamServer(options, logger, time);
         _events = new SwarmEvents(observer, logger);
         _identify = new IdentifyService(this, options, identity.PublicKey, _events, time);
@@ -74,22 +78,24 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
 
     public PeerId LocalPeer { get; }
 
-    /// <summary>Protocol version that identify tells, as every libp2p host does.</summary>
+    /// <summary>Protocol version reported by identify, the same as for every libp2p host.</summary>
     public const string ProtocolVersion = "ipfs/0.1.0";
 
-    /// <summary>User agent that identify tells.</summary>
+    /// <summary>User agent reported by identify.</summary>
     public string AgentVersion => _options.AgentVersion;
 
-    /// <summary>Where others find us, with our peer id. A socket that listens on all interfaces gives one address for each.</summary>
-    /// <remarks>Looking at the interfaces costs milliseconds, and whoever connects asks for it: what was seen is good for a while.</remarks>
+    /// <summary>The listen addresses, with our peer ID. A wildcard listener yields one address per interface.</summary>
+    /// <remarks>Cached, because enumerating interfaces takes milliseconds and every new peer requests the addresses.</remarks>
     public IReadOnlyList<Multiaddr> ListenAddresses
     {
         get
         {
             IReadOnlyList<SwarmListener> listeners = Volatile.Read(ref _listeners);
-            if (Volatile.Read(ref _seen) is { } seen && seen.Listeners == listeners && _time.GetElapsedTime(seen.At) < AddressCacheTtl)
+            if (Volatile.Read(ref _seen) is { } seen && seen.Listeners == listeners
+                && _time.GetElapsedTime(seen.At) < AddressCacheTtl)
                 return seen.Addresses;
-            Multiaddr[] addresses = [.. listeners.SelectMany(static l => LocalAddresses.Enumerate(l.EndPoint)).Select(a => a.WithPeerId(LocalPeer))];
+            Multiaddr[] addresses =
+                [.. listeners.SelectMany(static l => LocalAddresses.Enumerate(l.EndPoint)).Select(a => a.WithPeerId(LocalPeer))];
             Volatile.Write(ref _seen, new SeenAddresses(listeners, addresses, _time.GetTimestamp()));
             return addresses;
         }
@@ -101,15 +107,18 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     /// <summary>The connections as they are now.</summary>
     public IReadOnlyList<ConnectionInfo> Connections => [.. _table.Snapshot().Select(static c => c.Info)];
 
-    /// <summary>Who may be connected. Asked before anything is read of an inbound connection, before a dial, and once the peer is
-    /// known; what a new rule keeps out is closed at once.</summary>
+    /// <summary>
+    /// The access rules. Checked before reading from an inbound connection, before a dial, and once the peer ID is known. A new
+    /// rule immediately closes the connections that it blocks.
+    /// </summary>
     public AccessList Access { get; }
 
-    /// <summary>Another protocol that shares our ports; null where there is none. Its connections are admitted like ours, and
-    /// then are its own.</summary>
+    /// <summary>
+    /// Another protocol that shares our ports, or null. Its connections pass the same admission checks and are then handed over.
+    /// </summary>
     public SharedPortProtocol? SharedProtocol { get; set; }
 
-    /// <summary>Where others find the guest; null if it is served nowhere.</summary>
+    /// <summary>The address of the protocol that shares our ports; null if no listener serves it.</summary>
     public IPEndPoint? SharedProtocolAddress =>
         SharedProtocol is not null && Volatile.Read(ref _listeners).FirstOrDefault(static l => l.IsPortShared) is { } listener
             && LocalAddresses.Enumerate(listener.EndPoint).FirstOrDefault() is { IpAddress: { } ip, TcpPort: { } port }
@@ -151,11 +160,14 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     /// <summary>Serves a protocol from now on, also on connections that are there. A second handler replaces the first.</summary>
     public void Handle(string protocolId, ProtocolHandler handler) => _server.Handle(protocolId, handler);
 
-    /// <summary>Connects to a peer, or gives the connection that is there, or waits for a dial of the peer under way.</summary>
-    /// <param name="expected">Who has to prove to be there. Null takes the id in each address, or anybody where there is none.</param>
-    /// <param name="addresses">Tried in turn within <see cref="SwarmOptions.DialTimeout"/>.</param>
-    /// <param name="cancellationToken">Ends the wait; a dial that others wait for as well goes on.</param>
-    public ValueTask<DialResult> DialAsync(PeerId? expected, IReadOnlyList<Multiaddr> addresses, CancellationToken cancellationToken)
+    /// <summary>Connects to a peer. Returns an existing connection or joins an in-flight dial if there is one.</summary>
+    /// <param name="expected">
+    /// The expected peer. If null, uses the ID in each address, or accepts any peer if there is none.
+    /// </param>
+    /// <param name="addresses">Tried in order within <see cref="SwarmOptions.DialTimeout"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait; the dial continues for other callers.</param>
+    public ValueTask<DialResult> DialAsync(
+        PeerId? expected, IReadOnlyList<Multiaddr> addresses, CancellationToken cancellationToken)
     {
         if (expected is null && addresses.Count > 0 && addresses[0].PeerId is { } named && addresses.All(a => a.PeerId == named))
             expected = named;
@@ -169,18 +181,21 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
     }
 
     /// <summary>Opens a stream on the peer's newest connection; does not dial.</summary>
-    /// <remarks>A protocol of the list that the peer is known to speak is not negotiated again: the proposal travels with the
-    /// first write, and the first read checks the answer (<see cref="OptimisticStream"/>). Write before reading.</remarks>
+    /// <remarks>
+    /// If the peer is known to support one of the protocols, the proposal is sent with the first write and confirmed by the first
+    /// read (<see cref="OptimisticStream"/>). Write before reading.
+    /// </remarks>
     /// <param name="protocols">In order of preference.</param>
-    public ValueTask<OpenResult> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, CancellationToken cancellationToken) =>
+    public ValueTask<OpenResult> OpenStreamAsync(
+        PeerId peer, IReadOnlyList<string> protocols, CancellationToken cancellationToken) =>
         OpenStreamAsync(peer, protocols, optimistic: true, cancellationToken);
 
     public bool IsConnected(PeerId peer) => _table.Newest(peer) is not null;
 
-    /// <summary>Round trip to the peer by the muxer's keep-alive; null before the first answer.</summary>
+    /// <summary>Round-trip time to the peer, measured by the muxer's keep-alive; null before the first response.</summary>
     public TimeSpan? RoundTrip(PeerId peer) => _table.Newest(peer)?.Session.RoundTrip;
 
-    /// <summary>Keeps the peer's connections when strangers need places, or no longer. For peers that we want to stay with.</summary>
+    /// <summary>Protects a valuable peer's connections from eviction, or removes the protection.</summary>
     public void Protect(PeerId peer, bool isProtected = true) => _table.Protect(peer, isProtected);
 
     /// <summary>Closes all connections to the peer.</summary>
@@ -199,7 +214,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         await _disposed;
     }
 
-    /// <summary>Takes an upgraded connection in and runs it, or closes its session.</summary>
+    /// <summary>Registers and runs an upgraded connection, or closes its session if it is rejected.</summary>
     internal async ValueTask<DialResult> AttachAsync(UpgradeResult upgraded, Multiaddr address, IPAddress ip, bool isInbound)
     {
         (YamuxSession session, PeerId remote) = (upgraded.Session!, upgraded.Remote!);
@@ -235,7 +250,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         if (_stop.IsCancellationRequested)
             connection!.Close("shutting down");   // closed here, since the stop may not have seen it
         else if (!Access.IsAllowed(remote, ip))
-            connection!.Close(ForbiddenReason);   // likewise: blocked between the first question and the table
+            connection!.Close(ForbiddenReason);   // likewise: blocked between the first check and registration
         _ = TrackAsync(RunConnectionAsync(connection!));
         return new DialResult(DialOutcome.Connected, connection!.Info, null);
     }
@@ -260,10 +275,10 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
             : NegotiateAsync(connection, stream, protocols, cancellationToken);
     }
 
-    /// <summary>A peer is of use now, though no stream shows it.</summary>
+    /// <summary>Marks a peer's connection as in use, although it has no active request stream.</summary>
     internal void MarkUsed(PeerId peer) => _table.Newest(peer)?.CountUse(0);
 
-    /// <summary>The peer refused a protocol it was thought to speak.</summary>
+    /// <summary>Records that the peer rejected a protocol that it was assumed to support.</summary>
     internal void MarkUnsupported(PeerId peer, string protocol)
     {
         foreach (Connection connection in _table.Snapshot(peer))
@@ -290,7 +305,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         }
         catch (OperationCanceledException) when (deadline.HasPassed)
         {
-            // Told as a timeout.
+            // Reported as a timeout.
         }
         finally
         {
@@ -334,7 +349,7 @@ public sealed class Swarm : IAsyncDisposable, ILimitSource
         {
             await task;
         }
-#pragma warning disable CA1031 // nobody awaits this work: a bug in it, or in the gate, has to be seen
+#pragma warning disable CA1031 // this work is not awaited, so a bug must be logged
         catch (Exception e)
 #pragma warning restore CA1031
         {

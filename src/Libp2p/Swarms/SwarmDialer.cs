@@ -6,14 +6,15 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Dials peers over their addresses, which race within one deadline. Two dials of one peer become one.</summary>
+/// <summary>Dials a peer by racing its addresses within one deadline. Concurrent dials of the same peer are coalesced.</summary>
 internal sealed class SwarmDialer(
-    Swarm swarm, SwarmOptions options, Upgrader upgrader, DnsAddrExpansion names, TimeProvider time, WorkTracker work, CancellationToken stop)
+    Swarm swarm, SwarmOptions options, Upgrader upgrader, DnsAddrExpansion names,
+    TimeProvider time, WorkTracker work, CancellationToken stop)
 {
     private readonly Dictionary<PeerId, Task<DialResult>> _byPeer = [];   // its own lock
     private int _count;
 
-    /// <summary>Dials under way.</summary>
+    /// <summary>Number of in-flight dials.</summary>
     public int Count => Volatile.Read(ref _count);
 
     public async ValueTask<DialResult> DialAsync(
@@ -36,7 +37,7 @@ internal sealed class SwarmDialer(
                     _byPeer.Add(expected, dial);
             }
         }
-        // Who gives up waiting leaves the dial to the others; it ends by its own deadline.
+        // Cancellation ends only this caller's wait; the dial has its own deadline.
         return await dial.WaitAsync(cancellationToken);
     }
 
@@ -47,7 +48,7 @@ internal sealed class SwarmDialer(
         DialResult result = new(DialOutcome.Unreachable, null, "no address to dial");
         try
         {
-            // A name server that is silent must leave time for the addresses that are known.
+            // Limit DNS time, so that an unresponsive name server leaves time for the known addresses.
             using Deadline lookups = new(options.DialTimeout / 3, time, overall.Token);
             IReadOnlyList<Multiaddr> known = await names.ExpandAsync(addresses, expected, lookups.Token);
             overall.Token.ThrowIfCancellationRequested();
@@ -87,7 +88,7 @@ internal sealed class SwarmDialer(
         {
             while (await race.ConnectAsync(overall.Token) is { } won)
             {
-                // An address that takes the connection and says nothing must leave time for the others.
+                // Limit each attempt, so that an address that accepts but never responds leaves time for the others.
                 TimeSpan share = (options.DialTimeout - time.GetElapsedTime(started)) / (race.Left + 1);
                 using Deadline attempt = new(share > TimeSpan.Zero ? share : TimeSpan.Zero, time, overall.Token);
                 DialResult result = await UpgradeAsync(expected, own[won.Lookup], won, attempt);
@@ -128,7 +129,8 @@ internal sealed class SwarmDialer(
         try
         {
             NetworkStream transport = new(won.Socket, ownsSocket: true);
-            UpgradeResult upgraded = await upgrader.RunAsync(transport, isDialer: true, expected ?? address.PeerId, attempt.Token);
+            UpgradeResult upgraded = await upgrader.RunAsync(
+                transport, isDialer: true, expected ?? address.PeerId, attempt.Token);
             if (upgraded.Session is null)
                 return new DialResult(upgraded.Outcome, null, $"{won.Address}: {upgraded.Detail}");
             return await swarm.AttachAsync(upgraded, address.WithoutPeerId(), won.Address.Address, isInbound: false);

@@ -3,8 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Carries news to the observer one at a time and in order. When <see cref="PendingMax"/> wait, those who bring more
-/// wait as well: connections come and go more slowly then, nothing is lost.</summary>
+/// <summary>
+/// Delivers events to the observer one at a time, in order. Applies backpressure at <see cref="PendingMax"/> queued events:
+/// connection handling slows down, but no event is lost.
+/// </summary>
 internal sealed class SwarmEvents
 {
     private const int PendingMax = 1024;
@@ -23,7 +25,7 @@ internal sealed class SwarmEvents
 
     public ValueTask PostAsync(Action<ISwarmObserver> notify) => _observer is null ? default : _pending.Writer.WriteAsync(notify);
 
-    /// <summary>Delivers what waits, then ends.</summary>
+    /// <summary>Delivers the queued events, then stops.</summary>
     public async ValueTask CompleteAsync()
     {
         _pending.Writer.TryComplete();
@@ -38,7 +40,7 @@ internal sealed class SwarmEvents
             {
                 notify(observer);
             }
-#pragma warning disable CA1031 // the observer is foreign code: one failed delivery must not end the next
+#pragma warning disable CA1031 // the observer is caller code: one failure must not stop later events
             catch (Exception e)
 #pragma warning restore CA1031
             {

@@ -6,7 +6,7 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Swarms;
 
-/// <summary>Accepts connections on one socket: the cheap refusals first, then the handshake.</summary>
+/// <summary>Accepts connections on one socket, running the cheap admission checks before the handshake.</summary>
 internal sealed class SwarmListener(
     Swarm swarm, TcpAcceptor acceptor, bool isPortShared, ConnectionTable table, Upgrader upgrader, SwarmOptions options,
     ILogger logger, TimeProvider time)
@@ -18,7 +18,7 @@ internal sealed class SwarmListener(
 
     public bool IsPortShared => isPortShared;
 
-    /// <summary>Accepts until cancelled; handshakes under way are counted by <paramref name="work"/>.</summary>
+    /// <summary>Accepts until canceled; <paramref name="work"/> tracks the in-flight handshakes.</summary>
     public async Task RunAsync(WorkTracker work, CancellationToken stop)
     {
         using TcpAcceptor owned = acceptor;
@@ -28,7 +28,9 @@ internal sealed class SwarmListener(
             {
                 Socket socket = await acceptor.AcceptAsync(stop);
                 IPAddress ip = Plain(((IPEndPoint)socket.RemoteEndPoint!).Address);
-                Admission admission = swarm.Access.IsAllowed(null, ip) ? table.Admit(socket, ip) : new Admission(nameof(AccessList), null, null);
+                Admission admission = swarm.Access.IsAllowed(null, ip)
+                    ? table.Admit(socket, ip)
+                    : new Admission(nameof(AccessList), null, null);
                 if (admission.Handshake is { } handshake)
                 {
                     if (admission.Displaced is { } displaced)
@@ -50,7 +52,7 @@ internal sealed class SwarmListener(
             }
             catch (Exception e)
             {
-                // Whatever it was: a listener that ends would keep everybody out for good.
+                // Continue after any error, because a stopped listener would block all inbound connections.
                 string reason = e is SocketException socket ? socket.SocketErrorCode.ToString() : e.Message;
                 Log.AcceptFailed(logger, Multiaddr.FromEndPoint(acceptor.EndPoint), reason);
                 await Task.Delay(s_acceptBackoff, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -14,7 +14,8 @@ internal static class SwarmMetrics
         s_meter.CreateCounter<long>("opsync.libp2p.connections.closed", "{connection}", "Connections that ended, by reason.");
 
     private static readonly Counter<long> s_handshakesFailed =
-        s_meter.CreateCounter<long>("opsync.libp2p.handshakes.failed", "{handshake}", "Inbound connections that were let in and came to nothing.");
+        s_meter.CreateCounter<long>(
+            "opsync.libp2p.handshakes.failed", "{handshake}", "Inbound connections that were let in and came to nothing.");
 
     private static readonly Counter<long> s_dials =
         s_meter.CreateCounter<long>("opsync.libp2p.dials", "{dial}", "Dials, by outcome.");

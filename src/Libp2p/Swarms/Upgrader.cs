@@ -26,7 +26,8 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
     public (long Own, long Inbound) Buffered => (_buffered.Used, _inboundBuffered.Used);
 
     /// <summary>Runs the upgrade. On success the session owns the transport, otherwise it is closed.</summary>
-    public async ValueTask<UpgradeResult> RunAsync(Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
+    public async ValueTask<UpgradeResult> RunAsync(
+        Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
     {
         UpgradeResult result = default;
         try
@@ -41,7 +42,8 @@ internal sealed class Upgrader(SwarmOptions options, PeerIdentity identity, Time
         }
     }
 
-    private async ValueTask<UpgradeResult> SecureAsync(Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
+    private async ValueTask<UpgradeResult> SecureAsync(
+        Stream transport, bool isDialer, PeerId? expected, CancellationToken cancellationToken)
     {
         MultistreamResult security = isDialer
             ? await MultistreamSelect.DialAsync(transport, s_security, cancellationToken)

@@ -30,7 +30,8 @@ internal sealed class ChannelStream(ISecureChannel channel) : Libp2pStream, ISec
         return new ValueTask<ReadOnlyMemory<byte>>(rest);
     }
 
-    ValueTask ISecureChannel.WriteAsync(ReadOnlyMemory<byte> head, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
+    ValueTask ISecureChannel.WriteAsync(
+        ReadOnlyMemory<byte> head, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
         channel.WriteAsync(head, body, cancellationToken);
 
     public void Abort() => channel.Abort();

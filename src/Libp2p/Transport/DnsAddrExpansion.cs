@@ -3,8 +3,10 @@ using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Libp2p.Transport;
 
-/// <summary>Puts the addresses that a /dnsaddr name lists in its place: <c>dnsaddr=ADDRESS</c> in the TXT records of <c>_dnsaddr.NAME</c>
-/// (multiaddr spec, dnsaddr). An address in a list may be such a name again.</summary>
+/// <summary>
+/// Expands a /dnsaddr name to the <c>dnsaddr=ADDRESS</c> entries in the TXT records of <c>_dnsaddr.NAME</c> (multiaddr spec,
+/// dnsaddr). Entries may be /dnsaddr names themselves.
+/// </summary>
 internal sealed class DnsAddrExpansion(ITxtLookup records)
 {
     /// <summary>Names looked up for one dial.</summary>
@@ -15,11 +17,12 @@ internal sealed class DnsAddrExpansion(ITxtLookup records)
 
     private const string Prefix = "dnsaddr=";
 
-    /// <summary>Gives the addresses without /dnsaddr names. Others stay as they are, in their places.</summary>
+    /// <summary>Returns the addresses with /dnsaddr names expanded. Other addresses keep their positions.</summary>
     /// <param name="addresses">Addresses of one peer.</param>
-    /// <param name="expected">Who is meant; addresses of others are left out of lists.</param>
-    /// <param name="cancellationToken">Ends the look-ups: names that were not found by then are left out.</param>
-    public async ValueTask<IReadOnlyList<Multiaddr>> ExpandAsync(IReadOnlyList<Multiaddr> addresses, PeerId? expected, CancellationToken cancellationToken)
+    /// <param name="expected">The expected peer; listed addresses of other peers are omitted.</param>
+    /// <param name="cancellationToken">Stops the lookups; unresolved names are omitted.</param>
+    public async ValueTask<IReadOnlyList<Multiaddr>> ExpandAsync(
+        IReadOnlyList<Multiaddr> addresses, PeerId? expected, CancellationToken cancellationToken)
     {
         if (!addresses.Any(static a => a.HostKind == HostKind.DnsAddr)) return addresses;
         List<Multiaddr> found = [];
@@ -49,7 +52,8 @@ internal sealed class DnsAddrExpansion(ITxtLookup records)
 
             foreach (string text in texts.Take(AddressesMax).Reverse())
             {
-                if (text.StartsWith(Prefix, StringComparison.Ordinal) && Multiaddr.TryParse(text[Prefix.Length..], out Multiaddr? address)
+                if (text.StartsWith(Prefix, StringComparison.Ordinal)
+                    && Multiaddr.TryParse(text[Prefix.Length..], out Multiaddr? address)
                     && (wanted is null || address.PeerId == wanted))
                 {
                     open.Push((address, true));

@@ -3,8 +3,8 @@ using DnsClient;
 
 namespace OpSync.Libp2p.Transport;
 
-/// <summary>TXT records by the name servers of this machine; the platform looks up addresses only.</summary>
-/// <param name="server">The name server to ask in place of them.</param>
+/// <summary>Looks up TXT records with the system's name servers, because .NET resolves only addresses.</summary>
+/// <param name="server">A name server to use instead.</param>
 public sealed class DnsTxtLookup(IPEndPoint? server = null) : ITxtLookup
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
@@ -13,14 +13,17 @@ public sealed class DnsTxtLookup(IPEndPoint? server = null) : ITxtLookup
     {
         try
         {
-            // Read anew each time: a machine may get its name servers after this process, or other ones.
-            NameServer[] servers = server is null ? [.. NameServer.ResolveNameServers(skipIPv6SiteLocal: true, fallbackToGooglePublicDns: false)] : [server];
+            // Read the name servers on each call, because they may be configured or changed after startup.
+            NameServer[] servers = server is null
+                ? [.. NameServer.ResolveNameServers(skipIPv6SiteLocal: true, fallbackToGooglePublicDns: false)]
+                : [server];
             if (servers.Length == 0) return [];
             LookupClient client = new(new LookupClientOptions(servers) { Timeout = QueryTimeout, Retries = 1, UseCache = false });
             IDnsQueryResponse response = await client.QueryAsync(name, QueryType.TXT, cancellationToken: cancellationToken);
             return [.. response.Answers.TxtRecords().Select(static r => string.Concat(r.Text))];
         }
-        catch (Exception e) when (e is DnsResponseException or ArgumentException or InvalidOperationException)   // nobody answers, a name too long, no network
+        // No response, name too long, or no network.
+        catch (Exception e) when (e is DnsResponseException or ArgumentException or InvalidOperationException)
         {
             return [];
         }

@@ -2,6 +2,6 @@ namespace OpSync.Libp2p.Transport;
 
 public interface ITxtLookup
 {
-    /// <summary>The texts of a name; none where it has no record or nobody answers.</summary>
+    /// <summary>Returns a name's TXT records; empty if there are none or the lookup fails.</summary>
     ValueTask<IReadOnlyList<string>> FindAsync(string name, CancellationToken cancellationToken);
 }

@@ -3,17 +3,23 @@ using System.Net.Sockets;
 
 namespace OpSync.Libp2p.Transport;
 
-/// <summary>Connects to somebody who has several addresses, of both families. Some of them may lead nowhere, without a word: so
-/// the next one is tried beside it after a moment, and the first connection counts (RFC 8305).</summary>
-/// <remarks>HTTP, libp2p and devp2p all connect through this. For one caller at a time.</remarks>
-/// <param name="lookups">The addresses of each name, which join as they become known. None may fail, other than by being
-/// cancelled together with the race.</param>
-/// <param name="addressesMax">Addresses that are taken; the rest is ignored.</param>
+/// <summary>
+/// Happy Eyeballs (RFC 8305): connects to a host with several IPv4 and IPv6 addresses. Some may drop packets silently, so the
+/// next attempt starts after a short delay, and the first connection wins.
+/// </summary>
+/// <remarks>Used by HTTP, libp2p and devp2p. Not thread-safe.</remarks>
+/// <param name="lookups">
+/// One address lookup per name; results join the race as they arrive. Lookups must not fail, except by cancellation together with
+/// the race.
+/// </param>
+/// <param name="addressesMax">Maximum number of addresses to try; the rest are ignored.</param>
 public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> lookups, int addressesMax, TimeProvider time)
 {
     public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Each attempt is an open file. Beyond so many, the oldest gives way.</summary>
+    /// <summary>
+    /// Maximum number of concurrent attempts, since each holds a file descriptor. The oldest is canceled at the limit.
+    /// </summary>
     private const int ConcurrentAttemptsMax = 4;
 
     private readonly List<int> _awaited = [.. Enumerable.Range(0, lookups.Count)];
@@ -27,14 +33,14 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
     {
     }
 
-    /// <summary>The failure that tells the most so far; null if no address has failed.</summary>
+    /// <summary>The most informative failure so far; null if no address has failed.</summary>
     public (IPEndPoint Address, SocketException Why)? Fault { get; private set; }
 
     /// <summary>Addresses and lookups that are left to try.</summary>
     public int Left => _next.Count + _awaited.Count;
 
-    /// <summary>Connects. If the connection is of no use, another call goes on with the other addresses.</summary>
-    /// <returns>Null if nobody answers at any.</returns>
+    /// <summary>Connects. If the connection proves unusable, call again to try the remaining addresses.</summary>
+    /// <returns>Null if all addresses failed.</returns>
     public async Task<TcpWinner?> ConnectAsync(CancellationToken cancellationToken)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -92,7 +98,7 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
         }
     }
 
-    /// <summary>Both families in turn, beginning with the one that comes first.</summary>
+    /// <summary>Returns the next candidate, alternating address families and starting with the first one listed.</summary>
     private Candidate TakeNext()
     {
         int at = Math.Max(0, _next.FindIndex(c => c.Address.AddressFamily != _last));
@@ -102,7 +108,10 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
         return next;
     }
 
-    /// <summary>A machine without IPv6 says "no way" to such an address, which tells nothing of the other end.</summary>
+    /// <summary>
+    /// Records a failure. Prefers "connection refused", because "unreachable" on a host without IPv6 reveals nothing about the
+    /// remote.
+    /// </summary>
     private void RecordFailure(Attempt failed)
     {
         if (Fault?.Why.SocketErrorCode != SocketError.ConnectionRefused) Fault = (failed.Of.Address, failed.Error!);
@@ -118,7 +127,7 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
 
         public Candidate Of { get; }
 
-        /// <summary>Ends with null if no connection comes about.</summary>
+        /// <summary>Completes with null if the attempt fails.</summary>
         public Task<Socket?> Socket { get; }
 
         public SocketException? Error { get; private set; }
@@ -153,6 +162,6 @@ public sealed class TcpRace(IReadOnlyList<Task<IReadOnlyList<IPEndPoint>>> looku
     }
 }
 
-/// <summary>The connection that came about first. Whoever gets it closes it.</summary>
-/// <param name="Lookup">The index of the lookup that gave the address.</param>
+/// <summary>The first successful connection. The receiver closes it.</summary>
+/// <param name="Lookup">Index of the lookup that returned the address.</param>
 public sealed record TcpWinner(Socket Socket, IPEndPoint Address, int Lookup);

@@ -10,7 +10,7 @@ public static class TcpTransport
     /// <summary>Addresses taken from one name; the rest is ignored.</summary>
     public const int ResolvedMax = 8;
 
-    /// <summary>The socket addresses a multiaddr stands for. Empty where it names no TCP port or the name has no address.</summary>
+    /// <summary>Resolves a multiaddr to socket addresses. Empty if it has no TCP port or its name does not resolve.</summary>
     public static async ValueTask<IReadOnlyList<IPEndPoint>> ResolveAsync(Multiaddr address, CancellationToken cancellationToken)
     {
         if (address.TcpPort is not { } port || address.Host is not { } host)
@@ -28,7 +28,7 @@ public static class TcpTransport
             IPAddress[] found = await Dns.GetHostAddressesAsync(host, family, cancellationToken);
             return [.. found.Take(ResolvedMax).Select(found => new IPEndPoint(found, port))];
         }
-        catch (Exception e) when (e is SocketException or ArgumentException)   // the latter: 0.0.0.0, or a name that is none
+        catch (Exception e) when (e is SocketException or ArgumentException)   // the latter for 0.0.0.0 or an invalid name
         {
             return [];
         }

@@ -24,8 +24,10 @@ internal struct ReceiveQueue(ByteQuota quota)
     /// <summary>Bytes to be read.</summary>
     public int Length { get; private set; }
 
-    /// <summary>Copies <paramref name="data"/> in; false when the quota has no room. The quota counts rented memory, not
-    /// content. A first small segment is outside of it: the number of streams bounds those.</summary>
+    /// <summary>
+    /// Appends a copy of <paramref name="data"/>. Returns false if the quota is exhausted. The quota counts rented memory, not
+    /// content. The first small segment is exempt, because the stream limit bounds those.
+    /// </summary>
     public bool TryAdd(ReadOnlySpan<byte> data)
     {
         if (_tail is { } tail)

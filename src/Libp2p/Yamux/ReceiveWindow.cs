@@ -2,7 +2,9 @@ using System.Diagnostics;
 
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>Bytes the remote may still send on one stream, and when telling it about more is worth a frame. Not thread-safe.</summary>
+/// <summary>
+/// Tracks how many bytes the remote may still send on one stream, and when a window update is due. Not thread-safe.
+/// </summary>
 public struct ReceiveWindow()
 {
     /// <summary>Bytes the window is refilled to.</summary>
@@ -20,7 +22,7 @@ public struct ReceiveWindow()
         return true;
     }
 
-    /// <summary>Whether half the window is free and unannounced: updates below that cost more than they bring.</summary>
+    /// <summary>Whether half the window is free and unannounced. Smaller updates are not worth a frame.</summary>
     /// <param name="buffered">Bytes received and not yet read.</param>
     public readonly bool IsUpdateDue(int buffered) => Size - Left - buffered >= Size / 2;
 

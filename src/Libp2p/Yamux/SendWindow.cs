@@ -9,7 +9,9 @@ public struct SendWindow()
     /// <summary>Bytes that may be sent now.</summary>
     public uint Available { get; private set; } = Initial;
 
-    /// <summary>Whether bytes were taken since the window grew last: only then has an honest remote a reason to let it grow.</summary>
+    /// <summary>
+    /// Whether bytes were sent since the last window update. Otherwise an honest remote has no reason to send another.
+    /// </summary>
     public bool IsUsed { get; private set; }
 
     /// <summary>Takes up to <paramref name="wanted"/> bytes and returns how many were granted.</summary>
@@ -21,7 +23,9 @@ public struct SendWindow()
         return granted;
     }
 
-    /// <summary>Adds the increment of a window update; false when the sum no longer fits 32 bits, which no honest peer sends.</summary>
+    /// <summary>
+    /// Adds the increment of a window update; false when the sum no longer fits 32 bits, which no honest peer sends.
+    /// </summary>
     public bool TryGrow(uint increment)
     {
         ulong sum = (ulong)Available + increment;

@@ -59,7 +59,9 @@ internal sealed class StreamReceiver(YamuxStream stream, YamuxLimits limits) : I
         }
     }
 
-    /// <summary>Bytes of the current frame; false when they do not fit the connection's quota and the stream has to be reset.</summary>
+    /// <summary>
+    /// Bytes of the current frame; false when they do not fit the connection's quota and the stream has to be reset.
+    /// </summary>
     public bool TryDeliver(ReadOnlySpan<byte> data)
     {
         uint credit;
@@ -75,7 +77,7 @@ internal sealed class StreamReceiver(YamuxStream stream, YamuxLimits limits) : I
                 data[..direct].CopyTo(_target.Span);
             }
             if (direct < data.Length && !_queue.TryAdd(data[direct..]))
-                return false;   // a waiting reader is told by the reset
+                return false;   // the reset wakes a waiting reader
             if (direct > 0)
                 Complete(direct);
             credit = TakeCredit();
@@ -96,8 +98,10 @@ internal sealed class StreamReceiver(YamuxStream stream, YamuxLimits limits) : I
         }
     }
 
-    /// <summary>Nothing more will come: a waiting reader fails, later ones once they have read what is here.</summary>
-    /// <param name="drop">Drop what is here as well: this side gives the stream up.</param>
+    /// <summary>
+    /// Fails the receiving half. A waiting read fails immediately; later reads fail once the buffer is drained.
+    /// </summary>
+    /// <param name="drop">True to also discard buffered data, because this side is abandoning the stream.</param>
     public void Fail(string reason, bool drop)
     {
         lock (_gate)
@@ -141,7 +145,7 @@ internal sealed class StreamReceiver(YamuxStream stream, YamuxLimits limits) : I
     {
         lock (_gate)
         {
-            // A late callback of an earlier read finds another token, or nobody waiting.
+            // A late callback from an earlier read finds a different token or no pending read.
             if (_reading && _token == token)
                 Complete(new OperationCanceledException(token));
         }
@@ -168,13 +172,14 @@ internal sealed class StreamReceiver(YamuxStream stream, YamuxLimits limits) : I
 
     private uint TakeCredit()
     {
-        // What a frame's header announced is not consumed before it came: else a remote that stops within the frame holds a
-        // second window.
+        // Count announced but unreceived frame bytes as unread. Otherwise a remote that stalls mid-frame would hold a second
+        // window.
         int unread = _queue.Length + _coming;
         if (_finished || _failure is not null || !_window.IsUpdateDue(unread))
             return 0;
         // An empty queue means that the reader waits for the remote: a larger window may help.
-        if (_queue.Length == 0 && _window.Size * 2 <= limits.Options.ReceiveWindowMax && limits.WindowGrowth.TryTake(_window.Size))
+        if (_queue.Length == 0 && _window.Size * 2 <= limits.Options.ReceiveWindowMax
+            && limits.WindowGrowth.TryTake(_window.Size))
         {
             _growth += _window.Size;
             _window.Double();

@@ -2,7 +2,7 @@ using System.Threading.Tasks.Sources;
 
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>How far the sending half of a stream has come.</summary>
+/// <summary>State of a stream's sending half.</summary>
 internal enum SendState : byte
 {
     Open,

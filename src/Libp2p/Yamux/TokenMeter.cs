@@ -9,7 +9,7 @@ internal struct TokenMeter(int burst, int perSecond, TimeProvider time)
     /// <summary>Takes <paramref name="cost"/> tokens if they are there.</summary>
     public bool TryTake(int cost)
     {
-        if (_tokens < cost)   // the clock is asked only when it matters
+        if (_tokens < cost)   // read the clock only when necessary
         {
             long now = time.GetTimestamp();
             _tokens = Math.Min(burst, _tokens + time.GetElapsedTime(_refilledAt, now).TotalSeconds * perSecond);

@@ -1,6 +1,6 @@
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>Why a session ended. Everything from <see cref="BadFrame"/> on is the remote's doing.</summary>
+/// <summary>Why a session ended. Values from <see cref="BadFrame"/> on are the remote's fault.</summary>
 public enum YamuxEnd
 {
     /// <summary>The session is running.</summary>
@@ -15,13 +15,13 @@ public enum YamuxEnd
     /// <summary>The channel below broke: socket error or failed decryption.</summary>
     ChannelBroken,
 
-    /// <summary>Nothing arrived for <see cref="YamuxOptions.SilenceMax"/> although a ping asked for an answer.</summary>
+    /// <summary>Nothing arrived for <see cref="YamuxOptions.SilenceMax"/>, despite a ping.</summary>
     Silent,
 
     /// <summary>One write took longer than <see cref="YamuxOptions.WriteTimeout"/>.</summary>
     WriteStalled,
 
-    /// <summary>The remote said go-away with an error code.</summary>
+    /// <summary>The remote sent go-away with an error code.</summary>
     RemoteGoAway,
 
     /// <summary>A header of another version, of an unknown type, or with a body above the limit.</summary>
@@ -39,9 +39,9 @@ public enum YamuxEnd
     /// <summary>Data after the stream's half-close.</summary>
     DataAfterFin,
 
-    /// <summary>Too many frames without use: pings, refused streams, empty frames, frames of unknown streams.</summary>
+    /// <summary>Too many useless frames: pings, rejected streams, empty frames or frames for unknown streams.</summary>
     FrameFlood,
 
-    /// <summary>The remote makes us answer and does not read the answers.</summary>
+    /// <summary>The remote triggers control responses but does not read them.</summary>
     ControlBacklog,
 }

@@ -6,10 +6,10 @@ public enum YamuxFlags : ushort
 {
     None = 0,
 
-    /// <summary>First frame of a stream; on a ping: a question.</summary>
+    /// <summary>First frame of a stream, or a ping request.</summary>
     Syn = 1,
 
-    /// <summary>First frame of the accepting side; on a ping: the answer.</summary>
+    /// <summary>First frame from the accepting side, or a ping response.</summary>
     Ack = 2,
 
     /// <summary>Half-close: the sender writes nothing more.</summary>

@@ -1,9 +1,11 @@
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>Codes of a go-away: three of the yamux spec, and from 0x1000 on those of libp2p (go-libp2p core/network/conn.go).</summary>
+/// <summary>
+/// Codes of a go-away: three of the yamux spec, and from 0x1000 on those of libp2p (go-libp2p core/network/conn.go).
+/// </summary>
 internal static class YamuxGoAway
 {
-    /// <summary>The code in words, to follow "closed by the peer:".</summary>
+    /// <summary>Returns a human-readable reason, to follow "closed by the peer:".</summary>
     public static string Explain(uint code) => code switch
     {
         0 => "it is done",

@@ -4,7 +4,9 @@ using System.Diagnostics;
 
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>The fixed 12-byte frame header, big-endian: version, type, flags, stream id, length (yamux spec, "Framing").</summary>
+/// <summary>
+/// The fixed 12-byte frame header, big-endian: version, type, flags, stream id, length (yamux spec, "Framing").
+/// </summary>
 /// <param name="Type">What the frame is for.</param>
 /// <param name="StreamId">0 is the session itself; odd ids belong to the dialler, even ones to the listener.</param>
 /// <param name="Length">Bytes that follow (data), window increment in bytes, ping value, or go-away code.</param>

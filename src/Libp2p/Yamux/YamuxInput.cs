@@ -11,7 +11,7 @@ internal sealed class YamuxInput(YamuxSession session, uint dataMax)
     private YamuxStream? _stream;   // null: the body is dropped
     private bool _finishes;
 
-    /// <summary>Takes all of <paramref name="chunk"/>, or says why the session has to end.</summary>
+    /// <summary>Consumes all of <paramref name="chunk"/>, or returns why the session must end.</summary>
     public YamuxEnd Feed(ReadOnlySpan<byte> chunk)
     {
         while (!chunk.IsEmpty)
@@ -21,7 +21,8 @@ internal sealed class YamuxInput(YamuxSession session, uint dataMax)
                 int n = (int)Math.Min(_bodyLeft, (uint)chunk.Length);
                 if (_stream is { } stream && !stream.TryDeliver(chunk[..n]))
                 {
-                    LimitMetrics.Refused(stream.IsInbound ? nameof(YamuxOptions.InboundBufferedBytesMax) : nameof(YamuxOptions.BufferedBytesMax));
+                    LimitMetrics.Refused(
+                        stream.IsInbound ? nameof(YamuxOptions.InboundBufferedBytesMax) : nameof(YamuxOptions.BufferedBytesMax));
                     stream.Reset("The connection holds too many unread bytes.");
                     _stream = null;
                 }

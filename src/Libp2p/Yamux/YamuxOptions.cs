@@ -13,15 +13,19 @@ public sealed record YamuxOptions
     /// <summary>Inbound streams waiting to be accepted, 1 to 1,024; more are refused with a reset.</summary>
     public int AcceptBacklogMax { get; init; } = 64;
 
-    /// <summary>Bytes one stream's receive window may grow to, 256 KiB (no growth) to 16 MiB. It doubles while the reader keeps up,
-    /// so that a long round trip does not limit a large answer.</summary>
+    /// <summary>
+    /// Maximum receive window per stream, 256 KiB (no growth) to 16 MiB. The window doubles while the reader keeps up, so that a
+    /// long round trip does not throttle a large response.
+    /// </summary>
     public int ReceiveWindowMax { get; init; } = 1024 * 1024;
 
     /// <summary>Bytes all streams' windows together may grow above their initial size, 0 to 64 MiB.</summary>
     public int WindowGrowthMax { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>Received, unread bytes a connection may hold of the streams this side opened, 512 KiB to 1 GiB. A stream that would go
-    /// above is reset. The first 4 KiB of each stream are free: a small message gets through whoever fills the rest.</summary>
+    /// <summary>
+    /// Maximum unread bytes per connection on locally opened streams, 512 KiB to 1 GiB. A stream that would exceed it is reset.
+    /// The first 4 KiB of each stream are exempt, so small messages always get through.
+    /// </summary>
     public int BufferedBytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>Received, unread bytes a connection may hold of the streams the remote opened, 512 KiB to 1 GiB.</summary>
@@ -39,16 +43,18 @@ public sealed record YamuxOptions
     /// <summary>Time for the last go-away to leave before the socket is closed.</summary>
     public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Pings answered in a burst; others ask one each 30 s.</summary>
+    /// <summary>Ping burst size. Other implementations send one every 30 s.</summary>
     public int PingBurst { get; init; } = 16;
 
-    /// <summary>Pings answered per second in the long run; the rest counts as nuisance.</summary>
+    /// <summary>Sustained pings served per second; excess pings add nuisance points.</summary>
     public int PingsPerSecond { get; init; } = 2;
 
-    /// <summary>Nuisance points a remote may run up: 1 for a frame that says nothing new, a frame of an unknown stream (legal after our
-    /// reset), a window that grows before it was used or an unanswered ping, 8 for a stream that was refused or came to nothing. Beyond it the session ends.</summary>
+    /// <summary>
+    /// Nuisance points at which the session is closed. A redundant frame, a frame for an unknown stream (legal after our reset),
+    /// an update of an unused window, or an excess ping adds 1. A rejected or failed stream adds 8.
+    /// </summary>
     public int NuisanceBurst { get; init; } = 16_384;
 
-    /// <summary>Nuisance points forgiven per second.</summary>
+    /// <summary>Nuisance points that expire per second.</summary>
     public int NuisancePerSecond { get; init; } = 1_024;
 }

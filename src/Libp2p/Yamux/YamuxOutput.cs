@@ -5,7 +5,9 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>Everything a session sends: writers fill one buffer, the write loop swaps it for an empty one and sends it whole.</summary>
+/// <summary>
+/// Everything a session sends: writers fill one buffer, the write loop swaps it for an empty one and sends it whole.
+/// </summary>
 /// <remarks>
 /// Small writes of many streams and control frames leave in one channel write, and a write that fits the buffer completes at
 /// once. A write that does not waits in a ring; each new buffer is filled from the ring in turns of <see cref="Quantum"/> bytes,
@@ -39,8 +41,9 @@ internal sealed class YamuxOutput(ISecureChannel channel, TimeProvider time) : I
     private bool _overflowed;
     private long _writeStarted;
 
-    /// <summary>Time the write under way has taken so far; zero when none is.</summary>
-    public TimeSpan WriteAge => Volatile.Read(ref _writeStarted) is var started and not 0 ? time.GetElapsedTime(started) : default;
+    /// <summary>Duration of the write in progress; zero if there is none.</summary>
+    public TimeSpan WriteAge =>
+        Volatile.Read(ref _writeStarted) is var started and not 0 ? time.GetElapsedTime(started) : default;
 
     /// <summary>Whether control frames ran out of room: the remote does not read.</summary>
     public bool HasOverflowed => Volatile.Read(ref _overflowed);
@@ -120,8 +123,8 @@ internal sealed class YamuxOutput(ISecureChannel channel, TimeProvider time) : I
         }
     }
 
-    /// <summary>The remote allows more; false when it overflows the window.</summary>
-    /// <param name="isDue">Whether anything was sent on the stream since it allowed more last.</param>
+    /// <summary>Applies a window update. Returns false on overflow.</summary>
+    /// <param name="isDue">Whether data was sent on the stream since the previous update.</param>
     public bool TryGrow(StreamSender sender, uint increment, out bool isDue)
     {
         lock (_gate)
@@ -150,9 +153,9 @@ internal sealed class YamuxOutput(ISecureChannel channel, TimeProvider time) : I
         }
     }
 
-    /// <summary>Ends the sending half for good.</summary>
-    /// <param name="reason">What a waiting or later writer is told.</param>
-    /// <param name="sendReset">Send a reset, unless the remote never heard of the stream.</param>
+    /// <summary>Resets the sending half.</summary>
+    /// <param name="reason">Error message for pending and later writes.</param>
+    /// <param name="sendReset">True to send RST, unless the stream's SYN was never sent.</param>
     public void Reset(StreamSender sender, string reason, bool sendReset)
     {
         lock (_gate)

@@ -43,7 +43,9 @@ public sealed class YamuxSession : IAsyncDisposable
     private long _roundTripTicks;
     private ITimer? _closeDeadline;
 
-    private YamuxSession(ISecureChannel channel, bool isDialer, YamuxOptions options, ByteQuota? process, ByteQuota? processInbound, TimeProvider time)
+    private YamuxSession(
+        ISecureChannel channel, bool isDialer, YamuxOptions options,
+        ByteQuota? process, ByteQuota? processInbound, TimeProvider time)
     {
         _channel = channel;
         _options = options;
@@ -73,7 +75,7 @@ public sealed class YamuxSession : IAsyncDisposable
     /// <summary>Streams opened by this side and not yet disposed.</summary>
     public int OutboundCount => Volatile.Read(ref _outboundCount);
 
-    /// <summary>Those of them that are not meant to last as long as the session.</summary>
+    /// <summary>Number of outbound streams that are not long-lived.</summary>
     public int ShortLivedCount => Volatile.Read(ref _outboundCount) - Volatile.Read(ref _longLivedCount);
 
     /// <summary>Streams opened by the remote and not yet disposed.</summary>
@@ -92,12 +94,15 @@ public sealed class YamuxSession : IAsyncDisposable
     /// <param name="time">Clock of keep-alive, deadlines and rate limits.</param>
     /// <param name="processInbound">The same for the streams that remotes open; without it they share the other.</param>
     public static YamuxSession Start(
-        ISecureChannel channel, bool isDialer, YamuxOptions options, ByteQuota? process, TimeProvider time, ByteQuota? processInbound = null) =>
+        ISecureChannel channel, bool isDialer, YamuxOptions options,
+        ByteQuota? process, TimeProvider time, ByteQuota? processInbound = null) =>
         new(channel, isDialer, options, process, processInbound ?? process, time);
 
-    /// <summary>Opens a stream; null when <see cref="CanOpen"/> is false. The remote hears of it with the first write, so opening
-    /// costs no round trip and no frame.</summary>
-    /// <param name="isLongLived">True if it is meant to last as long as the session.</param>
+    /// <summary>
+    /// Opens a stream, or returns null if <see cref="CanOpen"/> is false. SYN is sent with the first write, so opening costs no
+    /// round trip or frame.
+    /// </summary>
+    /// <param name="isLongLived">True if the stream is meant to last as long as the session.</param>
     public Libp2pStream? TryOpen(bool isLongLived = false)
     {
         lock (_streams)
@@ -127,10 +132,14 @@ public sealed class YamuxSession : IAsyncDisposable
         return null;
     }
 
-    /// <summary>The code of the remote's go-away; <see cref="YamuxGoAway"/> has the words. Settled once <see cref="Completion"/> has ended.</summary>
+    /// <summary>
+    /// The remote's go-away code; <see cref="YamuxGoAway"/> describes it. Final once <see cref="Completion"/> has finished.
+    /// </summary>
     internal uint RemoteCode { get; private set; }
 
-    /// <summary>Refuses new streams of the remote from now on. No go-away is sent yet: some remotes drop their open streams on it.</summary>
+    /// <summary>
+    /// Refuses new streams of the remote from now on. No go-away is sent yet: some remotes drop their open streams on it.
+    /// </summary>
     public void StopAccepting() => _refusesStreams = true;
 
     /// <summary>Starts to end the session: a go-away is sent if that is possible within <see cref="YamuxOptions.CloseTimeout"/>,
@@ -163,10 +172,10 @@ public sealed class YamuxSession : IAsyncDisposable
         await Completion;
     }
 
-    /// <summary>A stream of the remote was work and came to nothing: it counts as a refused one does. Any thread.</summary>
+    /// <summary>Penalizes an inbound stream that caused work but failed, like a rejected stream. Thread-safe.</summary>
     internal void PenalizeFailedStream() => Interlocked.Add(ref _pendingPenalty, RefusedStreamPoints);
 
-    /// <summary>Both sides are done with the stream: its id is unknown from now on.</summary>
+    /// <summary>Unregisters a stream that both sides have finished. Its ID is unknown from then on.</summary>
     internal void Remove(YamuxStream stream)
     {
         lock (_streams)
@@ -190,7 +199,8 @@ public sealed class YamuxSession : IAsyncDisposable
     internal YamuxEnd OnFrame(YamuxHeader header, out YamuxStream? stream)
     {
         stream = null;
-        if (Volatile.Read(ref _pendingPenalty) != 0 && Nuisance(Interlocked.Exchange(ref _pendingPenalty, 0)) is var end && end != YamuxEnd.None)
+        if (Volatile.Read(ref _pendingPenalty) != 0
+            && Nuisance(Interlocked.Exchange(ref _pendingPenalty, 0)) is var end && end != YamuxEnd.None)
             return end;
         switch (header.Type)
         {
@@ -296,7 +306,7 @@ public sealed class YamuxSession : IAsyncDisposable
         Task writing = WriteLoopAsync();
         Close(await ReadLoopAsync());
         await writing;
-        while (_accepted.Reader.TryRead(out YamuxStream? stream))   // nobody came for them
+        while (_accepted.Reader.TryRead(out YamuxStream? stream))   // never accepted
             await stream.DisposeAsync();
         await _ticker.DisposeAsync();
         await _channel.DisposeAsync();

@@ -2,7 +2,9 @@ using OpSync.Libp2p.Streams;
 
 namespace OpSync.Libp2p.Yamux;
 
-/// <summary>One stream of a session: joins the two halves and tells the session when it is over.</summary>
+/// <summary>
+/// One stream of a session. Combines the sending and receiving halves, and notifies the session when both are done.
+/// </summary>
 internal sealed class YamuxStream : Libp2pStream
 {
     private const int SendDone = 1;
@@ -18,7 +20,7 @@ internal sealed class YamuxStream : Libp2pStream
     private readonly StreamReceiver _receiver;
     private readonly StreamSender _sender;
     private int _done;
-    private YamuxFlags _seenFlags;   // the reader loop's
+    private YamuxFlags _seenFlags;   // accessed only by the read loop
 
     public YamuxStream(YamuxSession session, YamuxOutput output, YamuxLimits limits, uint id, bool isInbound)
     {
@@ -49,7 +51,7 @@ internal sealed class YamuxStream : Libp2pStream
 
     public override void Reset() => Reset("The stream was reset by this side.");
 
-    /// <summary>Resets and tells the remote, unless both sides are done.</summary>
+    /// <summary>Resets the stream and notifies the remote, unless both sides are done.</summary>
     public void Reset(string reason) => End(reason, byUs: true);
 
     // Called by the reader loop.
@@ -64,7 +66,7 @@ internal sealed class YamuxStream : Libp2pStream
 
     public bool TryGrow(uint increment, out bool isDue) => _output.TryGrow(_sender, increment, out isDue);
 
-    /// <summary>Whether a frame without content says anything: a flag that was not there before.</summary>
+    /// <summary>Whether an empty frame carries a flag that was not seen before.</summary>
     public bool HasNewFlags(YamuxFlags flags)
     {
         bool hasNewFlags = (flags & ~_seenFlags) != 0;

@@ -9,7 +9,7 @@ public enum YamuxType : byte
     /// <summary>The length field is added to the receiver's send window.</summary>
     WindowUpdate = 1,
 
-    /// <summary>The length field is an opaque value that the answer repeats. Stream id 0.</summary>
+    /// <summary>The length field is an opaque value that the response echoes. Stream ID 0.</summary>
     Ping = 2,
 
     /// <summary>No new streams, or the end of the session; the length field is a reason code. Stream id 0.</summary>

@@ -12,8 +12,8 @@ public sealed class ChainRegistry : IBlockStores, ITrieStores
 {
     private readonly Dictionary<ulong, ServedChain> _chains;
 
-    /// <summary>Makes the registry.</summary>
-    /// <param name="chains">At least one, each chain once.</param>
+    /// <summary>Creates the registry.</summary>
+    /// <param name="chains">At least one chain, without duplicates.</param>
     public ChainRegistry(IEnumerable<ServedChain> chains) => _chains = chains.ToDictionary(c => c.Spec.ChainId);
 
     public IReadOnlyCollection<ulong> ChainIds => _chains.Keys;

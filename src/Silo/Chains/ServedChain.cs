@@ -11,7 +11,7 @@ namespace OpSync.Silo.Chains;
 /// <summary>A chain, its rules and its store.</summary>
 public sealed record ServedChain
 {
-    private volatile ServedChain? _reloaded;   // what was taken since
+    private volatile ServedChain? _reloaded;   // the latest hot-reloaded settings
 
     /// <summary>Binds a chain to its store.</summary>
     public ServedChain(ChainSpec spec, IBlockStore store)
@@ -42,34 +42,37 @@ public sealed record ServedChain
 
     public IBlockStore Store { get; }
 
-    /// <summary>Its states; null if they are neither kept nor served here.</summary>
+    /// <summary>The chain's state tries; null if state is neither stored nor served here.</summary>
     public StateTries? Tries { get; init; }
 
-    /// <summary>How it is to be followed; not at all unless said.</summary>
+    /// <summary>Options for following the chain's tip. Off by default.</summary>
     public FollowOptions Following { get => _reloaded?.Following ?? field; init; } = new() { IsOn = false };
 
-    /// <summary>How much of it is kept; null for all.</summary>
+    /// <summary>Block retention policy; null to retain all blocks.</summary>
     public RetentionPolicy? Retention { get => _reloaded is { } updated ? updated.Retention : field; init; }
 
-    /// <summary>For how long its receipts are kept; null for as long as its blocks.</summary>
+    /// <summary>Receipt retention policy. Null retains receipts as long as their blocks.</summary>
     public RetentionPolicy? Receipts { get => _reloaded is { } updated ? updated.Receipts : field; init; } = RetentionPolicy.Day;
 
-    /// <summary>RPC endpoints that are asked for its blocks.</summary>
+    /// <summary>RPC endpoints to fetch blocks from.</summary>
     public IReadOnlyList<BlockEndpoint> Endpoints { get => _reloaded?.Endpoints ?? field; init; } = [];
 
-    /// <summary>Peers and execution clients that the configuration names for it.</summary>
+    /// <summary>Peers and execution clients configured for this chain.</summary>
     public IReadOnlyList<string> Peers { get => _reloaded?.Peers ?? field; init; } = [];
 
-    /// <summary>Whom the configuration has asked for its blocks, by their names among the peers.</summary>
+    /// <summary>Peer IDs of all configured data sources: peers, execution clients and RPC endpoints.</summary>
     public IEnumerable<string> ConfiguredSourceIds => Peers.Concat(Endpoints.Select(static e => e.Key.Value));
 
-    /// <summary>True while signed blocks of it are refused: one that is not canonical counts only where its parent is.</summary>
+    /// <summary>
+    /// True while signed blocks of the chain are being rejected. A non-canonical block is then accepted only if its parent is
+    /// canonical.
+    /// </summary>
     public bool IsOnlyLinked { get; set; }
 
     /// <summary>Both spellings of the protocol id, the one op-node registers first.</summary>
     public IReadOnlyList<string> Protocols { get; }
 
-    /// <summary>Goes on with other fork times, and other settings of how it is followed and kept and of whom is asked.</summary>
+    /// <summary>Applies a reloaded configuration: hardfork times, follow options, retention and data sources.</summary>
     public void Reload(ServedChain updated)
     {
         Spec.AdoptForkTimes(updated.Spec);

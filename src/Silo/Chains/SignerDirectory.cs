@@ -5,7 +5,7 @@ using OpSync.Contracts.Heads;
 
 namespace OpSync.Silo.Chains;
 
-/// <summary>Whose signatures count on each chain, as the head grains told this silo last. Thread-safe.</summary>
+/// <summary>The valid signers of each chain, as last reported by its head grain. Thread-safe.</summary>
 internal sealed class SignerDirectory
 {
     private readonly ConcurrentDictionary<ulong, BlockSigners> _signers = new();
@@ -13,11 +13,11 @@ internal sealed class SignerDirectory
     /// <summary>The signers of a chain; none if they are not known here yet.</summary>
     public BlockSigners Get(ulong chainId) => _signers.GetValueOrDefault(chainId);
 
-    /// <summary>Takes what a head grain said.</summary>
+    /// <summary>Stores the signers reported by a head grain.</summary>
     public void Set(ulong chainId, SignerSet signers) =>
         _signers[chainId] = new BlockSigners(Parse(signers.Current), Parse(signers.Previous));
 
-    /// <summary>A signature that came with a block, if it is one of the chain's signers; otherwise null.</summary>
+    /// <summary>Returns the signature if one of the chain's signers made it; otherwise null.</summary>
     /// <param name="ssz">The payload, with its envelope from version 3 on.</param>
     /// <param name="signature">65 bytes, or null.</param>
     public byte[]? Check(ulong chainId, ReadOnlySpan<byte> ssz, byte[]? signature)

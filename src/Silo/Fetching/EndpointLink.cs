@@ -12,13 +12,14 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The link to one RPC endpoint: asks which chain it is of before it is asked for blocks, and again after a call
-/// failed.</summary>
+/// <summary>
+/// The link to one RPC endpoint. Checks the endpoint's chain ID before requesting blocks, and again after a failed call.
+/// </summary>
 internal sealed class EndpointLink : SourceLink
 {
     private const int AgentLengthMax = 64;
 
-    /// <summary>An endpoint that is left alone for longer counts as not connected.</summary>
+    /// <summary>An endpoint with a longer cooldown is reported as disconnected.</summary>
     private static readonly TimeSpan CooldownMin = TimeSpan.FromSeconds(1);
 
     private readonly BlockEndpoint _endpoint;
@@ -27,10 +28,10 @@ internal sealed class EndpointLink : SourceLink
     private string _problem = "was not asked yet";
     private string _agent = "";
     private string? _proofProblem;
-    private string? _loggedProblem;   // what the log has of it
+    private string? _loggedProblem;   // the status last logged
     private volatile bool _isReady;
 
-    /// <param name="readers">Asks what readers want to know, at a pace of its own.</param>
+    /// <param name="readers">Client for requests on behalf of API callers, with a separate rate limit.</param>
     public EndpointLink(
         BlockEndpoint endpoint, ChainSpec chain, RpcSyncClient client, RpcSyncClient readers, LinkContext context)
         : base(endpoint.Key, context)
@@ -62,7 +63,7 @@ internal sealed class EndpointLink : SourceLink
         {
             OnCallFailed(problem);
 
-            // After a refusal of so many at once, each is asked for by itself.
+            // After a rejected batch, each block is requested individually.
             bool isForAll = count > 1 && problem.Fault is CallFault.TooMany or CallFault.Failed;
             yield return SpanPart.EndAll(isForAll ? null : FetchOutcomes.From(problem.Fault));
             yield break;
@@ -76,8 +77,8 @@ internal sealed class EndpointLink : SourceLink
             }
             else if (PayloadJson.ReadUnchecked(block, _chain, out byte[]? wire) is { } unreadable)
             {
-                // A field that is missing or of another form is no lie. Nobody else may have this form, so another source is
-                // asked.
+                // A missing or differently formatted field is not misbehavior. The format may be specific to this endpoint, so
+                // another source is tried.
                 Log.BlockNotRead(Logger, first + (ulong)i, unreadable);
                 yield return SpanPart.Gap(FetchOutcome.Failed);
             }
@@ -93,7 +94,7 @@ internal sealed class EndpointLink : SourceLink
         (request is GetReceiptsRequest or GetTransactionBlockRequest or GetProofRequest ? _readers : _client).QueryAsync(
             request, reservation, cancellationToken);
 
-    /// <summary>Says what is wrong with proofs once when it changes: callers may ask a thousand times a second.</summary>
+    /// <summary>Logs a proof error only when it changes, because callers may request a thousand proofs per second.</summary>
     private void OnProofResult(CallProblem? problem)
     {
         if (problem is not null && problem.Text != _proofProblem)
@@ -105,7 +106,7 @@ internal sealed class EndpointLink : SourceLink
     {
         Log.EndpointReturnedNoBlock(Logger, _endpoint.Address, problem.ForLog());
         bool isUnavailable = problem.Fault is CallFault.Unreachable or CallFault.Refused || _client.Cooldown > CooldownMin;
-        if (isUnavailable && _isReady) Wake();   // else it is looked at after a pause, however many calls still fail
+        if (isUnavailable && _isReady) Wake();   // otherwise it is rechecked after the backoff, however many calls fail
     }
 
     protected override async Task<TimeSpan?> ReachAsync()
@@ -122,7 +123,7 @@ internal sealed class EndpointLink : SourceLink
         _isReady = problem is null;
         _problem = problem?.Text ?? "";
 
-        // Said once when it changes, not each time. A rest is no trouble.
+        // Log only on change. A cooldown is not logged as a failure.
         if (problem is null && _loggedProblem != "") Log.EndpointResponding(Logger, _endpoint.Address, _chain.ChainId, _agent);
         else if (problem is not null && _loggedProblem is null or "")
             Log.EndpointFailed(Logger, _endpoint.Address, _chain.ChainId, problem.ForLog());
@@ -138,7 +139,7 @@ internal sealed class EndpointLink : SourceLink
         }
         catch (Exception e) when (!Stopped.IsCancellationRequested)
         {
-            // Whatever it is, it ends this check and not the loop: the endpoint would never be asked again.
+            // Any exception fails only this check. If it ended the loop, the endpoint would never be used again.
             return new CallProblem("OpSync fails to check it; the log has the reason", e.ToString());
         }
     }
@@ -146,7 +147,7 @@ internal sealed class EndpointLink : SourceLink
     private async Task<CallProblem?> FindProblemAsync()
     {
         (string? text, CallProblem? problem) = await _client.CallAsync("eth_chainId", Stopped).ConfigureAwait(false);
-        if (problem is { Fault: CallFault.Limited }) return null;   // it is there
+        if (problem is { Fault: CallFault.Limited }) return null;   // rate-limited, but reachable
         if (problem is not null) return problem;
         string digits = text!.StartsWith("0x", StringComparison.Ordinal) ? text[2..] : text;
         if (!ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong chainId))

@@ -7,26 +7,29 @@ using OpSync.Libp2p.Protocols.RequestResponse;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Blocks that an execution client gives as headers and bodies, in the form in which peers give them.</summary>
+/// <summary>
+/// Fetches headers and bodies from an execution client and converts them to the payload format that libp2p peers send.
+/// </summary>
 /// <remarks>
 /// <code>
-/// headers ──► bodies, 2 MiB at a time ──► each joined with the header whose transactions it has
+/// headers ──► bodies, 2 MiB at a time ──► each joined with the header that matches its transactions
 /// </code>
 /// </remarks>
-internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadReservation reservation, TimeSpan timeout) : IDisposable
+internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadReservation reservation, TimeSpan timeout)
+    : IDisposable
 {
     private readonly Queue<(int Index, PlainBlock Block)> _ready = [];
     private EthReply? _headersReply;
     private HeaderInfo[] _headers = [];
-    private int _nextBody;   // bodies before this place have come, or are lacking
+    private int _nextBody;   // bodies before this index were received or are missing
 
-    /// <summary>Headers that came.</summary>
+    /// <summary>Number of headers received.</summary>
     public int Count => _headers.Length;
 
-    /// <summary>Height of the block at a place in the query.</summary>
+    /// <summary>Returns the height of the block at an index in the query.</summary>
     public ulong NumberOf(int index) => _headers[index].Number;
 
-    /// <summary>Asks for the headers. Nothing else may be called before.</summary>
+    /// <summary>Requests the headers. Must be called first.</summary>
     public async ValueTask<FetchOutcome> BeginAsync(CancellationToken cancellationToken)
     {
         _headersReply = await peer.GetHeadersAsync(query, timeout, cancellationToken).ConfigureAwait(false);
@@ -36,8 +39,8 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
         return headers.Length == 0 ? FetchOutcome.NotFound : FetchOutcome.Good;
     }
 
-    /// <summary>The block at a place in the query.</summary>
-    /// <param name="index">Ascends from call to call.</param>
+    /// <summary>Returns the block at an index in the query.</summary>
+    /// <param name="index">Must increase from call to call.</param>
     public async ValueTask<(FetchOutcome Outcome, PlainBlock? Block)> TakeAsync(int index, CancellationToken cancellationToken)
     {
         while (_ready.TryPeek(out (int Index, PlainBlock Block) next) && next.Index < index)
@@ -75,7 +78,7 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
             if (!(isContiguous ? matcher.TryJoin(i, bodies[i].Span, out JoinedBlock block)
                 : matcher.TryTake(bodies[i].Span, out headerIndex, out block)))
             {
-                // A body that cannot be read is no lie: our own rules may lack a fork.
+                // An unreadable body is not misbehavior: the local chain rules may lack a hardfork.
                 isForeign = matcher.IsUnrequested(bodies[i].Span);
                 break;
             }
@@ -88,7 +91,9 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
         return _ready.Count > 0 ? FetchOutcome.Good : isForeign ? FetchOutcome.Malformed : FetchOutcome.NotFound;
     }
 
-    /// <summary>Stands for a block that has no form here: whoever checks it says so, and blames nobody.</summary>
+    /// <summary>
+    /// Writes a placeholder for a block of an unknown hardfork. The verifier reports it without penalizing the peer.
+    /// </summary>
     private static PlainBlock WriteLaterFork()
     {
         PooledResponse buffer = PooledResponse.Rent(PayloadResponse.EncodedSizeMax(0));
@@ -109,7 +114,9 @@ internal sealed class ExecutionBlocks(EthPeer peer, HeadersQuery query, ReadRese
     }
 }
 
-/// <summary>A block as a plain response, in a buffer with room to pack it. Whoever has it gives the buffer back.</summary>
+/// <summary>
+/// A block as an uncompressed response, in a buffer large enough to compress it. The owner must dispose the buffer.
+/// </summary>
 internal readonly record struct PlainBlock(PooledResponse Buffer, int Size)
 {
     public ReadOnlySpan<byte> Bytes => Buffer.Memory.Span[..Size];

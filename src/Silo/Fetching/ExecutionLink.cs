@@ -13,10 +13,10 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The link to one execution client: keeps it connected, and asks it for headers and bodies.</summary>
+/// <summary>The link to one execution client. Maintains the connection and requests headers and bodies.</summary>
 internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkContext context) : SourceLink(key, context)
 {
-    /// <summary>Blocks in one request. op-geth asks others for as many.</summary>
+    /// <summary>Maximum number of blocks per request, as in op-geth.</summary>
     private const int SpanMax = 128;
 
     private const int AgentLengthMax = 64;
@@ -24,8 +24,8 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
     private volatile EnodeUrl[] _addresses = [];
     private volatile Connected? _connected;
     private volatile string _problem = "not connected yet";
-    private int _chainGuess;        // the chain to name to a client that waits for us to speak first
-    private TimeSpan _redialDelay;    // until one of its addresses may be dialled again
+    private int _chainGuess;        // the chain to announce to a client that waits for our status first
+    private TimeSpan _redialDelay;    // time until its addresses may be dialed again
 
     private sealed record Connected(ExecutionNetwork.Member Member, EthPeer Peer);
 
@@ -45,7 +45,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
 
     public override int SpanBlocksMax(ulong chainId) => SpanMax;
 
-    /// <summary>Half of what an answer may have, as blocks differ in size.</summary>
+    /// <summary>Half of the response size limit, because block sizes vary.</summary>
     public override int SpanBytesMax => 1 << 20;
 
     public override async IAsyncEnumerable<SpanPart> Request(
@@ -59,7 +59,8 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         }
 
         long started = Time.GetTimestamp();
-        using ExecutionBlocks blocks = new(connection.Peer, new HeadersQuery(first, null, count), reservation, Options.ReadTimeout);
+        using ExecutionBlocks blocks = new(
+            connection.Peer, new HeadersQuery(first, null, count), reservation, Options.ReadTimeout);
         FetchOutcome outcome = await blocks.BeginAsync(cancellationToken).ConfigureAwait(false);
         for (int i = 0; outcome is FetchOutcome.Good or FetchOutcome.NotFound && i < blocks.Count; i++)
         {
@@ -81,14 +82,17 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
     public override async Task<PeerResponse> QueryAsync(
         ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken)
     {
-        if (_connected is not { } connection || connection.Member.ChainId != chain.ChainId) return new PeerResponse(FetchOutcome.NotAsked);
+        if (_connected is not { } connection || connection.Member.ChainId != chain.ChainId)
+            return new PeerResponse(FetchOutcome.NotAsked);
         return request switch
         {
             GetHeadersRequest headers => await GetHeadersAsync(connection.Peer, headers, cancellationToken).ConfigureAwait(false),
             GetBlockRequest block => await GetBlocksAsync(
-                connection.Peer, new HeadersQuery(block.Number, block.Hash, 1), chain, reservation, cancellationToken).ConfigureAwait(false),
+                connection.Peer, new HeadersQuery(block.Number, block.Hash, 1), chain, reservation, cancellationToken)
+                .ConfigureAwait(false),
             GetAncestorsRequest ancestors => await GetBlocksAsync(
-                connection.Peer, new HeadersQuery(0, ancestors.Hash, Math.Min(ancestors.Count, SpanMax), IsDownwards: true), chain, reservation,
+                connection.Peer, new HeadersQuery(0, ancestors.Hash, Math.Min(ancestors.Count, SpanMax), IsDownwards: true),
+                chain, reservation,
                 cancellationToken).ConfigureAwait(false),
             GetReceiptsRequest receipts =>
                 await GetReceiptsAsync(connection.Peer, receipts, reservation, cancellationToken).ConfigureAwait(false),
@@ -114,7 +118,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         if (reply is not { Outcome: EthOutcome.Ok, Items: { } items }) return new PeerResponse(FetchOutcomes.From(reply.Outcome));
         if (!query.TryMatch(items, out HeaderInfo[]? headers)) return new PeerResponse(FetchOutcome.Malformed);
 
-        // A block of another fork is no lie.
+        // A block from another branch is not misbehavior.
         if (headers.Length == 0 || (request.Hash is { } hash && headers[0].Hash != hash))
             return new PeerResponse(FetchOutcome.NotFound);
         return new PeerResponse(
@@ -146,7 +150,8 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
             if (block is not { } plain) break;
             byte[] wire = PayloadResponse.Pack(plain.Bytes);
             plain.Buffer.Dispose();
-            PeerResponse one = FetchOutcomes.From(new GetBlockRequest(blocks.NumberOf(found.Count)).Check(wire, chain), isOwnForm: false);
+            PeerResponse one = FetchOutcomes.From(
+                new GetBlockRequest(blocks.NumberOf(found.Count)).Check(wire, chain), isOwnForm: false);
             outcome = one.Outcome;
             if (one.Value is CheckedBlock[] and [var good]) found.Add(good);
         }
@@ -161,7 +166,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         return _connected is null ? _redialDelay : null;
     }
 
-    /// <summary>A connection that is there already, whoever dialled.</summary>
+    /// <summary>Returns an existing connection, inbound or outbound.</summary>
     private Connected? Find()
     {
         foreach (ExecutionNetwork.Member member in network.Members)
@@ -173,7 +178,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
         return null;
     }
 
-    /// <summary>A name service that is silent keeps no address that is known from being dialled.</summary>
+    /// <summary>Resolves the URLs. A DNS lookup that hangs does not prevent dialing the addresses that did resolve.</summary>
     private async Task<IPEndPoint[]> ResolveAsync(EnodeUrl[] urls)
     {
         Task<IPEndPoint[]>[] lookups = [.. urls.Select(u => network.ResolveAsync(u, Stopped))];
@@ -186,8 +191,7 @@ internal sealed class ExecutionLink(PeerKey key, ExecutionNetwork network, LinkC
             [.. (await Task.WhenAll(some).ConfigureAwait(false)).SelectMany(static a => a)];
     }
 
-    /// <summary>Dials the client at each address of each name: one of a family that it does not listen on leads
-    /// nowhere.</summary>
+    /// <summary>Dials every address of every host name, because the client may listen on only one address family.</summary>
     private async Task<Connected?> DialAsync()
     {
         _redialDelay = TimeSpan.Zero;

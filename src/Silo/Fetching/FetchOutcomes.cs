@@ -7,13 +7,16 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The one table that says whose fault the end of a request is, whatever was asked and over whatever transport. What a
-/// fault costs the source is decided by its policy.</summary>
-/// <remarks>"Invalid request" says that the question was wrong, and the question is ours: by the clock of the peer there can be
-/// no such height yet. So the peer lacks it, and that is all.</remarks>
+/// <summary>
+/// Maps the result of every request type and transport to an outcome, which attributes the fault. The source's policy determines
+/// the penalty.
+/// </summary>
+/// <remarks>
+/// "Invalid request" is treated as "not found": it means that the height cannot exist yet according to the peer's clock.
+/// </remarks>
 internal static class FetchOutcomes
 {
-    /// <summary>What an exchange without an answer means.</summary>
+    /// <summary>Maps an exchange that ended without a response.</summary>
     public static FetchOutcome From(ExchangeOutcome outcome) => outcome switch
     {
         ExchangeOutcome.Timeout => FetchOutcome.Timeout,
@@ -22,12 +25,12 @@ internal static class FetchOutcomes
         ExchangeOutcome.NotConnected => FetchOutcome.NotAsked,
         ExchangeOutcome.Ok or ExchangeOutcome.Cancelled => FetchOutcome.OurFault,
 
-        // If a stream could not be opened, it met a limit of ours or of the peer. That says nothing about the height.
+        // Opening the stream hit a local or remote limit. The peer may still have the block.
         ExchangeOutcome.OpenFailed => FetchOutcome.RateLimited,
         _ => FetchOutcome.Failed,
     };
 
-    /// <summary>What the result code of an OpSync peer means.</summary>
+    /// <summary>Maps the result code of an OpSync peer.</summary>
     public static FetchOutcome From(BulkCode code) => code switch
     {
         BulkCode.Success => FetchOutcome.Good,
@@ -36,7 +39,7 @@ internal static class FetchOutcomes
         _ => FetchOutcome.Failed,
     };
 
-    /// <summary>What the end of a request to an execution client means.</summary>
+    /// <summary>Maps the outcome of a request to an execution client.</summary>
     public static FetchOutcome From(EthOutcome outcome) => outcome switch
     {
         EthOutcome.Ok => FetchOutcome.Good,
@@ -47,7 +50,7 @@ internal static class FetchOutcomes
         _ => FetchOutcome.OurFault,
     };
 
-    /// <summary>What a failed call to an RPC endpoint means.</summary>
+    /// <summary>Maps a failed call to an RPC endpoint.</summary>
     public static FetchOutcome From(CallFault fault) => fault switch
     {
         CallFault.Limited or CallFault.Spared => FetchOutcome.RateLimited,
@@ -57,23 +60,25 @@ internal static class FetchOutcomes
         _ => FetchOutcome.Failed,
     };
 
-    /// <summary>What the bytes of an answer mean.</summary>
-    /// <param name="isOwnForm">False if this silo has brought the answer into the form that is checked. Then only an item that
-    /// nobody asked for proves a fault: the source may have another fork, or fields that are not known here.</param>
+    /// <summary>Maps a parsed response.</summary>
+    /// <param name="isOwnForm">
+    /// False if this silo converted the response into the format that was checked. Then only an unrequested item proves a fault,
+    /// because the source may be on another fork or use unknown fields.
+    /// </param>
     public static PeerResponse From(in ParsedResponse parsed, bool isOwnForm = true) => new(
         parsed.Fault switch
         {
             BulkFault.None => From(parsed.Code),
             BulkFault.NotAsked => FetchOutcome.HashMismatch,
 
-            // Our own configuration may lack a fork. Ranges find out who is wrong.
+            // The local configuration may lack a hardfork. Range sync determines which side is wrong.
             BulkFault.BadBlock or BulkFault.Truncated => FetchOutcome.Failed,
             BulkFault.WrongHash when !isOwnForm => FetchOutcome.NotFound,
             _ => isOwnForm ? FetchOutcome.Malformed : FetchOutcome.Failed,
         },
         parsed.Value, parsed.RetryAfter);
 
-    /// <summary>What a fault in a payload means.</summary>
+    /// <summary>Maps a payload fault.</summary>
     public static FetchOutcome From(PayloadFault fault) => fault switch
     {
         PayloadFault.None => FetchOutcome.Good,

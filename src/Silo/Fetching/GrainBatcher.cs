@@ -3,24 +3,24 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Collects items per receiver, so that one call brings a grain many of them.</summary>
+/// <summary>Batches items per receiver, so that one grain call delivers many of them.</summary>
 /// <remarks>
-/// Each receiver has a lane, which exists only while it has items. A lane sends one batch at a time, in order. While a call is
-/// under way, the next batch fills.
+/// Each receiver has a lane, which exists only while it has items. A lane sends one batch at a time, in order. The next batch
+/// fills while a call is in flight.
 ///
-/// A call that fails is repeated a few times, then its batch is dropped. If a lane is full, new items are dropped. Receivers have
-/// deadlines for what never arrives. Drops are counted, and logged at most once a minute.
+/// A failed call is retried a few times, then its batch is dropped. If a lane is full, new items are dropped. Receivers detect
+/// lost items by timeout. Drops are counted, and logged at most once a minute.
 ///
-/// Batch numbers rise, and a repeated batch keeps its number, so that the receiver counts it only once.
+/// Sequence numbers increase, and a retried batch keeps its number so that the receiver can deduplicate it.
 /// </remarks>
 internal sealed class GrainBatcher<TKey, TItem>(
     Func<TKey, TItem[], long, Task> send, TimeProvider time, ILogger log)
     where TKey : notnull
 {
-    /// <summary>Most items in one call.</summary>
+    /// <summary>Maximum number of items per call.</summary>
     public const int BatchMax = 64;
 
-    /// <summary>Most items that wait in one lane; further ones are dropped. Other limits keep requests far below this.</summary>
+    /// <summary>Maximum number of queued items per lane; more are dropped. Other limits keep the count far below this.</summary>
     public const int LaneMax = 16_384;
 
     private const int TriesMax = 3;
@@ -39,7 +39,7 @@ internal sealed class GrainBatcher<TKey, TItem>(
     private long _droppedLogged;
     private long? _loggedAt;
 
-    /// <summary>Items that never arrived, so far.</summary>
+    /// <summary>Total number of dropped items.</summary>
     public long Dropped => Volatile.Read(ref _dropped);
 
     public void Post(TKey key, TItem item)
@@ -65,7 +65,7 @@ internal sealed class GrainBatcher<TKey, TItem>(
         }
     }
 
-    /// <summary>Waits until each lane that exists now has delivered its items or given up.</summary>
+    /// <summary>Waits until every current lane has delivered or dropped its items.</summary>
     public Task DrainAsync() => Task.WhenAll(_lanes.Values.Select(lane => lane.Done.Task));
 
     private async Task RunAsync(TKey key, Lane lane)
@@ -108,7 +108,7 @@ internal sealed class GrainBatcher<TKey, TItem>(
             }
             catch (Exception e)
             {
-                // The lane goes on, whatever the call failed with: receivers have deadlines for what never arrives.
+                // The lane continues after any failure. Receivers detect lost items by timeout.
                 Log.DeliveryFailed(log, typeof(TItem).Name, attempt, e);
                 if (attempt == TriesMax)
                 {

@@ -8,12 +8,13 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Asks a libp2p peer for blocks.</summary>
+/// <summary>Requests blocks from a libp2p peer.</summary>
 internal static class Libp2pSpanReader
 {
-    /// <summary>Asks for one block over payload_by_number, which every node speaks.</summary>
+    /// <summary>Requests one block over payload_by_number, which every node supports.</summary>
     public static async IAsyncEnumerable<SpanPart> ReadOneAsync(
-        Swarm swarm, PeerId peer, IReadOnlyList<string> protocols, ulong number, ReadReservation reservation, ExchangeLimits limits,
+        Swarm swarm, PeerId peer, IReadOnlyList<string> protocols,
+        ulong number, ReadReservation reservation, ExchangeLimits limits,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         byte[] request = new byte[PayloadByNumber.RequestSize];
@@ -26,7 +27,7 @@ internal static class Libp2pSpanReader
             : SpanPart.EndAll(FetchOutcomes.From(result.Outcome));
     }
 
-    /// <summary>Asks another OpSync for consecutive blocks, and reads its answer block by block while it arrives.</summary>
+    /// <summary>Requests consecutive blocks from an OpSync peer and yields each as it arrives.</summary>
     public static async IAsyncEnumerable<SpanPart> ReadSpanAsync(
         Swarm swarm, PeerId peer, ulong chainId, PayloadsRequest request, ReadReservation reservation, ExchangeLimits limits,
         ILogger log, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -44,7 +45,7 @@ internal static class Libp2pSpanReader
             outcome = await exchange.ReadAsync(part).ConfigureAwait(false);
             if (outcome != ExchangeOutcome.Ok) break;
             if (firstByte == default) firstByte = exchange.Spent;
-            if (part.Length == PayloadItem.SignatureSize) signature = part.ToArray();   // no other part is as long
+            if (part.Length == PayloadItem.SignatureSize) signature = part.ToArray();   // no other part has this length
             switch (frames.Take(part.Span))
             {
                 case PayloadsFrame.Payload:
@@ -66,7 +67,7 @@ internal static class Libp2pSpanReader
             }
         }
 
-        // If the peer does not speak the protocol after all, it is asked for each block by itself, like any other peer.
+        // If the peer turns out not to support the protocol, each block is requested individually.
         yield return SpanPart.EndAll(outcome == ExchangeOutcome.Unsupported ? null : FetchOutcomes.From(outcome));
     }
 }

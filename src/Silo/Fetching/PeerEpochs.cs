@@ -2,25 +2,27 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The highest epoch that this silo has heard of for each peer's grain. Thread-safe.</summary>
-/// <remarks>After a freeze, a grain may have two activations for a moment. The later one has the higher epoch, and only its
-/// commands are obeyed.</remarks>
+/// <summary>Tracks the highest epoch (fencing token) that this silo has seen for each peer grain. Thread-safe.</summary>
+/// <remarks>
+/// After a silo freezes, a grain may briefly have two activations. The later one has the higher epoch, and only its commands are
+/// executed.
+/// </remarks>
 internal sealed class PeerEpochs
 {
-    /// <summary>Most peers remembered. One more takes the place of the least recently used.</summary>
+    /// <summary>Maximum number of peers tracked. The least recently used one is evicted.</summary>
     public const int PeersMax = 8_192;
 
     private readonly Lock _lock = new();
     private readonly LruTable<PeerKey, long> _epochs = new(PeersMax);
 
-    /// <summary>The highest epoch heard of; 0 if none.</summary>
+    /// <summary>Returns the highest epoch seen, or 0.</summary>
     public long Get(PeerKey peer)
     {
         lock (_lock) return _epochs.TryGet(peer, out long known) ? known : 0;
     }
 
-    /// <summary>Takes note of an epoch.</summary>
-    /// <returns>False if a higher one is known: then the command that came with it is not obeyed.</returns>
+    /// <summary>Records an epoch.</summary>
+    /// <returns>False if a higher epoch is known, in which case the command must be ignored.</returns>
     public bool Observe(PeerKey peer, long epoch)
     {
         lock (_lock)

@@ -9,16 +9,19 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Asks sources: takes bytes from the budget, asks under a deadline, and reports how it ended.</summary>
+/// <summary>
+/// Sends requests to data sources: reserves bytes from the memory budget, applies a deadline, and reports the outcome.
+/// </summary>
 /// <remarks>
 /// <code>
-/// PeerGrain ──► PeerLinks ──► Asker ──► SourceLink ──┬─ PeerLink       libp2p
-///     ▲                         │                    ├─ EndpointLink   JSON-RPC
-///     │                         ▼                    └─ ...            a further transport
-///     └── score, rate ◄── FetchReports
+/// PeerGrain ──► PeerLinks ──► sender ──► SourceLink ──┬─ PeerLink       libp2p
+///     ▲                         │                     ├─ EndpointLink   JSON-RPC
+///     │                         ▼                     └─ ...            other transports
+///     └── score, rate ◄── outcome reports
 /// </code>
-/// A range asks for many blocks at a time, and gets each one as soon as it is here: see <see cref="SpanFetch"/>. Everything else
-/// is a <see cref="PeerRequest"/>, whose answer is read as a whole. CONTRIBUTING.md says how a question or a transport is added.
+/// A range requests many blocks at a time and receives each as soon as it arrives: see <see cref="SpanFetch"/>. Everything else
+/// is a <see cref="PeerRequest"/>, whose response is read in full. CONTRIBUTING.md explains how to add a request type or a
+/// transport.
 /// </remarks>
 internal sealed class PeerRequestSender(
     ChainRegistry chains, IByteBudget budget, Verifier verifier, FetchReporter reports, IOptions<PeerLinkOptions> options,
@@ -28,10 +31,10 @@ internal sealed class PeerRequestSender(
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingWorkCounter _running = new();
 
-    /// <summary>Requests for blocks that have not ended.</summary>
+    /// <summary>Number of in-flight block requests.</summary>
     public int Open => _requests.Count;
 
-    /// <summary>Asks a question. Throws nothing for what the source or the network does.</summary>
+    /// <summary>Sends a request. Does not throw on source or network failures.</summary>
     public async Task<PeerResponse> AskAsync(IFetchSource source, ulong chainId, PeerRequest request)
     {
         ReadReservation reservation = new(budget, urgent: false, priority: 0, options.Value, time);
@@ -42,11 +45,12 @@ internal sealed class PeerRequestSender(
         try
         {
             await reservation.ExtendAsync(request.SizeExpected, deadline.Token).ConfigureAwait(false);
-            response = await source.QueryAsync(chains.Get(chainId).Spec, request, reservation, deadline.Token).ConfigureAwait(false);
+            response = await source.QueryAsync(chains.Get(chainId).Spec, request, reservation, deadline.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
-            // What follows says why.
+            // The code below determines the outcome.
         }
         catch (Exception e)
         {
@@ -69,10 +73,10 @@ internal sealed class PeerRequestSender(
         return response;
     }
 
-    /// <summary>Starts the requests for one height, or for several consecutive ones, as one exchange.</summary>
-    /// <param name="source">The peer to ask. Its count of open requests already includes these.</param>
-    /// <param name="items">One height, or several that ascend without gaps. If there are several, none of them is urgent.</param>
-    /// <param name="timeout">How long an answer may take.</param>
+    /// <summary>Starts the requests for one height, or for several consecutive heights, as one exchange.</summary>
+    /// <param name="source">The data source. Its in-flight count already includes these requests.</param>
+    /// <param name="items">One height, or several in ascending order without gaps. If there are several, none is urgent.</param>
+    /// <param name="timeout">The response timeout.</param>
     public void Start(IFetchSource source, RangeKey range, BlockRequest[] items, ReplyTimeout timeout, CancellationToken token)
     {
         _running.Begin();
@@ -89,7 +93,7 @@ internal sealed class PeerRequestSender(
         });
     }
 
-    /// <summary>Ends single requests. Ignores those that are unknown or have ended.</summary>
+    /// <summary>Cancels individual requests. Ignores unknown or completed ones.</summary>
     public void Cancel(PeerKey peer, RangeKey range, IReadOnlyList<ulong> requestIds)
     {
         foreach (ulong id in requestIds)
@@ -99,8 +103,10 @@ internal sealed class PeerRequestSender(
         }
     }
 
-    /// <summary>Waits until all requests have ended; the caller has cancelled their tokens. Blocks that are still read meanwhile
-    /// are not verified any more.</summary>
+    /// <summary>
+    /// Waits for all requests to complete; the caller has already canceled their tokens. Blocks read in the meantime are not
+    /// verified.
+    /// </summary>
     public Task StopAsync()
     {
         _stopping.Cancel();

@@ -1,23 +1,23 @@
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Counts pieces of work that are under way, so that somebody can wait for their end. Thread-safe.</summary>
+/// <summary>Counts operations in progress so that their completion can be awaited. Thread-safe.</summary>
 internal sealed class PendingWorkCounter
 {
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _count = 1;   // starts at 1 for the owner, who may begin work until the count is closed
     private int _closed;
 
-    /// <summary>A piece begins.</summary>
+    /// <summary>Records the start of an operation.</summary>
     public void Begin() => Interlocked.Increment(ref _count);
 
-    /// <summary>A piece has ended.</summary>
+    /// <summary>Records the end of an operation.</summary>
     public void End()
     {
         if (Interlocked.Decrement(ref _count) == 0) _done.TrySetResult();
     }
 
-    /// <summary>Closes the count: from now on, only work that is under way may begin more. Idempotent.</summary>
-    /// <returns>Completes when the last piece has ended.</returns>
+    /// <summary>Closes the counter. After this, only operations in progress may start new ones. Idempotent.</summary>
+    /// <returns>A task that completes when the last operation ends.</returns>
     public Task CloseAsync()
     {
         if (Interlocked.Exchange(ref _closed, 1) == 0) End();

@@ -4,17 +4,20 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The bytes that one request has taken from the silo's byte budget. If the budget has no room, the stream is not read
-/// on.</summary>
-/// <remarks>An answer that already holds bytes waits only a short time for more. Otherwise half-read answers could hold the whole
-/// budget, and wait for each other for ever.</remarks>
+/// <summary>
+/// The bytes that one request has reserved from the silo's memory budget. Reading pauses while the budget is exhausted.
+/// </summary>
+/// <remarks>
+/// A response that already holds bytes waits only briefly for more. Otherwise partly read responses could hold the entire budget
+/// and deadlock.
+/// </remarks>
 internal sealed class ReadReservation(
     IByteBudget budget, bool urgent, int priority, PeerLinkOptions options, TimeProvider time) : IReadBudget
 {
     private long _waitedTicks;
     private long _waitingSince;
 
-    /// <summary>Time spent waiting for the budget so far, including the present wait. Any thread may read it.</summary>
+    /// <summary>Total time spent waiting for the budget, including the current wait. Safe to read from any thread.</summary>
     public TimeSpan Waited
     {
         get
@@ -24,13 +27,15 @@ internal sealed class ReadReservation(
         }
     }
 
-    /// <summary>The bytes taken so far.</summary>
+    /// <summary>The bytes reserved so far.</summary>
     public BudgetLease Lease { get; } = new(budget, urgent);
 
-    /// <summary>Those of them that are for the next block. If it needs more, they are taken while it is read.</summary>
+    /// <summary>
+    /// The reserved bytes that are assigned to the next block. If it needs more, they are reserved while it is read.
+    /// </summary>
     public int ForNext { get; set; }
 
-    /// <summary>True if a wait for the budget ended without room. That is our fault, not the peer's.</summary>
+    /// <summary>True if a wait for the budget failed. This is a local fault, not the peer's.</summary>
     public bool GaveUp { get; private set; }
 
     public async ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken)

@@ -4,8 +4,9 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The answer to a call for several blocks. An endpoint may give the parts in any order, leave some out, or refuse all
-/// at once.</summary>
+/// <summary>
+/// The response to a JSON-RPC batch. An endpoint may return the parts in any order, omit some, or reject the whole batch.
+/// </summary>
 internal sealed class RpcBlocks : IDisposable
 {
     private static readonly CallProblem s_missingResponse = new("it left out a part of its answer");
@@ -13,18 +14,18 @@ internal sealed class RpcBlocks : IDisposable
     private readonly UntrustedJsonDocument? _response;
     private readonly JsonElement[] _parts = [];
 
-    /// <summary>There is no answer.</summary>
-    /// <param name="count">Calls that were made.</param>
+    /// <summary>Creates the result of a batch that failed entirely.</summary>
+    /// <param name="count">Number of calls sent.</param>
     public RpcBlocks(CallProblem problem, int count = 0)
     {
         Problem = problem;
         if (problem.Fault == CallFault.Limited) Limited = count;
     }
 
-    /// <summary>Takes an answer apart.</summary>
-    /// <param name="response">The answer, disposed here.</param>
-    /// <param name="count">Calls that were made, with the ids from 0 on.</param>
-    /// <param name="elapsed">How long it took.</param>
+    /// <summary>Splits a batch response into its parts.</summary>
+    /// <param name="response">The response. This object disposes it.</param>
+    /// <param name="count">Number of calls sent, with IDs starting at 0.</param>
+    /// <param name="elapsed">The response time.</param>
     public RpcBlocks(UntrustedJsonDocument response, int count, TimeSpan elapsed)
     {
         _response = response;
@@ -35,7 +36,7 @@ internal sealed class RpcBlocks : IDisposable
         CallProblem? first = null;
         foreach (JsonElement part in isList ? root.Items() : [root])
         {
-            // Some gateways make a text of each id.
+            // Some gateways convert IDs to strings.
             ulong? index = count == 1 ? 0 : part.Member("id").Number();
             if (index < (ulong)count) _parts[index.Value] = part;
             if (CallProblem.FromResponse(part) is not { } problem) continue;
@@ -43,19 +44,19 @@ internal sealed class RpcBlocks : IDisposable
             if (problem.Fault == CallFault.Limited) Limited++;
         }
 
-        // One error for all: the endpoint did not take the calls apart.
+        // A single response to several calls means that the endpoint did not process the batch.
         if (isList || count == 1) return;
         Problem = first ?? new CallProblem("it gave one answer to several calls", Fault: CallFault.TooMany);
         if (Limited > 0) Limited = count;
     }
 
-    /// <summary>Why there is no answer at all, or null.</summary>
+    /// <summary>The error that failed the whole batch, or null.</summary>
     public CallProblem? Problem { get; }
 
-    /// <summary>Calls that were refused for the endpoint's rate.</summary>
+    /// <summary>Number of calls that were rate-limited.</summary>
     public int Limited { get; }
 
-    /// <summary>How long the answer took.</summary>
+    /// <summary>The response time.</summary>
     public TimeSpan Elapsed { get; }
 
     /// <summary>Reads a part.</summary>

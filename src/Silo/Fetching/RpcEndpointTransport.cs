@@ -5,7 +5,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The RPC endpoints that the configuration names.</summary>
+/// <summary>The transport for the configured RPC endpoints.</summary>
 internal sealed class RpcEndpointTransport(
     JsonRpcClient rpc, ChainRegistry chains, IOptions<RpcEndpointLimits> limits, TimeProvider time) : ITransport
 {

@@ -9,23 +9,23 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>How an endpoint gives receipts.</summary>
+/// <summary>The method by which an endpoint serves receipts.</summary>
 internal enum ReceiptFetchMethod
 {
-    /// <summary>Those of a block, by its hash.</summary>
+    /// <summary>Per block, by hash.</summary>
     ByHash,
 
-    /// <summary>Those of a block, by its number only.</summary>
+    /// <summary>Per block, by number only.</summary>
     ByNumber,
 
-    /// <summary>Those of one transaction at a time: it does not know <c>eth_getBlockReceipts</c>.</summary>
+    /// <summary>Per transaction, because the endpoint does not support <c>eth_getBlockReceipts</c>.</summary>
     ByTransaction,
 }
 
-/// <summary>Asks an RPC endpoint for receipts, and in which block a transaction is.</summary>
+/// <summary>Requests receipts and transaction locations from an RPC endpoint.</summary>
 internal static class RpcReceipts
 {
-    /// <summary>Asks for receipts, and brings them into the form in which execution clients send them to each other.</summary>
+    /// <summary>Requests receipts and converts them to the format that execution clients exchange.</summary>
     public static async Task<PeerResponse> FetchAsync(
         RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
@@ -37,13 +37,13 @@ internal static class RpcReceipts
                 : await FetchByBlockAsync(client, request, method, budget, cancellationToken).ConfigureAwait(false);
             if (response.Outcome != FetchOutcome.Unsupported) return response;
 
-            // After the last way the first one is tried again next time: it may have been upgraded.
+            // After the last method, the next request starts over with the first: the endpoint may have been upgraded.
             client.ReceiptMethod = method == ReceiptFetchMethod.ByTransaction ? ReceiptFetchMethod.ByHash : method + 1;
             if (method == ReceiptFetchMethod.ByTransaction) return response;
         }
     }
 
-    /// <summary>Asks in which block a transaction is. It is a claim.</summary>
+    /// <summary>Requests the block that contains a transaction. The result is not verified.</summary>
     public static async Task<PeerResponse> FindAsync(
         RpcSyncClient client, GetTransactionBlockRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
@@ -56,12 +56,14 @@ internal static class RpcReceipts
     }
 
     private static async Task<PeerResponse> FetchByBlockAsync(
-        RpcSyncClient client, GetReceiptsRequest request, ReceiptFetchMethod method, IReadBudget budget, CancellationToken cancellationToken)
+        RpcSyncClient client, GetReceiptsRequest request, ReceiptFetchMethod method,
+        IReadBudget budget, CancellationToken cancellationToken)
     {
         string[] calls =
         [
             .. request.Blocks.Take(client.BatchMax).Select((b, i) => RpcSyncClient.Call(
-                i, "eth_getBlockReceipts", method == ReceiptFetchMethod.ByHash ? $"\"{b.Block.Hash}\"" : Quantity(b.Block.Number))),
+                i, "eth_getBlockReceipts",
+                method == ReceiptFetchMethod.ByHash ? $"\"{b.Block.Hash}\"" : Quantity(b.Block.Number))),
         ];
         (RpcBlocks responses, int count) = await client.SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
@@ -79,7 +81,7 @@ internal static class RpcReceipts
         return FetchOutcomes.From(request.Check(lists));
     }
 
-    /// <summary>Asks for the first block: what transactions it has, and then for the receipt of each.</summary>
+    /// <summary>Requests the transaction hashes of the first block, then the receipt of each transaction.</summary>
     private static async Task<PeerResponse> FetchByTransactionAsync(
         RpcSyncClient client, GetReceiptsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {

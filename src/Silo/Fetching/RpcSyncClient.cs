@@ -15,11 +15,12 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Asks one RPC endpoint for blocks and headers, many in one call, and gives them in the form in which peers send
-/// them.</summary>
+/// <summary>
+/// Requests blocks and headers from one RPC endpoint in batches, and converts them to the format that peers send.
+/// </summary>
 /// <remarks>
 /// <code>
-/// heights ──► EndpointPace ──► eth_getBlockByNumber, in batches ──► blocks, encoded anew ──► checked like those of a peer
+/// heights ──► rate control ──► eth_getBlockByNumber, in batches ──► blocks, re-encoded ──► verified like those of a peer
 ///                 ▲                          │
 ///                 └── slower, smaller batches ◄── "too many requests", "batch too large"
 /// </code>
@@ -27,22 +28,24 @@ namespace OpSync.Silo.Fetching;
 internal sealed class RpcSyncClient(
     JsonRpcClient rpc, BlockEndpoint endpoint, ChainSpec chain, RpcEndpointLimits limits, TimeProvider time)
 {
-    /// <summary>Bytes of one answer. The largest block has 20 MiB in JSON.</summary>
+    /// <summary>Maximum response size. The largest block is 20 MiB as JSON.</summary>
     private const int ResponseBytesMax = 48 << 20;
 
-    /// <summary>Longest wait for the token bucket. Whoever would wait longer hears that the endpoint is busy, and asks
-    /// elsewhere.</summary>
+    /// <summary>
+    /// Maximum wait for the token bucket. A request that would wait longer fails as rate-limited, so that the caller tries
+    /// another source.
+    /// </summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A change of the limit by less than this part is not worth telling.</summary>
+    /// <summary>Minimum relative change of the rate limit that is reported.</summary>
     private const double LimitChangeMin = 0.1;
 
     private readonly SourceEndpoint _endpoint = new(endpoint.Url, SourceKind.Execution, endpoint.Headers);
-    private readonly EndpointRateController _rate = new(limits, TimeSpan.Zero);   // under its own lock
+    private readonly EndpointRateController _rate = new(limits, TimeSpan.Zero);   // locked on itself
     private readonly long _start = time.GetTimestamp();
     private double? _reportedLimit;
 
-    /// <summary>Most calls that the endpoint takes at once, as far as known.</summary>
+    /// <summary>The current estimate of the largest batch that the endpoint accepts.</summary>
     public int BatchMax
     {
         get
@@ -51,7 +54,9 @@ internal sealed class RpcSyncClient(
         }
     }
 
-    /// <summary>Calls per second that the endpoint grants; null if it has refused none and none are configured.</summary>
+    /// <summary>
+    /// The endpoint's rate limit in calls per second; null if it has never throttled a call and no limit is configured.
+    /// </summary>
     public double? Limit
     {
         get
@@ -60,7 +65,7 @@ internal sealed class RpcSyncClient(
         }
     }
 
-    /// <summary>How long the endpoint is left alone.</summary>
+    /// <summary>Returns the remaining backoff.</summary>
     public TimeSpan Cooldown
     {
         get
@@ -69,16 +74,16 @@ internal sealed class RpcSyncClient(
         }
     }
 
-    /// <summary>How the endpoint is asked for receipts. One that refuses a way is asked in the next.</summary>
+    /// <summary>The method used to request receipts. Advances to the next one if the endpoint does not support it.</summary>
     public ReceiptFetchMethod ReceiptMethod { get; set; }
 
-    /// <summary>Called when <see cref="Limit"/> has moved by more than a little.</summary>
+    /// <summary>Called when <see cref="Limit"/> changes significantly.</summary>
     public Action? LimitChanged { get; set; }
 
-    /// <summary>Hears how each question for a proof ended; null for a good end.</summary>
+    /// <summary>Called with the error of each proof request, or null on success.</summary>
     public Action<CallProblem?>? ProofCompleted { get; set; }
 
-    /// <summary>Calls a method without parameters, whose result is a text.</summary>
+    /// <summary>Calls a parameterless method that returns a string.</summary>
     public async Task<(string? Result, CallProblem? Problem)> CallAsync(string method, CancellationToken cancellationToken)
     {
         (JsonElement result, CallProblem? problem) = await rpc.CallAsync(
@@ -86,10 +91,10 @@ internal sealed class RpcSyncClient(
         return (problem is null ? result.GetString() : null, problem);
     }
 
-    /// <summary>Asks for consecutive blocks.</summary>
-    /// <param name="count">Heights, 1 or more.</param>
-    /// <param name="isFull">True for whole blocks, false if headers are enough.</param>
-    /// <param name="budget">What pays for the answer's bytes.</param>
+    /// <summary>Requests consecutive blocks.</summary>
+    /// <param name="count">Number of heights, 1 or more.</param>
+    /// <param name="isFull">True for full blocks, false for headers only.</param>
+    /// <param name="budget">The budget to reserve the response from.</param>
     public Task<RpcBlocks> GetAsync(ulong first, int count, bool isFull, IReadBudget budget, CancellationToken cancellationToken)
     {
         StringBuilder body = new();
@@ -103,24 +108,25 @@ internal sealed class RpcSyncClient(
         return SendAsync(count == 1 ? body.ToString() : $"[{body}]", count, budget, cancellationToken);
     }
 
-    /// <summary>Asks a question, if there are calls for it.</summary>
-    public Task<PeerResponse> QueryAsync(PeerRequest request, IReadBudget budget, CancellationToken cancellationToken) => request switch
-    {
-        GetHeadersRequest headers => GetHeadersAsync(headers, budget, cancellationToken),
-        GetAncestorsRequest ancestors => GetAncestorsAsync(ancestors, budget, cancellationToken),
-        GetStateItemsRequest state => GetStateAsync(state, budget, cancellationToken),
-        GetProofRequest proof => GetProofAsync(proof.Query, budget, cancellationToken),
-        GetReceiptsRequest receipts => RpcReceipts.FetchAsync(this, receipts, budget, cancellationToken),
-        GetTransactionBlockRequest transaction => RpcReceipts.FindAsync(this, transaction, budget, cancellationToken),
-        _ => Task.FromResult(new PeerResponse(FetchOutcome.Unsupported)),
-    };
+    /// <summary>Executes a request if it maps to JSON-RPC calls.</summary>
+    public Task<PeerResponse> QueryAsync(PeerRequest request, IReadBudget budget, CancellationToken cancellationToken) =>
+        request switch
+        {
+            GetHeadersRequest headers => GetHeadersAsync(headers, budget, cancellationToken),
+            GetAncestorsRequest ancestors => GetAncestorsAsync(ancestors, budget, cancellationToken),
+            GetStateItemsRequest state => GetStateAsync(state, budget, cancellationToken),
+            GetProofRequest proof => GetProofAsync(proof.Query, budget, cancellationToken),
+            GetReceiptsRequest receipts => RpcReceipts.FetchAsync(this, receipts, budget, cancellationToken),
+            GetTransactionBlockRequest transaction => RpcReceipts.FindAsync(this, transaction, budget, cancellationToken),
+            _ => Task.FromResult(new PeerResponse(FetchOutcome.Unsupported)),
+        };
 
     private async Task<PeerResponse> GetAncestorsAsync(
         GetAncestorsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
         if (request is { Number: { } top, Count: > 1 })
         {
-            // By number there can be many in one call. They are of use as far as they hang on the block that is wanted.
+            // Requests by number can be batched. The blocks are used as far as they are ancestors of the requested block.
             int count = (int)Math.Min((ulong)Math.Min(request.Count, BatchMax), top + 1);
             using RpcBlocks blocks = await GetAsync(
                 top - (ulong)(count - 1), count, isFull: true, budget, cancellationToken).ConfigureAwait(false);
@@ -148,10 +154,11 @@ internal sealed class RpcSyncClient(
             ? FetchOutcomes.From(new GetBlockRequest(id.Number, hash).Check(wire, chain), isOwnForm: false)
             : new PeerResponse(FetchOutcome.Failed);
 
-    /// <summary>Asks for headers from a height down, and brings them into the form in which another OpSync gives them.</summary>
-    private async Task<PeerResponse> GetHeadersAsync(GetHeadersRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    /// <summary>Requests headers in descending order and converts them to the format that an OpSync peer sends.</summary>
+    private async Task<PeerResponse> GetHeadersAsync(
+        GetHeadersRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
-        // A header costs as much as its block. An endpoint that counts is asked for blocks alone.
+        // A header costs as much quota as its block, so a rate-limited endpoint is used for blocks only.
         if (Limit is not null) return new PeerResponse(FetchOutcome.Unsupported);
         int count = (int)Math.Min((ulong)Math.Min(request.Count, BatchMax), request.Number + 1);
         using RpcBlocks blocks = await GetAsync(
@@ -180,15 +187,19 @@ internal sealed class RpcSyncClient(
         }
     }
 
-    /// <summary>Asks for nodes and code of a state by <c>debug_dbGet</c>, which reads the client's database as it is: nodes lie
-    /// there by their hash, unless the client keeps them by path, and code by its hash behind the letter c.</summary>
-    private async Task<PeerResponse> GetStateAsync(GetStateItemsRequest request, IReadBudget budget, CancellationToken cancellationToken)
+    /// <summary>
+    /// Requests trie nodes and code with <c>debug_dbGet</c>, which reads the client's raw database. Nodes are keyed by hash
+    /// unless the client uses path-based storage. Code is keyed by its hash, prefixed with the letter c.
+    /// </summary>
+    private async Task<PeerResponse> GetStateAsync(
+        GetStateItemsRequest request, IReadBudget budget, CancellationToken cancellationToken)
     {
         string[] calls = [.. request.Items.Take(BatchMax).Select(static (item, i) =>
             Call(i, "debug_dbGet", item.IsCode ? $"\"0x63{item.Hash.ToString()[2..]}\"" : $"\"{item.Hash}\""))];
         (RpcBlocks responses, int count) = await SendSomeAsync(calls, budget, cancellationToken).ConfigureAwait(false);
         using RpcBlocks disposed = responses;
-        if (responses.Problem is { } batchProblem) return new PeerResponse(StateOutcomeOf(batchProblem), RetryAfter: batchProblem.RetryAfter);
+        if (responses.Problem is { } batchProblem)
+            return new PeerResponse(StateOutcomeOf(batchProblem), RetryAfter: batchProblem.RetryAfter);
         List<byte[]?> items = [];
         for (int i = 0; i < count; i++)
         {
@@ -202,7 +213,7 @@ internal sealed class RpcSyncClient(
         return FetchOutcomes.From(request.Check(items));
     }
 
-    /// <summary>Asks for the trie nodes that prove an account, and for its code. What comes is not checked.</summary>
+    /// <summary>Requests an account's proof nodes and code. The result is not verified.</summary>
     private async Task<PeerResponse> GetProofAsync(ProofQuery query, IReadBudget budget, CancellationToken cancellationToken)
     {
         (List<byte[]> nodes, CallProblem? problem) = await ProveAsync(query, budget, cancellationToken).ConfigureAwait(false);
@@ -238,30 +249,35 @@ internal sealed class RpcSyncClient(
         return (nodes, null);
     }
 
-    /// <summary>Names the cause where a client can prove accounts and was not told to (reth rpc-eth-api/src/helpers/state.rs), or
-    /// keeps no old states.</summary>
+    /// <summary>
+    /// Explains the error if the client is not configured to serve historical proofs (reth rpc-eth-api/src/helpers/state.rs) or
+    /// does not retain old state.
+    /// </summary>
     private static CallProblem ExplainProofError(CallProblem problem) => problem with
     {
         Text = problem.Mentions("proof window")
                 ? "it proves accounts at its newest block only: start op-reth with --rpc.eth-proof-window=N, or with "
                     + "--proofs-history and --proofs-history.window=N"
-            : problem.Mentions("missing trie node") || problem.Mentions("historical state") ? "it does not keep the state of this block"
+            : problem.Mentions("missing trie node") || problem.Mentions("historical state")
+                ? "it does not keep the state of this block"
             : problem.Text,
     };
 
-    /// <summary>True if a client says that its database lacks a key.</summary>
+    /// <summary>True if the client reports that a key is not in its database.</summary>
     private static bool IsKeyMissing(CallProblem problem) => problem.Fault == CallFault.NotFound
         || (!IsUnknownMethod(problem) && problem.Mentions("not found"));
 
-    /// <summary>True if a client does not know the method, or has another one by that name: then it calls our parameters
-    /// invalid.</summary>
+    /// <summary>
+    /// True if the client does not support the method. An "invalid params" error also counts: the client has a different method
+    /// of that name.
+    /// </summary>
     public static bool IsUnknownMethod(CallProblem problem) =>
         problem.Code is -32601 or -32602 || problem.Mentions("method");
 
     private static FetchOutcome StateOutcomeOf(CallProblem problem) =>
         IsUnknownMethod(problem) ? FetchOutcome.Unsupported : FetchOutcomes.From(problem.Fault);
 
-    /// <summary>Collects the nodes of an answer to <c>eth_getProof</c>.</summary>
+    /// <summary>Collects the nodes of an <c>eth_getProof</c> response.</summary>
     private static bool TryReadProof(JsonElement proof, List<byte[]> nodes)
     {
         JsonElement slots = proof.Member("storageProof");
@@ -281,7 +297,7 @@ internal sealed class RpcSyncClient(
         return true;
     }
 
-    /// <summary>Reads bytes as JSON-RPC gives them; null for anything else.</summary>
+    /// <summary>Parses a JSON-RPC hex string; returns null for any other value.</summary>
     private static byte[]? ReadData(JsonElement value)
     {
         if (value.Text() is not ['0', 'x', ..] text) return null;
@@ -291,10 +307,11 @@ internal sealed class RpcSyncClient(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    /// <summary>Makes as many of some calls as the endpoint takes at once. One that refuses a batch for its size gets a smaller
-    /// one.</summary>
-    /// <param name="calls">With the ids from 0 on.</param>
-    /// <returns>The answers, and to how many calls they are.</returns>
+    /// <summary>
+    /// Sends as many of the calls as fit in one batch. Retries with a smaller batch if the endpoint rejects the size.
+    /// </summary>
+    /// <param name="calls">Serialized calls, with IDs starting at 0.</param>
+    /// <returns>The responses and the number of calls sent.</returns>
     public async Task<(RpcBlocks Answers, int Count)> SendSomeAsync(
         IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken)
     {
@@ -307,7 +324,7 @@ internal sealed class RpcSyncClient(
         }
     }
 
-    /// <summary>Makes calls that are written already, with the ids from 0 on.</summary>
+    /// <summary>Sends serialized calls, with IDs starting at 0.</summary>
     public Task<RpcBlocks> SendAsync(IReadOnlyList<string> calls, IReadBudget budget, CancellationToken cancellationToken) =>
         SendAsync(calls.Count == 1 ? calls[0] : $"[{string.Join(',', calls)}]", calls.Count, budget, cancellationToken);
 
@@ -328,7 +345,7 @@ internal sealed class RpcSyncClient(
         return blocks;
     }
 
-    /// <summary>Writes a call.</summary>
+    /// <summary>Serializes a call.</summary>
     public static string Call(int id, string method, string parameters) => JsonRpcClient.Write(method, $"[{parameters}]", id);
 
     private void UpdateRate(RpcBlocks blocks, int count, TimeSpan sentAt)
@@ -336,7 +353,7 @@ internal sealed class RpcSyncClient(
         bool hasChanged;
         lock (_rate)
         {
-            // Some providers take no batches at all, and say so in many ways.
+            // Some providers do not support batches, and report that with various errors.
             if (count > 1 && blocks.Problem is { Fault: CallFault.TooMany or CallFault.Failed }) _rate.OnTooMany(count);
             else if (blocks.Problem is null or { Fault: CallFault.Limited })
                 _rate.OnResponse(count, blocks.Limited, blocks.Problem?.RetryAfter ?? TimeSpan.Zero, sentAt, Now);

@@ -5,15 +5,19 @@ using OpSync.Contracts.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>The link to one peer or endpoint that blocks are asked of: counts its requests, can cancel those of a range, and
-/// tells the peer's grain how it stands.</summary>
+/// <summary>
+/// The link to one peer or RPC endpoint that serves blocks. Counts in-flight requests, cancels them per range, and reports its
+/// status to the peer grain.
+/// </summary>
 internal abstract class SourceLink : IFetchSource
 {
-    /// <summary>Most ranges whose requests can be cancelled together. One more takes the place of the range that asked longest
-    /// ago, whose requests then end. Usually that range is long over, and nobody said so.</summary>
+    /// <summary>
+    /// Maximum number of ranges tracked for cancellation. The least recently used range is evicted and its requests are canceled.
+    /// That range has usually finished long ago without notifying the link.
+    /// </summary>
     public const int RangesMax = 256;
 
-    /// <summary>Pause after a failure that nobody thought of.</summary>
+    /// <summary>Delay after an unexpected exception.</summary>
     private static readonly TimeSpan s_afterFault = TimeSpan.FromSeconds(10);
 
     private readonly LinkContext _context;
@@ -56,7 +60,7 @@ internal abstract class SourceLink : IFetchSource
         set => Interlocked.Exchange(ref _epoch, value);
     }
 
-    /// <summary>Ends when the link does. Still usable afterwards.</summary>
+    /// <summary>Canceled when the link stops. Remains usable afterward.</summary>
     protected CancellationToken Stopped { get; }
 
     protected PeerLinkOptions Options => _context.Options;
@@ -65,16 +69,16 @@ internal abstract class SourceLink : IFetchSource
 
     protected ILogger Logger => _context.Log;
 
-    /// <summary>How the link stands, for the peer's grain.</summary>
+    /// <summary>The link status reported to the peer grain.</summary>
     protected abstract LinkState State { get; }
 
     /// <summary>Sets the addresses, new ones first. From now on the peer is kept connected.</summary>
     public abstract void Connect(IReadOnlyList<string> addresses);
 
-    /// <summary>Most consecutive blocks of a chain in one request; 1 if the peer gives one at a time.</summary>
+    /// <summary>Maximum number of consecutive blocks per request; 1 if the peer does not support spans.</summary>
     public abstract int SpanBlocksMax(ulong chainId);
 
-    /// <summary>Most bytes expected of one request.</summary>
+    /// <summary>Maximum expected response size of one request.</summary>
     public virtual int SpanBytesMax => Options.SpanBytesMax;
 
     public abstract Task<PeerResponse> QueryAsync(
@@ -102,7 +106,7 @@ internal abstract class SourceLink : IFetchSource
 
     public void Count(int change) => Interlocked.Add(ref _open, change);
 
-    /// <summary>The token that ends the requests of a range.</summary>
+    /// <summary>Returns the token that cancels a range's requests.</summary>
     public CancellationToken TokenOf(RangeKey range)
     {
         CancellationTokenSource? previous;
@@ -112,7 +116,7 @@ internal abstract class SourceLink : IFetchSource
             if (Stopped.IsCancellationRequested) return Stopped;
             AskingRange? known = _ranges.GetValueOrDefault((range.ChainId, range.RangeId));
 
-            // An old activation of the range woke up after a freeze. Its requests end, and those of its successor go on.
+            // A stale activation of the range resumed after a freeze. Cancel its requests, but not those of its successor.
             if (known?.Generation > range.Generation) return new CancellationToken(canceled: true);
             previous = known is null && _ranges.Count >= RangesMax ? TakeOldest() : null;
             if (known?.Generation != range.Generation)
@@ -130,7 +134,7 @@ internal abstract class SourceLink : IFetchSource
         return token;
     }
 
-    /// <summary>Ends the requests of a range, those of this generation and of all earlier ones.</summary>
+    /// <summary>Cancels a range's requests of this and all earlier generations.</summary>
     public void Cancel(RangeKey range)
     {
         AskingRange? known;
@@ -153,7 +157,7 @@ internal abstract class SourceLink : IFetchSource
 
     public void EndLate() => Interlocked.Decrement(ref _late);
 
-    /// <summary>Tells the grain the present state. Changes during a call are told together, in the next one.</summary>
+    /// <summary>Reports the current status to the grain. Changes made during a call are coalesced into the next call.</summary>
     public void NotifyChanged()
     {
         lock (_lock)
@@ -166,10 +170,10 @@ internal abstract class SourceLink : IFetchSource
         DetachedWork.Run(ReportStateAsync);
     }
 
-    /// <summary>Something has changed: looks at once how the link stands.</summary>
+    /// <summary>Triggers an immediate check of the link.</summary>
     public void Wake() => Interlocked.Exchange(ref _wake, NewSignal()).TrySetResult();
 
-    /// <summary>Keeps the link up from now on. The next time, it only tells the grain the present state.</summary>
+    /// <summary>Starts maintaining the connection. Later calls only report the current status to the grain.</summary>
     protected void Maintain()
     {
         if (Interlocked.Exchange(ref _begun, 1) == 0)
@@ -177,15 +181,17 @@ internal abstract class SourceLink : IFetchSource
         else NotifyChanged();
     }
 
-    /// <summary>Finds out whether the source can be asked, and connects to it if need be.</summary>
-    /// <returns>Null if it can. Otherwise the least pause before the next try.</returns>
+    /// <summary>Checks whether the source is available, and connects if necessary.</summary>
+    /// <returns>Null if it is available; otherwise the minimum delay before the next attempt.</returns>
     protected abstract Task<TimeSpan?> ReachAsync();
 
-    /// <summary>The longest pause between two tries, unless <see cref="ReachAsync"/> asks for more.</summary>
+    /// <summary>Maximum backoff between attempts, unless <see cref="ReachAsync"/> returns a longer delay.</summary>
     protected virtual TimeSpan RetryMax => Options.RedialMax;
 
-    /// <summary>True if a source that was lost soon after it was reached gets a pause too. One that accepts connections and drops
-    /// them at once must not be dialled in a loop without pauses.</summary>
+    /// <summary>
+    /// True to also back off when a connection is lost soon after it was established. This prevents a tight redial loop against a
+    /// source that accepts connections and immediately drops them.
+    /// </summary>
     protected virtual bool BacksOffAfterDisconnect => false;
 
     /// <summary>Called once, when the link has ended.</summary>
@@ -199,7 +205,7 @@ internal abstract class SourceLink : IFetchSource
         Random jitter = new(Key.Value.GetHashCode(StringComparison.Ordinal));
         while (true)
         {
-            // Take the signal before looking at anything: then any later change ends the wait below.
+            // Capture the signal before checking the link, so that any later change ends the wait below.
             Task wake = Volatile.Read(ref _wake).Task;
             TimeSpan? minDelay = await ReachAsync().ConfigureAwait(false);
             NotifyChanged();
@@ -258,7 +264,7 @@ internal abstract class SourceLink : IFetchSource
                 long epoch = await _context.Grains.GetPeer(Key.Value).LinkChanged(State, Epoch).ConfigureAwait(false);
                 if (epoch > Epoch)
                 {
-                    // The peer's grain is on another silo now, which asks the peer from there. So this link ends.
+                    // The peer grain has moved to another silo, which connects to the peer itself, so this link stops.
                     _context.Epochs.Observe(Key, epoch);
                     _context.Superseded(this);
                 }
@@ -281,7 +287,7 @@ internal abstract class SourceLink : IFetchSource
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Ends the requests of a range. Call it outside the lock: the token's callbacks run inside this call.</summary>
+    /// <summary>Cancels a range's requests. Call this outside the lock, because token callbacks run synchronously.</summary>
     private static void End(CancellationTokenSource? source)
     {
         source?.Cancel();

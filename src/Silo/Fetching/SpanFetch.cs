@@ -5,24 +5,26 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Carries out one exchange with a peer: reserves bytes, asks, reads under deadlines, and hands over each block or
-/// reports why it did not come.</summary>
+/// <summary>
+/// Runs one exchange with a peer: reserves bytes, sends the request, reads with deadlines, and submits each block to the verifier
+/// or reports why it is missing.
+/// </summary>
 /// <remarks>
 /// <code>
-/// reserve ──► ask ──┬─► block ──► verifier         (each block, as soon as it is here)
-///                   └─► end ────► range and peer   (for each block that did not come)
+/// reserve ──► request ──┬─► block ──► verifier         (each block, as soon as it arrives)
+///                       └─► end ────► range and peer   (for each missing block)
 /// </code>
-/// Requests for consecutive heights travel as one, on one stream. Each keeps its own deadline, outcome and cancellation. A single
-/// block is a span of one.
+/// Requests for consecutive heights share one stream. Each keeps its own deadline, outcome and cancellation. A single block is a
+/// span of one.
 ///
-/// The blocks come one after the other. So the time for a block counts from the start of the exchange, and grows with the blocks
-/// before it.
+/// Blocks arrive in order, so each block's timeout is measured from the start of the exchange and grows with the blocks before
+/// it.
 ///
-/// The bytes expected for all blocks are taken from the budget at once. An exchange that held some of them and waited for more
-/// could wait for ever. If a block needs less than its share, the next one may use the rest.
+/// The expected bytes of all blocks are reserved up front, because an exchange that held some and waited for more could deadlock.
+/// If a block needs less than its share, the next one may use the rest.
 ///
-/// If a block misses its deadline, its request is reported as timed out, and the range asks elsewhere. But the stream stays open
-/// until op-node's own deadline, and a block that still comes is used. Only a few exchanges of a peer may go on like this.
+/// If a block misses its deadline, its request is reported as timed out and the range tries another source. The stream stays open
+/// until op-node's own deadline, and a late block is still used. Only a few exchanges per peer may continue in this way.
 /// </remarks>
 internal sealed class SpanFetch
 {
@@ -50,8 +52,10 @@ internal sealed class SpanFetch
     private bool _isLate;
     private bool _isOutOfTime;
 
-    /// <summary>Prepares an exchange for one height, or for several that ascend without gaps and of which none is urgent.
-    /// <paramref name="abort"/> ends all of it, and is disposed here.</summary>
+    /// <summary>
+    /// Prepares an exchange for one height, or for several consecutive ascending heights of which none is urgent.
+    /// <paramref name="abort"/> cancels the whole exchange and is disposed by this object.
+    /// </summary>
     public SpanFetch(
         IByteBudget budget, Verifier verifier, FetchReporter reports, PeerLinkOptions options, TimeProvider time, ILogger log,
         IFetchSource source, RangeKey range, BlockRequest[] items, ReplyTimeout timeout, CancellationTokenSource abort)
@@ -63,7 +67,7 @@ internal sealed class SpanFetch
         _left = items.Length;
     }
 
-    /// <summary>Ends one of the requests. If no other is still wanted, ends the stream too.</summary>
+    /// <summary>Cancels one request. Aborts the stream if no other request remains.</summary>
     public void Cancel(int index)
     {
         if (!TryEnd(index, out bool wasOverdue)) return;
@@ -71,9 +75,9 @@ internal sealed class SpanFetch
         if (Volatile.Read(ref _left) == 0) Abort();
     }
 
-    /// <summary>Runs the whole exchange to its end.</summary>
-    /// <param name="stopping">The process ends: blocks that are still read are not verified any more.</param>
-    /// <returns>The heights that must still be asked for one by one. Their requests still count as open.</returns>
+    /// <summary>Runs the exchange to completion.</summary>
+    /// <param name="stopping">Signals shutdown. Blocks read after that are not verified.</param>
+    /// <returns>The heights that must be requested individually. They still count as in flight.</returns>
     public async Task<List<BlockRequest>> RunAsync(CancellationToken stopping)
     {
         ReadReservation reservation = _reservation = new(_budget, _items[0].Urgent, _items[0].Priority, _options, _time);
@@ -84,7 +88,7 @@ internal sealed class SpanFetch
             await reservation.ExtendAsync(Plan(), _abort.Token).ConfigureAwait(false);
             (_started, _waitedBefore) = (_time.GetTimestamp(), reservation.Waited);
 
-            // Blocks differ in size. An answer cut at the expected size would lack its last block half of the time.
+            // Block sizes vary. A response capped at the expected size would lack its last block half of the time.
             int bytesMax = (int)Math.Min(2 * reservation.Lease.Count, int.MaxValue);
             IAsyncEnumerable<SpanPart> stream =
                 _source.Request(_range, _items[0].Number, _items.Length, bytesMax, reservation, _abort.Token);
@@ -107,7 +111,9 @@ internal sealed class SpanFetch
 
                 if (part.Wire is null)
                 {
-                    end = reservation.GaveUp ? SpanPart.EndAll(FetchOutcome.OurFault) : _isOutOfTime ? SpanPart.EndAll(FetchOutcome.Timeout) : part;
+                    end = reservation.GaveUp ? SpanPart.EndAll(FetchOutcome.OurFault)
+                        : _isOutOfTime ? SpanPart.EndAll(FetchOutcome.Timeout)
+                        : part;
                     Log.NoBlock(_log, _source.Key.Value, _items[next].Number, end.Next?.ToString() ?? "asked for by itself");
                     break;
                 }
@@ -119,7 +125,7 @@ internal sealed class SpanFetch
         }
         catch (OperationCanceledException)
         {
-            // Cancelled by the range or by the end of the process, or the byte budget had no room: our own fault.
+            // Canceled by the range or by shutdown, or the memory budget was exhausted. Not the peer's fault.
         }
         catch (Exception e)
         {
@@ -132,7 +138,7 @@ internal sealed class SpanFetch
         return EndRemaining(next, end);
     }
 
-    /// <summary>Works out the deadline of each block, and the bytes expected for all.</summary>
+    /// <summary>Computes each block's timeout and returns the total expected size.</summary>
     private int Plan()
     {
         int bytes = 0;
@@ -154,7 +160,7 @@ internal sealed class SpanFetch
         {
             while (_watched < _items.Length && Volatile.Read(ref _states[_watched]) != Waiting) _watched++;
 
-            // The exchange has a deadline of its own. One that is not earlier needs no timer here.
+            // The exchange has its own read timeout, so only earlier deadlines need a timer.
             if (_watched == _items.Length || _timeouts[_watched] >= _options.ReadTimeout) break;
             TimeSpan left = _timeouts[_watched] - Elapsed;
             if (left <= TimeSpan.Zero)
@@ -169,7 +175,7 @@ internal sealed class SpanFetch
             }
             catch (TimeoutException)
             {
-                // Look again: time spent waiting for our own byte budget does not count.
+                // Recheck the deadline: time spent waiting for the memory budget does not count.
             }
         }
 
@@ -177,7 +183,10 @@ internal sealed class SpanFetch
     }
 
     /// <summary>Time since the request was sent, without waits for our own byte budget and our own verifier.</summary>
-    private TimeSpan Elapsed => _started is { } started ? _time.GetElapsedTime(started) - (_reservation!.Waited - _waitedBefore) - _verifierWait : TimeSpan.Zero;
+    private TimeSpan Elapsed =>
+        _started is { } started
+            ? _time.GetElapsedTime(started) - (_reservation!.Waited - _waitedBefore) - _verifierWait
+            : TimeSpan.Zero;
 
     private async ValueTask TimeOutAsync(int index)
     {
@@ -185,7 +194,7 @@ internal sealed class SpanFetch
         Report(index, FetchOutcome.Timeout, Elapsed);
         if (_isLate || _isOutOfTime) return;
 
-        // One place is enough for the whole stream: every block that still comes on it is used.
+        // One slot covers the whole stream: every block that still arrives on it is used.
         _isLate = _source.TryBeginLate();
         _isOutOfTime = !_isLate;
         if (_isOutOfTime) await _abort.CancelAsync().ConfigureAwait(false);
@@ -203,7 +212,8 @@ internal sealed class SpanFetch
         if (!wasOverdue) _source.Count(-1);
 
         // The buffer of the last block may be as large as all that is still reserved.
-        BudgetLease lease = _reservation!.Lease.Split(Volatile.Read(ref _left) == 0 ? _reservation.Lease.Count : wire.Memory.Length, wire);
+        BudgetLease lease = _reservation!.Lease.Split(
+            Volatile.Read(ref _left) == 0 ? _reservation.Lease.Count : wire.Memory.Length, wire);
         long submitStarted = _time.GetTimestamp();
         try
         {
@@ -238,15 +248,19 @@ internal sealed class SpanFetch
         return retrySingly;
     }
 
-    /// <summary>Reports a request that brought no block.</summary>
-    /// <param name="outcome">What became of it.</param>
-    /// <param name="elapsed">How long it took.</param>
-    /// <param name="isReported">True if the peer's grain has already heard of this end. One failed answer is one failure, however
-    /// many blocks it was for.</param>
+    /// <summary>Reports a request that returned no block.</summary>
+    /// <param name="outcome">The outcome.</param>
+    /// <param name="elapsed">Duration of the request.</param>
+    /// <param name="isReported">
+    /// True if this failure was already reported to the peer grain. A failed response counts once, however many blocks it
+    /// covered.
+    /// </param>
     private void Report(int index, FetchOutcome outcome, TimeSpan elapsed, bool isReported = false)
     {
         _source.Count(-1);
-        _reports.ReportEnded(_source.Key, _range, _items[index], outcome, elapsed, isReported && outcome == FetchOutcome.Failed ? FetchOutcome.OurFault : outcome);
+        _reports.ReportEnded(
+            _source.Key, _range, _items[index], outcome, elapsed,
+            isReported && outcome == FetchOutcome.Failed ? FetchOutcome.OurFault : outcome);
     }
 
     private bool TryEnd(int index, out bool wasOverdue)
@@ -266,7 +280,7 @@ internal sealed class SpanFetch
         }
         catch (ObjectDisposedException)
         {
-            // It ended by itself in this very moment.
+            // The exchange completed concurrently.
         }
     }
 }

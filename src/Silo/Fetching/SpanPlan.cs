@@ -1,12 +1,14 @@
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Decides which of the heights that a peer is asked for can travel as one request.</summary>
+/// <summary>Groups the heights requested from a peer into span requests.</summary>
 internal static class SpanPlan
 {
-    /// <summary>Cuts the heights into requests: runs of consecutive ones, and single ones. The cursor's height always goes first
-    /// and by itself, because nothing may delay it.</summary>
+    /// <summary>
+    /// Splits the heights into runs of consecutive heights and single heights. The cursor's height is always sent first and
+    /// alone, because nothing may delay it.
+    /// </summary>
     /// <remarks><code>heights 9 (the cursor's), 8, 7, 5 ──► [9] [7 8] [5]</code></remarks>
-    /// <param name="items">What to ask for, each height once.</param>
+    /// <param name="items">The heights to request, without duplicates.</param>
     /// <param name="options">Limits of a run.</param>
     /// <returns>The cursor's height, then the other requests from the highest down. Within a request, heights ascend.</returns>
     public static IEnumerable<ArraySegment<BlockRequest>> Cut(IReadOnlyList<BlockRequest> items, PeerLinkOptions options)
@@ -28,5 +30,6 @@ internal static class SpanPlan
         }
     }
 
-    private static bool Continues(in BlockRequest below, in BlockRequest above) => !below.Urgent && !above.Urgent && below.Number + 1 == above.Number;
+    private static bool Continues(in BlockRequest below, in BlockRequest above) =>
+        !below.Urgent && !above.Urgent && below.Number + 1 == above.Number;
 }

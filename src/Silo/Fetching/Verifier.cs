@@ -10,20 +10,22 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Decodes and checks each fetched answer once, outside any grain, with one worker per core.</summary>
+/// <summary>Decodes and verifies each fetched response once, outside any grain, with one worker per core.</summary>
 /// <remarks>
 /// <code>
-/// answer ──┬─► no good block ─────────────────────────────► its outcome is reported to the range and the peer
-///          ├─► a block with the hash that its range knew ─► store writer
-///          └─► any other good block ──────────────────────► quarantine, until its range links or rejects it
+/// response ──┬─► no valid block ──────────────────► outcome reported to the range and the peer
+///            ├─► a block with the expected hash ──► store writer
+///            └─► any other valid block ───────────► quarantine, until its range links or rejects it
 /// </code>
 /// </remarks>
 internal sealed class Verifier(
     ChainRegistry chains, IGrainFactory grains, IStoreQueue writer, FetchReporter reports,
     VerifierStats stats, SignerDirectory signers, ILogger<Verifier> log) : BackgroundService
 {
-    /// <summary>Most answers that wait for a worker. If the queue is full, the peer links must wait. The bytes of their answers
-    /// stay counted in the byte budget.</summary>
+    /// <summary>
+    /// Maximum number of responses waiting for a worker. A full queue applies backpressure to the peer links, whose responses
+    /// stay counted in the memory budget.
+    /// </summary>
     private const int QueueMax = 256;
 
     private readonly Channel<FetchedResponse> _queue = Channel.CreateBounded<FetchedResponse>(
@@ -31,7 +33,7 @@ internal sealed class Verifier(
 
     private readonly PendingWorkCounter _pending = new();
 
-    /// <summary>Hands an answer over; the verifier owns it from then on.</summary>
+    /// <summary>Queues a response. The verifier takes ownership of it.</summary>
     public async ValueTask SubmitAsync(FetchedResponse fetched, CancellationToken cancellationToken)
     {
         _pending.Begin();
@@ -46,8 +48,10 @@ internal sealed class Verifier(
         }
     }
 
-    /// <summary>Waits until each answer that was handed over is with the store writer, in quarantine or refused, and its outcome
-    /// is on the way to the grains.</summary>
+    /// <summary>
+    /// Waits until every submitted response has been passed to the store writer, quarantined or rejected, and its outcome is
+    /// queued for the grains.
+    /// </summary>
     public Task DrainAsync() => _pending.CloseAsync();
 
     /// <summary>Ends with the first worker that fails.</summary>
@@ -73,7 +77,7 @@ internal sealed class Verifier(
                     }
                     catch (Exception e)
                     {
-                        // A fault of ours in one block must not end the worker.
+                        // An internal error on one block must not stop the worker.
                         Log.BlockHandlingFailed(log, e);
                         End(fetched, FetchOutcome.OurFault, 0);
                     }
@@ -82,11 +86,11 @@ internal sealed class Verifier(
         }
         catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {
-            // The process stops. The next one fetches again what was not checked.
+            // Shutting down. Unverified blocks are fetched again after the restart.
         }
     }
 
-    /// <summary>Checks an answer, and passes its block on with the bytes that were paid for it.</summary>
+    /// <summary>Verifies a response and passes its block on, together with its budget lease.</summary>
     private void Check(Dictionary<ulong, PayloadResponseReader> readers, in FetchedResponse fetched)
     {
         PooledResponse response = fetched.Response;
@@ -105,7 +109,7 @@ internal sealed class Verifier(
             ChainRulesMismatch? gap = null;
             if (verdict == FetchOutcome.Malformed)
             {
-                // FindGap would unpack the answer again. If that has failed once, it would fail again.
+                // FindGap would decompress the response again, which has already failed.
                 gap = fault is PayloadFault.BadSnappy or PayloadFault.TooLarge
                     ? null : reader.FindRulesMismatch(bytes, fetched.Item.Number, isPlain);
                 Log.Malformed(log, fetched.Peer.Value, fetched.Item.Number, gap?.Kind.ToString() ?? fault.ToString());
@@ -129,8 +133,8 @@ internal sealed class Verifier(
             facts.Number, facts.Hash, facts.ParentHash, facts.Timestamp, wire, signature, reader.Header.ToArray());
         if (own is not null) response.Dispose();
 
-        // If the writer's queue is full, the block waits in quarantine, and its range repeats the promotion until the writer takes
-        // it.
+        // If the writer's queue is full, the block waits in quarantine, and its range repeats the promotion until the writer
+        // takes it.
         if (block.Hash == fetched.Item.Trusted && writer.TryEnqueue(new StoreJob(
             fetched.Range.ChainId, new AppendItem(block, fetched.Item.Rank), fetched.Range, fetched.Lease)))
         {
@@ -146,7 +150,7 @@ internal sealed class Verifier(
         _ = HoldAsync(fetched, facts, block);
     }
 
-    /// <summary>Puts a block into quarantine, and only then tells its range: a promotion must always find the payload.</summary>
+    /// <summary>Quarantines a block before notifying its range, so that a promotion always finds the payload.</summary>
     private async Task HoldAsync(FetchedResponse fetched, BlockInfo facts, StoredBlock block)
     {
         byte[] wire = block.WireArray;
@@ -164,7 +168,8 @@ internal sealed class Verifier(
             Log.BlockHandlingFailed(log, e);
         }
 
-        // Who has the bytes has the block. The reply does not say that: the call may have succeeded although it was lost.
+        // Ownership of the lease shows whether the grain accepted the block. The reply does not, because it may be lost after a
+        // successful call.
         bool isOurs = fetched.Lease.TryReturn();
         if (isOurs && verdict == HoldVerdict.Refused) reports.ReportFailure(fetched, FetchOutcome.OurFault, wire.Length);
         else reports.ReportSuccess(fetched, facts, wire.Length, isQueued: false);

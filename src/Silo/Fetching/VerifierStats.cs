@@ -1,12 +1,14 @@
 namespace OpSync.Silo.Fetching;
 
-/// <summary>Counts which way well-formed blocks left the silo's verifier. Written by the verifier, read by anyone.</summary>
+/// <summary>
+/// Counts where the verifier sent well-formed blocks. Written only by the verifier; safe to read from any thread.
+/// </summary>
 public sealed class VerifierStats
 {
     private long _decided;
     private long _quarantined;
 
-    /// <summary>Blocks that went straight to the store writer, because their hash was known when they were asked for.</summary>
+    /// <summary>Blocks sent directly to the store writer because their hash was known at request time.</summary>
     public long Decided => Interlocked.Read(ref _decided);
 
     /// <summary>Blocks that went to quarantine, until their range promotes or rejects them.</summary>

@@ -17,15 +17,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Takes part in the block gossip of every chain that has a signer, and tells the head grains what is heard.</summary>
+/// <summary>Joins the block gossip of every chain that has a signer, and forwards received blocks to the head grains.</summary>
 internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
 {
-    /// <summary>A silo tells its head grains this often that it is there, also if it heard nothing.</summary>
+    /// <summary>Heartbeat interval: the silo reports to its head grains at least this often, even without new blocks.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>While no block is heard, others are asked this often for their newest one.</summary>
+    /// <summary>Interval for polling peers for their latest block while none arrives by gossip.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(30);
 
     private readonly SiloSettings _settings;
@@ -38,7 +38,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     private readonly ILogger<BlockGossip> _log;
     private readonly FrozenDictionary<ulong, ChainGossip> _chains;
     private readonly FrozenDictionary<string, ChainGossip> _byTopic;
-    private readonly ConcurrentDictionary<PeerId, bool> _pendingPenalties = new();   // calls under way
+    private readonly ConcurrentDictionary<PeerId, bool> _pendingPenalties = new();   // calls in flight
     private readonly CancellationTokenSource _stopping = new();
     private Gossipsub? _gossipsub;
     private bool _isDisposed;
@@ -47,7 +47,8 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     public BlockGossip(
         SiloSettings settings, ChainRegistry chains, SignerDirectory signers, IGrainFactory grains, IByteBudget budget,
         IStoreQueue writer, RecentPayloadCache payloads,
-        SwarmEventDispatcher signal, SignedBlockFetcher signed, ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
+        SwarmEventDispatcher signal, SignedBlockFetcher signed,
+        ClockSkewMonitor clock, TimeProvider time, ILogger<BlockGossip> log)
     {
         (_settings, _signers, _grains, _events, _signed, _time, _log) = (settings, signers, grains, signal, signed, time, log);
         _clock = clock;
@@ -58,7 +59,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
             static p => p.t, static p => p.c);
     }
 
-    /// <summary>Begins, once the swarm is there and grains can be called.</summary>
+    /// <summary>Starts gossip. Call this once the swarm exists and grains can be called.</summary>
     public void Begin(Swarm swarm)
     {
         if (_chains.Count == 0) return;
@@ -66,7 +67,11 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         _gossipsub.Start();
         _events.Add(_gossipsub);
         _loops = Task.WhenAll(_chains.Values.SelectMany<ChainGossip, Task>(
-            c => [Task.Run(() => RunWithRetryAsync(() => ReportLoopAsync(c, _gossipsub))), Task.Run(() => RunWithRetryAsync(() => PollLoopAsync(c)))]));
+            c =>
+            [
+                Task.Run(() => RunWithRetryAsync(() => ReportLoopAsync(c, _gossipsub))),
+                Task.Run(() => RunWithRetryAsync(() => PollLoopAsync(c)))
+            ]));
     }
 
     public GossipId IdOf(string topic, ReadOnlySpan<byte> data) =>
@@ -86,7 +91,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref _isDisposed, true)) return;   // at the stop, and again with the host
+        if (Interlocked.Exchange(ref _isDisposed, true)) return;   // called at shutdown and again by the host
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_gossipsub is { } gossipsub)
         {
@@ -101,8 +106,10 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     private Task RunWithRetryAsync(Func<Task> work) =>
         Loop.RunPeriodicAsync(RetryAfter, _time, _ => work(), e => Log.Failed(_log, nameof(BlockGossip), e), _stopping.Token);
 
-    /// <summary>Tells a head grain what was heard, and learns whose signatures count. Without a signer, nothing could be judged,
-    /// so the topics are left.</summary>
+    /// <summary>
+    /// Reports received blocks to the head grain, which returns the valid signers. Unsubscribes from the topics while there is no
+    /// signer, because no block could be validated.
+    /// </summary>
     private async Task ReportLoopAsync(ChainGossip chain, Gossipsub gossipsub)
     {
         bool isSubscribed = false;
@@ -115,7 +122,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
             TimeSpan delay = ReportInterval;
             try
             {
-                // The grain may be on a silo that has just died. At the stop, nobody waits for it.
+                // The grain may be on a silo that has just died. Do not wait for it at shutdown.
                 SignerSet signers = await _grains.GetHeads(chain.ChainId).ReportGossip(received)
                     .WaitAsync(_stopping.Token).ConfigureAwait(false);
                 _signers.Set(chain.ChainId, signers);
@@ -141,7 +148,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
         }
     }
 
-    /// <summary>Asks others for their newest block as long as none is heard.</summary>
+    /// <summary>Polls peers for their latest block while none arrives by gossip.</summary>
     private async Task PollLoopAsync(ChainGossip chain)
     {
         for (TimeSpan delay = ReportInterval; ; delay = PollInterval)
@@ -158,7 +165,7 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // The store does not answer, which others log; or the process stops.
+                // The store is unavailable, which is logged elsewhere, or the process is stopping.
             }
         }
     }
@@ -166,8 +173,9 @@ internal sealed class BlockGossip : IGossipHandler, IAsyncDisposable
     private static int CountMesh(ChainGossip chain, Gossipsub gossipsub) =>
         chain.Topics.SelectMany(t => gossipsub.StatusOf(t).Mesh).Distinct().Count();
 
-    /// <summary>Charges a peer with something that is proven. One call a peer is under way at a time: more of the same proves
-    /// nothing more.</summary>
+    /// <summary>
+    /// Reports proven misbehavior. At most one call per peer is in flight, because repeated reports add no information.
+    /// </summary>
     private void Penalize(PeerId peer, ulong chainId)
     {
         if (_pendingPenalties.TryAdd(peer, true)) _ = PenalizeAsync(peer, chainId);

@@ -13,20 +13,22 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Judges the gossiped blocks of one chain, and hands the good ones to the store.</summary>
+/// <summary>Validates the gossiped blocks of one chain and stores the valid ones.</summary>
 /// <remarks>
 /// <code>
-/// message ──► judged ──► relayed by gossipsub
-///                ├────► execution clients at the tip get it
-///                └────► store writer ──► the chain's head grain hears of it once it is durable
+/// message ──► validated ──► relayed by gossipsub
+///                ├────► sent to execution clients at the tip
+///                └────► store writer ──► reported to the head grain once durable
 /// </code>
 /// </remarks>
 internal sealed class ChainGossip(
     ServedChain chain, SignerDirectory signers, IByteBudget budget, IStoreQueue writer, RecentPayloadCache payloads,
     Action<PeerId, ulong> penalize, TimeProvider time)
 {
-    /// <summary>Blocks that wait to be told. If there are more, the head grain cannot be reached, and the newest ones
-    /// matter.</summary>
+    /// <summary>
+    /// Maximum number of blocks waiting to be reported. Exceeded only if the head grain is unreachable, and then the oldest are
+    /// dropped.
+    /// </summary>
     private const int ReceivedMax = 64;
 
     private readonly FrozenDictionary<string, PayloadVersion> _topics =
@@ -34,12 +36,12 @@ internal sealed class ChainGossip(
 
     private readonly FrozenDictionary<PayloadVersion, SeenBlocks> _seen = BlockTopic.Versions.ToFrozenDictionary(
         static v => v, _ => SeenBlocks.Of(chain.Spec));
-    private readonly ConcurrentBag<GossipedBlockReader> _readers = [];   // as many as threads that judge at a time
+    private readonly ConcurrentBag<GossipedBlockReader> _readers = [];   // one per concurrently validating thread
     private readonly Lock _lock = new();
     private readonly Queue<GossipedBlock> _received = new();
     private readonly UnknownSignerTracker _unknownSigners = new();
     private readonly ClockSkewDetector _clock = new();
-    private Hash32 _lastAccepted;   // the block that was taken last
+    private Hash32 _lastAccepted;   // hash of the last accepted block
     private TaskCompletionSource _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ulong ChainId => chain.Spec.ChainId;
@@ -49,7 +51,7 @@ internal sealed class ChainGossip(
 
     public IReadOnlyCollection<string> Topics => _topics.Keys;
 
-    /// <summary>Ends when a block was heard.</summary>
+    /// <summary>Completes when a block has been received.</summary>
     public Task BlockReceived
     {
         get
@@ -68,7 +70,7 @@ internal sealed class ChainGossip(
         return new GossipId(id);
     }
 
-    /// <summary>Judges a message by all rules, and has it stored if it breaks none.</summary>
+    /// <summary>Validates a message against all gossip rules, and stores its block if it passes.</summary>
     public async ValueTask<GossipRule> ValidateAsync(GossipMessage message)
     {
         GossipRule rule = Validate(message, out L2BlockRef block, out StoredBlock? stored);
@@ -110,11 +112,11 @@ internal sealed class ChainGossip(
         }
     }
 
-    /// <summary>Has a signed block stored, and tells of it.</summary>
-    /// <param name="stored">The same, as it is stored.</param>
-    /// <param name="receivedAt">Timestamp at which it had come.</param>
-    /// <param name="from">Who sent it, if it came by gossip.</param>
-    /// <returns>False if it is not known whether it is on the chain: then it is only told of.</returns>
+    /// <summary>Stores a signed block and queues it for the head grain.</summary>
+    /// <param name="stored">The block in its stored format.</param>
+    /// <param name="receivedAt">Timestamp at which it was received.</param>
+    /// <param name="from">The sending peer, if it was received by gossip.</param>
+    /// <returns>False if the block is not known to link to the chain. It is then reported but not stored.</returns>
     public async ValueTask<bool> ImportAsync(L2BlockRef block, StoredBlock stored, long receivedAt, PeerId? from = null)
     {
         if (chain.IsOnlyLinked && !await IsLinkedAsync(block).ConfigureAwait(false))
@@ -127,7 +129,7 @@ internal sealed class ChainGossip(
         return true;
     }
 
-    /// <summary>True if the parent is a block that readers have, or is on its way to the store.</summary>
+    /// <summary>True if the parent is canonical or queued for storage.</summary>
     private async ValueTask<bool> IsLinkedAsync(L2BlockRef block)
     {
         if (block.Id.Number == 0 || block.ParentHash == _lastAccepted) return true;
@@ -142,14 +144,15 @@ internal sealed class ChainGossip(
         payloads.OnSignedBlock(chain.Spec, stored);
         BudgetLease? lease = BudgetLease.TryTake(budget, stored.Wire.Length, urgent: true);
         if (lease is not null && writer.TryEnqueue(
-            new StoreJob(ChainId, new AppendItem(stored, TrustRank.Signed), null, lease, r => OnStored(block, r, receivedAt, from))))
+            new StoreJob(
+                ChainId, new AppendItem(stored, TrustRank.Signed), null, lease, r => OnStored(block, r, receivedAt, from))))
             return;
         lease?.Dispose();
         OnStored(block, null, receivedAt, from);
     }
 
-    /// <summary>What is to be told to the chain's head grain.</summary>
-    /// <param name="meshPeers">Peers that pass blocks of the chain on.</param>
+    /// <summary>Removes the pending blocks and returns them as a report for the head grain.</summary>
+    /// <param name="meshPeers">Number of mesh peers for this chain.</param>
     public GossipedBlocks DrainReceived(int meshPeers, string silo)
     {
         lock (_lock)
@@ -157,11 +160,12 @@ internal sealed class ChainGossip(
             GossipedBlock[] received = [.. _received];
             _received.Clear();
             return new GossipedBlocks(
-                received, meshPeers, silo, _unknownSigners.Common?.ToString(), _clock.Ahead, HasUnknownSigner: _unknownSigners.Any);
+                received, meshPeers, silo, _unknownSigners.Common?.ToString(),
+                _clock.Ahead, HasUnknownSigner: _unknownSigners.Any);
         }
     }
 
-    /// <summary>They could not be told: they are told again, unless newer ones need the room.</summary>
+    /// <summary>Requeues blocks whose report failed, unless newer blocks fill the queue.</summary>
     public void Requeue(GossipedBlocks received)
     {
         lock (_lock)
@@ -189,8 +193,9 @@ internal sealed class ChainGossip(
             block.Id.Number, block.Id.Hash, block.ParentHash, block.Timestamp, reader.ToWire(), reader.Signature.ToArray());
     }
 
-    /// <param name="result">Null if the store did not take the block. The head is known all the same, and its block is fetched
-    /// later like any other.</param>
+    /// <param name="result">
+    /// Null if the block was not stored. The head is still reported, and the block is fetched later like any other.
+    /// </param>
     private void OnStored(L2BlockRef block, AppendResult? result, long receivedAt, PeerId? from)
     {
         if (result is not null) SiloGossipMetrics.Stored(time.GetElapsedTime(receivedAt));

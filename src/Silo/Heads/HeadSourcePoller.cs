@@ -10,15 +10,17 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Asks trusted sources and L1 endpoints on behalf of the head grains of this silo, so that each is asked once for the
-/// whole cluster. When a grain has moved to another silo, the asking here ends by itself.</summary>
+/// <summary>
+/// Polls trusted sources and L1 endpoints for the head grains on this silo, so that each is polled once per cluster. Polling
+/// stops automatically when a grain moves to another silo.
+/// </summary>
 internal sealed class HeadSourcePoller(
     JsonRpcClient client, ChainRegistry chains, SignedBlockFetcher signed, IGrainFactory grains, HeadSourcePollerOptions options,
     TimeProvider time,
     ILogger<HeadSourcePoller> log)
     : IHeadSourcePoller, IHostedService, IDisposable
 {
-    /// <summary>A grain that has not asked for it for so long is no longer here.</summary>
+    /// <summary>Polling stops if the grain has not renewed its request for this long.</summary>
     private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(15);
 
     private readonly ConcurrentDictionary<ulong, PolledChain> _polled = new();
@@ -34,14 +36,14 @@ internal sealed class HeadSourcePoller(
         public string? SignerProblem;
     }
 
-    /// <summary>A source that is asked, and what became of it.</summary>
+    /// <summary>A polled source and its last result.</summary>
     private sealed record Asked(TrustedSourceClient Poll)
     {
         public Task Pending { get; set; } = Task.CompletedTask;
 
-        public string? Problem { get; set; } = "";   // nothing was said yet
+        public string? Problem { get; set; } = "";   // empty until the first result is logged
 
-        /// <summary>Whether it was said what it is.</summary>
+        /// <summary>True once the source's kind has been checked for the op-supernode warning.</summary>
         public bool IsKnown { get; set; }
     }
 
@@ -94,15 +96,16 @@ internal sealed class HeadSourcePoller(
                     await PollSignerAsync(chainId, l1, contract, polled).ConfigureAwait(false);
                 }
 
-                // All are asked at the same time, and nobody waits for one that is slow.
+                // Poll all sources concurrently, without waiting for slow ones.
                 IReadOnlyList<SourceEndpoint> endpoints = following.Sources.Count > 0 ? following.Sources : polled.Offered;
                 foreach (string gone in sources.Keys.Except(endpoints.Select(static e => e.Key)).ToArray()) sources.Remove(gone);
                 ulong? height = polled.Height;
                 foreach (SourceEndpoint endpoint in endpoints)
                 {
                     if (!sources.TryGetValue(endpoint.Key, out Asked? source)
-                        || !source.Poll.Endpoint.Headers.SequenceEqual(endpoint.Headers))   // its key was replaced
-                        sources[endpoint.Key] = source = new Asked(new TrustedSourceClient(client, endpoint, chain, time, following.L1));
+                        || !source.Poll.Endpoint.Headers.SequenceEqual(endpoint.Headers))   // its credentials changed
+                        sources[endpoint.Key] = source = new Asked(
+                            new TrustedSourceClient(client, endpoint, chain, time, following.L1));
                     if (source.Pending.IsCompleted) source.Pending = PollSourceAsync(chainId, source, height);
                 }
             }
@@ -126,10 +129,11 @@ internal sealed class HeadSourcePoller(
     {
         try
         {
-            (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(height, _stopping.Token).ConfigureAwait(false);
+            (SourceUpdate update, CallProblem? problem) = await source.Poll.PollAsync(height, _stopping.Token)
+                .ConfigureAwait(false);
             string name = NameOf(source.Poll.Endpoint.Url);
 
-            // Said once when it changes, not each time.
+            // Log only on change.
             if (problem is not null && source.Problem is null or "") Log.SourceFailed(log, name, chainId, problem.ForLog());
             if (problem is null && source.Problem is not null)
                 Log.SourceResponding(log, name, chainId, update.Safe?.Id.Number, update.Finalized?.Id.Number);

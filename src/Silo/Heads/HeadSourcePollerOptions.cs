@@ -1,17 +1,17 @@
 namespace OpSync.Silo.Heads;
 
-/// <summary>How often endpoints are asked.</summary>
+/// <summary>Polling intervals for trusted sources and L1.</summary>
 public sealed record HeadSourcePollerOptions
 {
-    /// <summary>Time between two questions for the heads.</summary>
+    /// <summary>Interval for polling the heads.</summary>
     public TimeSpan SourcePeriod { get; init; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>Time between two questions for the signer, as in op-node.</summary>
+    /// <summary>Interval for polling the signer, as in op-node.</summary>
     public TimeSpan SignerPeriod { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The same while blocks come that somebody else signed: an L1 block.</summary>
+    /// <summary>Signer polling interval while blocks from an unknown signer arrive: one L1 block time.</summary>
     public TimeSpan SignerDoubtPeriod { get; init; } = TimeSpan.FromSeconds(12);
 
-    /// <summary>The same after a failure.</summary>
+    /// <summary>Signer polling interval after a failure.</summary>
     public TimeSpan SignerRetry { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -6,11 +6,10 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Reads the signer of a chain's blocks out of its <c>SystemConfig</c> contract on L1. The endpoint is
-/// believed.</summary>
+/// <summary>Reads a chain's block signer from its <c>SystemConfig</c> contract on L1. The L1 endpoint is trusted.</summary>
 internal static class L1SignerReader
 {
-    /// <summary>Where the contract keeps the signer: keccak256("systemconfig.unsafeblocksigner") (op-node/node/runcfg).</summary>
+    /// <summary>Storage slot of the signer: keccak256("systemconfig.unsafeblocksigner") (op-node/node/runcfg).</summary>
     private const string Slot = "0x65a7ed542fb37fe237fdfbdd70b31598523fe5b32879e307bae27a0bd9581c08";
 
     public static async Task<(SignerUpdate News, CallProblem? Problem)> ReadAsync(

@@ -9,15 +9,17 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Asks other OpSync peers for blocks with the signature they came with.</summary>
-/// <remarks>What a peer holds is its claim. Only the signature counts.</remarks>
+/// <summary>Requests blocks with their sequencer signatures from OpSync peers.</summary>
+/// <remarks>The peer is not trusted; only the signature is.</remarks>
 internal sealed class SignedBlockFetcher(PeerLinks links, SourceFailoverClient client, SignerDirectory signers)
 {
     private static readonly SourceRetryOptions s_retry = new(TimeSpan.FromSeconds(3)) { SourcesMax = 3 };
 
-    /// <summary>Finds a block that is newer than what is stored here. Gossip tells none that is older than a minute, so a
-    /// service that starts while the sequencer stands still would have nothing to sync to.</summary>
-    /// <returns>The block; null if no peer has one.</returns>
+    /// <summary>
+    /// Finds a block that is newer than the stored head. Gossip carries no blocks older than a minute, so a service that starts
+    /// while the sequencer is stalled would otherwise have no sync target.
+    /// </summary>
+    /// <returns>The block, or null if no peer has one.</returns>
     public async Task<(L2BlockRef Block, StoredBlock Stored)?> FindLatestAsync(
         ServedChain chain, CancellationToken cancellationToken)
     {

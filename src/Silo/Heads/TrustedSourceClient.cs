@@ -10,33 +10,33 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Asks one trusted source for its heads, and finds out what it is if nobody says so.</summary>
-/// <param name="chain">The chain: an op-supernode has several.</param>
-/// <param name="l1">An L1 endpoint that is asked what is final if the source does not say it; or null.</param>
+/// <summary>Polls one trusted source for its heads, and detects the source's kind if it is not configured.</summary>
+/// <param name="chain">The chain to poll, because an op-supernode serves several.</param>
+/// <param name="l1">L1 endpoint used to check finality if the source does not report L1 heads, or null.</param>
 internal sealed class TrustedSourceClient(
     JsonRpcClient client, SourceEndpoint endpoint, ChainSpec chain, TimeProvider time, Uri? l1 = null)
 {
     private const long NoMethod = CallFaults.NoMethod;
 
-    /// <summary>Only an op-supernode knows it.</summary>
+    /// <summary>A method that only an op-supernode supports.</summary>
     public const string SupernodeMethod = "supernode_syncStatus";
 
     private const string StatusMethod = "optimism_syncStatus", BlockMethod = "eth_getBlockByNumber";
 
     private SyncStatus? _previous;
 
-    /// <summary>How it is asked. What follows a supernode may be of any kind.</summary>
+    /// <summary>The API used for polling; null until detected. A node that follows a supernode may be of any kind.</summary>
     private SourceKind? _kind = endpoint.Kind == SourceKind.Supernode ? null : endpoint.Kind;
     private SourceEndpoint _target = endpoint;
     private bool _hasBlocks = true;
-    private L2BlockRef? _finalized;   // what it named last, as far as L1 has finalized it
-    private ulong _finalTime;   // the newest block that L1 has finalized is of this time
+    private L2BlockRef? _finalized;   // last reported finalized block that L1 has finalized
+    private ulong _finalTime;   // timestamp of the latest finalized L1 block
 
-    /// <summary>Who is asked.</summary>
+    /// <summary>The polled endpoint.</summary>
     public SourceEndpoint Endpoint { get; } = endpoint;
 
-    /// <summary>Asks once.</summary>
-    /// <param name="height">Its block of this height is wanted, too.</param>
+    /// <summary>Polls the source once.</summary>
+    /// <param name="height">Also request the source's block at this height.</param>
     public async Task<(SourceUpdate News, CallProblem? Problem)> PollAsync(ulong? height, CancellationToken cancellationToken)
     {
         if (_kind is null) await DetectKindAsync(cancellationToken).ConfigureAwait(false);
@@ -44,7 +44,7 @@ internal sealed class TrustedSourceClient(
             ? await PollExecutionAsync(height, cancellationToken).ConfigureAwait(false)
             : await PollOpNodeAsync(height, cancellationToken).ConfigureAwait(false);
 
-        // Another program may answer there now.
+        // A different implementation may now run at this address.
         if (problem?.Code == NoMethod && IsAutoDetected) (_kind, _target) = (null, Endpoint);
         update ??= new SourceUpdate(null, null, null, null, problem!.Text);
         return (update with { Source = Endpoint.Key, Kind = Endpoint.Kind ?? _kind }, problem);
@@ -52,12 +52,14 @@ internal sealed class TrustedSourceClient(
 
     private bool IsAutoDetected => Endpoint.Kind is null or SourceKind.Supernode;
 
-    /// <summary>An op-node tells its status. An op-supernode tells that of each chain below a path of its own. An execution
-    /// client knows neither.</summary>
+    /// <summary>
+    /// Detects the source's kind. An op-node serves its sync status, an op-supernode serves each chain's status under a separate
+    /// path, and an execution client supports neither.
+    /// </summary>
     private async Task DetectKindAsync(CancellationToken cancellationToken)
     {
         CallProblem? statusProblem = await TryAsync(Endpoint, StatusMethod, "[]", cancellationToken).ConfigureAwait(false);
-        bool isOther = statusProblem is { Code: not 0 };   // it answers, and not with a status
+        bool isOther = statusProblem is { Code: not 0 };   // reachable, but returned an error
         if (statusProblem is not null && !isOther) return;
         SourceEndpoint root = Endpoint with { Url = new Uri(Endpoint.Url, "/") };
         if (await TryAsync(root, SupernodeMethod, "[]", cancellationToken).ConfigureAwait(false) is null)
@@ -87,9 +89,10 @@ internal sealed class TrustedSourceClient(
         ArrayBufferWriter<byte> json = new();
         using (Utf8JsonWriter writer = new(json)) status.Write(writer);
 
-        // What it said before may have been of another branch: a block is final only if it says so now.
+        // Earlier reports may be from another branch, so only the current response determines finality.
         L2BlockRef? at = null;
-        if (height is { } number) (at, reported) = await GetBlockAtAsync(number, reported, cancellationToken).ConfigureAwait(false);
+        if (height is { } number)
+            (at, reported) = await GetBlockAtAsync(number, reported, cancellationToken).ConfigureAwait(false);
         FinalityCheck check = FinalityCheck.Of(reported, chain);
         return (
             new SourceUpdate(
@@ -98,8 +101,10 @@ internal sealed class TrustedSourceClient(
                 LocalSafe: check.Derived(Known(reported.LocalSafeL2)), At: at, L1: reported.HeadL1.Id.Number), null);
     }
 
-    /// <summary>A final block counts once the source has derived one above it: only that shows that L1 has it. An op-node whose
-    /// client has fetched the chain by itself calls the same block safe and final until then.</summary>
+    /// <summary>
+    /// Accepts a finalized block only after the source has derived a block above it, which proves that it is on L1. Until then,
+    /// an op-node whose client used EL sync reports the same block as both safe and finalized.
+    /// </summary>
     private L2BlockRef? ConfirmFinalized(L2BlockRef? finalized, in L2BlockRef safe)
     {
         L2BlockRef? before = _finalized;
@@ -111,8 +116,10 @@ internal sealed class TrustedSourceClient(
 
     private static L2BlockRef? Known(L2BlockRef block) => SyncStatus.IsKnown(block) ? block : null;
 
-    /// <summary>Its block of a height. If it cannot be asked for one, its newest block has to do.</summary>
-    /// <returns>The block, and the status of the same answer: behind one address there may be several nodes.</returns>
+    /// <summary>
+    /// Returns the source's block at a height. Falls back to its latest block if the source does not support the method.
+    /// </summary>
+    /// <returns>The block and the status from the same response, because several nodes may share one address.</returns>
     private async Task<(L2BlockRef? Block, SyncStatus Status)> GetBlockAtAsync(
         ulong height, SyncStatus status, CancellationToken cancellationToken)
     {
@@ -124,7 +131,8 @@ internal sealed class TrustedSourceClient(
                 _target, "optimism_outputAtBlock", parameters, JsonValueKind.Object, cancellationToken).ConfigureAwait(false);
             if (problem is null)
             {
-                bool hasStatus = SyncStatus.Read(result.Member("syncStatus"), out SyncStatus? embedded) is null && embedded!.HasHeads;
+                bool hasStatus = SyncStatus.Read(result.Member("syncStatus"), out SyncStatus? embedded) is null
+                    && embedded!.HasHeads;
                 return (SyncStatus.ReadBlock(result, "blockRef"), hasStatus ? embedded! : status);
             }
 
@@ -156,10 +164,12 @@ internal sealed class TrustedSourceClient(
 
         bool isFinal = await IsFinalAsync(heads[1].Timestamp, cancellationToken).ConfigureAwait(false);
         FinalityCheck check = FinalityCheck.Of(heads[1], isFinal, chain);
-        return (new SourceUpdate(heads[2], check.Derived(heads[0]), ConfirmFinalized(check.Final(heads[1]), heads[0]), null, At: at), null);
+        return (
+            new SourceUpdate(heads[2], check.Derived(heads[0]), ConfirmFinalized(check.Final(heads[1]), heads[0]), null, At: at),
+            null);
     }
 
-    /// <summary>Whether L1 can have finalized a block of this time. An execution client does not know L1.</summary>
+    /// <summary>True if L1 can have finalized a block with this timestamp. An execution client has no view of L1.</summary>
     private async Task<bool> IsFinalAsync(ulong timestamp, CancellationToken cancellationToken)
     {
         if (l1 is not null)
@@ -192,7 +202,7 @@ internal sealed class TrustedSourceClient(
                 result.Member("timestamp").Number() ?? 0, null, 0), null);
     }
 
-    /// <summary>Who does not know the method is of the other kind.</summary>
+    /// <summary>A source that does not support the method is of the other kind.</summary>
     private CallProblem Explain(CallProblem problem, string method, string other, string kind) => problem.Code != NoMethod
         ? problem : problem with
         {

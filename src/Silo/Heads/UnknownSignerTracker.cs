@@ -4,15 +4,17 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Silo.Heads;
 
-/// <summary>Peers that sent blocks which somebody else than the known signer signed. That is a lie only if the known signer still
-/// signs: else it has changed, and it is us who have not heard of it.</summary>
+/// <summary>
+/// Tracks peers that sent blocks from an unknown signer. That is misbehavior only if the known signer keeps signing; otherwise
+/// the signer has been rotated and this node has not learned of it yet.
+/// </summary>
 internal sealed class UnknownSignerTracker
 {
     private const int PeersMax = 64;
 
     private readonly Dictionary<PeerId, (Address Signer, long At)> _peers = [];
 
-    /// <summary>Whose signatures several peers sent; null if there is no such signer.</summary>
+    /// <summary>An unknown signer whose blocks several peers sent, or null.</summary>
     public Address? Common
     {
         get
@@ -23,18 +25,21 @@ internal sealed class UnknownSignerTracker
         }
     }
 
-    /// <summary>True if anybody sent such a block.</summary>
+    /// <summary>True if any peer sent such a block.</summary>
     public bool Any => _peers.Count > 0;
 
-    /// <summary>A peer sent such a block.</summary>
+    /// <summary>Records a peer that sent such a block.</summary>
     public void Add(PeerId peer, Address signer, long unixSeconds)
     {
         if (_peers.Count < PeersMax) _peers.TryAdd(peer, (signer, unixSeconds));
     }
 
-    /// <summary>The known signer signed a block: whoever sent a strange one clearly before its time lied.</summary>
-    /// <param name="signers">Whose signatures count by now.</param>
-    /// <returns>The liars, which are forgotten here.</returns>
+    /// <summary>
+    /// Processes a block from the known signer. Peers that sent an unknown signer's block clearly before its timestamp have
+    /// misbehaved.
+    /// </summary>
+    /// <param name="signers">The currently valid signers.</param>
+    /// <returns>The misbehaving peers, which are no longer tracked.</returns>
     public IReadOnlyList<PeerId> TakeOffenders(ulong timestamp, BlockSigners signers)
     {
         List<PeerId> offenders = [];

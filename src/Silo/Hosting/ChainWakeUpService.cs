@@ -9,27 +9,33 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Tells every chain that this silo is there, and has it wake its unfinished ranges and targets. Nobody waits for
-/// it.</summary>
-internal sealed class ChainWakeUpService(SiloSettings settings, ChainRegistry chains, IGrainFactory grains, ClusterPeerIds own, TimeProvider time, ILogger<ChainWakeUpService> log)
+/// <summary>
+/// Registers this silo with every chain and wakes the chain's unfinished ranges and targets, in the background.
+/// </summary>
+internal sealed class ChainWakeUpService(
+    SiloSettings settings, ChainRegistry chains, IGrainFactory grains,
+    ClusterPeerIds own, TimeProvider time, ILogger<ChainWakeUpService> log)
 {
-    /// <summary>Attempts for one chain. No more are needed: a chain that is awake reviews its ranges every few seconds, and any
-    /// other is woken by its reminder.</summary>
+    /// <summary>
+    /// Maximum attempts per chain. A few suffice: an active chain reviews its ranges every few seconds, and an inactive one is
+    /// woken by its reminder.
+    /// </summary>
     private const int AttemptsMax = 5;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
 
-    /// <summary>Makes this silo known to a chain, and learns which other silos there are.</summary>
-    public async Task JoinAsync(ulong chain) => own.Add((await grains.GetChain(chain).JoinSilo(settings.Identity.Id.ToString()).ConfigureAwait(false)).PeerIds);
+    /// <summary>Registers this silo with a chain and records the peer IDs of the other silos.</summary>
+    public async Task JoinAsync(ulong chain) =>
+        own.Add((await grains.GetChain(chain).JoinSilo(settings.Identity.Id.ToString()).ConfigureAwait(false)).PeerIds);
 
-    /// <summary>Starts this for every chain, in the background.</summary>
+    /// <summary>Starts waking all chains and nodes in the background.</summary>
     public void Begin()
     {
         foreach (ulong chain in chains.ChainIds) _ = WakeAsync(chain);
         _ = WakeNodesAsync();
     }
 
-    /// <summary>Once is enough: a node has a reminder too.</summary>
+    /// <summary>Wakes the node grains. One attempt suffices, because each also has a reminder.</summary>
     private async Task WakeNodesAsync()
     {
         try

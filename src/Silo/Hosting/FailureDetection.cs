@@ -2,25 +2,27 @@ using Orleans.Configuration;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Settings that decide when a silo that answers nobody counts as dead.</summary>
+/// <summary>Orleans failure detector settings, which determine when an unresponsive silo is declared dead.</summary>
 /// <remarks>
-/// Each silo probes the others. It votes against a silo that misses three probes in a row, if no other message came from it for
-/// as long as three of the longest probes take. Two votes declare the silo dead; in a cluster of two, one vote does. With
-/// Orleans' own values this takes a minute.
+/// Each silo probes the others. It votes against a silo that misses 3 consecutive probes and has sent no other message for 3
+/// times the maximum probe timeout. Two votes declare the silo dead, or one vote in a cluster of two. With the Orleans defaults
+/// this takes a minute.
 ///
-/// One vote is enough as soon as a silo's last sign of life in the database is old: three times as old as such signs come. So
-/// a silo that is left alone goes on without the others after 15 s. With Orleans' own values this takes 90 s.
+/// One vote suffices once a silo's heartbeat in the database is older than 3 heartbeat intervals. A sole surviving silo therefore
+/// continues after 15 s, compared to 90 s with the Orleans defaults.
 ///
-/// Silos probe each other directly, and never through a third silo. The third silo may itself be waiting for the silent one. Then
-/// its answer comes late, and a late answer is no vote.
+/// Indirect probes are disabled. The intermediary may itself be waiting for the unresponsive silo, and its late response would
+/// not count as a vote.
 /// </remarks>
 internal static class FailureDetection
 {
-    /// <summary>Pause between two signs of life that a silo leaves in the database. Each is a small update.</summary>
+    /// <summary>Interval at which a silo writes its heartbeat to the database. Each is a small update.</summary>
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>A silent silo counts as dead after 5 to 7 s. A busy machine is late too, but not with every answer for so
-    /// long.</summary>
+    /// <summary>
+    /// Declares an unresponsive silo dead after 5 to 7 s. A busy machine also responds late, but not to every probe for that
+    /// long.
+    /// </summary>
     public static void Configure(ClusterMembershipOptions options)
     {
         options.ProbeTimeout = options.MinProbeTimeout = TimeSpan.FromSeconds(1);
@@ -31,9 +33,11 @@ internal static class FailureDetection
         options.IAmAliveTablePublishTimeout = HeartbeatInterval;
     }
 
-    /// <summary>Shorter times, for <see cref="SiloCluster.FastFailover"/>. On a busy machine, a killed silo was declared dead
-    /// after 1 s, and the ranges of a frozen one went on after 11 s. If a silo joins while another one is frozen, it waits until
-    /// that one's last sign of life is old.</summary>
+    /// <summary>
+    /// Shorter timeouts, for <see cref="SiloCluster.FastFailover"/>. On a busy machine, a killed silo was declared dead after 1
+    /// s, and the ranges of a frozen silo resumed after 11 s. A silo that joins while another is frozen waits until that silo's
+    /// heartbeat is stale.
+    /// </summary>
     public static void ConfigureFast(ClusterMembershipOptions options)
     {
         options.ProbeTimeout = TimeSpan.FromSeconds(0.5);

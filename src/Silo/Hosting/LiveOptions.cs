@@ -2,7 +2,7 @@ using Microsoft.Extensions.Options;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Options that change while the silo runs: whoever asks gets the present ones.</summary>
+/// <summary>Options that support hot reload: each access returns the current value.</summary>
 internal sealed class LiveOptions<T>(Func<T> current) : IOptions<T>
     where T : class
 {

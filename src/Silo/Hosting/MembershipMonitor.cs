@@ -3,12 +3,17 @@ using Microsoft.Extensions.Logging;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Wakes unfinished ranges when a silo comes or goes. Otherwise the ranges of a lost silo would sleep until somebody
-/// calls them.</summary>
-/// <remarks>It does so at every step of a silo's end. At the first steps a chain may still be on that silo, and a call to it
-/// there wakes nothing.</remarks>
+/// <summary>
+/// Wakes unfinished ranges when a silo joins or leaves. Otherwise the ranges of a lost silo would stay inactive until their next
+/// call.
+/// </summary>
+/// <remarks>
+/// Runs on every status change of a departing silo. During the first stages a chain may still be active on that silo, and calling
+/// it there wakes nothing.
+/// </remarks>
 internal sealed class MembershipMonitor(
-    IClusterMembershipService membership, ChainWakeUpService wakeUp, TimeProvider time, ILogger<MembershipMonitor> log) : BackgroundService
+    IClusterMembershipService membership, ChainWakeUpService wakeUp, TimeProvider time, ILogger<MembershipMonitor> log)
+    : BackgroundService
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -19,7 +24,8 @@ internal sealed class MembershipMonitor(
 
     private async Task WatchAsync(CancellationToken stop)
     {
-        await foreach (ClusterMembershipSnapshot snapshot in membership.MembershipUpdates.WithCancellation(stop).ConfigureAwait(false))
+        await foreach (ClusterMembershipSnapshot snapshot in membership.MembershipUpdates.WithCancellation(stop)
+            .ConfigureAwait(false))
         {
             string now = string.Join(' ', snapshot.Members.Values.Where(m => m.Status >= SiloStatus.Active)
                 .Select(m => $"{m.SiloAddress} {m.Status}").Order(StringComparer.Ordinal));

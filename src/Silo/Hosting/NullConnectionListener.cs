@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Replaces a listener of Orleans in a silo that nobody may reach. It binds no port and accepts no connection.</summary>
+/// <summary>Replaces an Orleans listener in a standalone silo. Binds no port and accepts no connections.</summary>
 internal sealed class NullConnectionListener(EndPoint endpoint) : IConnectionListener
 {
     private readonly TaskCompletionSource<ConnectionContext?> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -21,7 +21,8 @@ internal sealed class NullConnectionListener(EndPoint endpoint) : IConnectionLis
         }
     }
 
-    public ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) => new(_closed.Task.WaitAsync(cancellationToken));
+    public ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
+        new(_closed.Task.WaitAsync(cancellationToken));
 
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
@@ -33,6 +34,7 @@ internal sealed class NullConnectionListener(EndPoint endpoint) : IConnectionLis
 
     private sealed class Factory : IConnectionListenerFactory
     {
-        public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => new(new NullConnectionListener(endpoint));
+        public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+            new(new NullConnectionListener(endpoint));
     }
 }

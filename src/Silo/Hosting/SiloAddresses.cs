@@ -15,12 +15,12 @@ public sealed class SiloAddresses
     internal SiloAddresses(SwarmHolder swarm, PeerFinder finder, ExecutionNetwork nodes, IPAddress? advertised) =>
         (_swarm, _finder, _nodes, _advertised) = (swarm, finder, nodes, advertised);
 
-    /// <summary>Addresses that the swarm listens on, with the ports it was given. Empty before the swarm has started.</summary>
+    /// <summary>The swarm's listen addresses, with the assigned ports. Empty until the swarm has started.</summary>
     public IReadOnlyList<Multiaddr> Listen => _swarm.IsReady ? [.. _swarm.Value.ListenAddresses] : [];
 
-    /// <summary>The record by which discovery finds this silo, as <c>enr:...</c>; null without discovery.</summary>
+    /// <summary>This silo's discovery record, as <c>enr:...</c>; null if discovery is off.</summary>
     public string? Record => _finder.Record?.ToString();
 
-    /// <summary>The URL that execution clients take, as <c>enode://...</c>; null if they may not connect.</summary>
+    /// <summary>The <c>enode://...</c> URL for execution clients; null if they may not connect.</summary>
     public string? Enode => _swarm.IsReady ? _nodes.UrlAt(_swarm.Value, _advertised) : null;
 }

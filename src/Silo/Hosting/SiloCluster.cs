@@ -9,10 +9,10 @@ public sealed record SiloCluster
     /// <summary>Silos and gateways with the same id in the same database are one cluster.</summary>
     public required string ClusterId { get; init; }
 
-    /// <summary>Name of the service. Reminders are kept under it, also for a cluster that follows this one.</summary>
+    /// <summary>Name of the service. Reminders are stored under it and carry over to a later cluster.</summary>
     public required string ServiceId { get; init; }
 
-    /// <summary>Name of this silo among the members, for people.</summary>
+    /// <summary>Human-readable name of this silo.</summary>
     public required string SiloName { get; init; }
 
     /// <summary>Address at which others reach this silo. Null: the first address of this host.</summary>
@@ -24,9 +24,9 @@ public sealed record SiloCluster
     /// <summary>Port for gateways.</summary>
     public int GatewayPort { get; init; } = 30000;
 
-    /// <summary>True to declare a silent silo dead sooner. All silos of a cluster must have the same value.</summary>
+    /// <summary>True to declare an unresponsive silo dead sooner. Must be the same on all silos of a cluster.</summary>
     public bool FastFailover { get; init; }
 
-    /// <summary>Sets up TLS between the members. Null: they talk without it.</summary>
+    /// <summary>Configures TLS between cluster members; null for no TLS.</summary>
     public Action<TlsOptions>? Tls { get; init; }
 }

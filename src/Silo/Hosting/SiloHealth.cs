@@ -7,7 +7,7 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>The health of a silo, for those who run it. Thread-safe.</summary>
+/// <summary>Liveness and readiness checks of a silo. Thread-safe.</summary>
 public sealed class SiloHealth
 {
     private static readonly TimeSpan AliveTimeout = TimeSpan.FromSeconds(10);
@@ -32,20 +32,26 @@ public sealed class SiloHealth
         _time = services.GetRequiredService<TimeProvider>();
     }
 
-    /// <summary>Problems that a restart would solve; none if this silo activates a grain that carries out a call. The store and
-    /// other silos do not matter here. Whoever stops is not alive either: a part of it may have failed.</summary>
+    /// <summary>
+    /// Liveness check: returns problems that a restart would fix. Passes if this silo can activate a grain and call it; stores
+    /// and other silos are not checked. Fails during shutdown, which a failed component may have triggered.
+    /// </summary>
     public async Task<IReadOnlyList<string>> CheckAliveAsync() =>
         _lifetime.ApplicationStopping.IsCancellationRequested ? ["stopping"]
         : await ProbeAsync(_grains.GetNewReader(_time).Ping, AliveTimeout).ConfigureAwait(false) is { } problem
             ? [$"the grains: {problem}"]
             : [];
 
-    /// <summary>Reasons to give this silo no work. There are none if it is not stopping, is a member of its cluster, its swarm
-    /// listens, and every store answers and takes changes.</summary>
+    /// <summary>
+    /// Readiness check: returns reasons not to send work to this silo. Passes if the silo is not stopping, is a cluster member,
+    /// its swarm is listening, and every store is responsive and writable.
+    /// </summary>
     public Task<IReadOnlyList<string>> CheckReadyAsync() => CheckAsync(mustBeWritable: true);
 
-    /// <summary>The same, except that a store which is full or read-only is no reason: peers are served from it. Nor is
-    /// a store that is silent or broken, while another one answers: that would take the silo from all chains.</summary>
+    /// <summary>
+    /// Readiness check for reads. A full or read-only store passes, because it can still serve peers. An unavailable store also
+    /// passes if another store responds, because failing would remove the silo from all chains.
+    /// </summary>
     public Task<IReadOnlyList<string>> CheckReadsAsync() => CheckAsync(mustBeWritable: false);
 
     private async Task<IReadOnlyList<string>> CheckAsync(bool mustBeWritable)
@@ -58,7 +64,7 @@ public sealed class SiloHealth
         Task<string?>[] stores = [.. _chains.Chains.Select(c => CheckStoreAsync(c, mustBeWritable))];
         await foreach (Task<string?> store in Task.WhenEach(stores).ConfigureAwait(false))
         {
-            // Without waiting for the others: whoever probes may give up before they do.
+            // Do not wait for the other stores: the probe may time out first.
             if (await store.ConfigureAwait(false) is null && !mustBeWritable) return problems;
         }
 
@@ -76,7 +82,7 @@ public sealed class SiloHealth
             : null;
     }
 
-    /// <summary>Makes a call. Returns null, or what is wrong, in words that tell nothing about the inside.</summary>
+    /// <summary>Runs a probe. Returns null on success, or an error message that reveals no internals.</summary>
     private async Task<string?> ProbeAsync(Func<Task> call, TimeSpan timeout)
     {
         try

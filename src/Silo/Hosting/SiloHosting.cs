@@ -33,7 +33,7 @@ namespace OpSync.Silo.Hosting;
 /// <summary>The composition root of a silo: grains, one swarm, the verifier, the store writer, the serve protocol.</summary>
 public static class SiloHosting
 {
-    /// <summary>Bytes of receipts that stay in memory.</summary>
+    /// <summary>Size of the receipt cache in bytes.</summary>
     private const long ReceiptBytes = 64L << 20;
 
     /// <summary>Adds a silo to a host. It starts and stops with the host.</summary>
@@ -122,13 +122,15 @@ public static class SiloHosting
             settings.SharesServeRates ? ActivatorUtilities.CreateInstance<ServeLeases>(s, settings.Serve) : null,
             ActivatorUtilities.CreateInstance<OnDemandBlockFetcher>(s)));
         services.AddSingleton(s => new WebhookNotifier(
-            settings.Webhooks, settings.Keys, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILogger<WebhookNotifier>>(),
+            settings.Webhooks, settings.Keys, s.GetRequiredService<TimeProvider>(),
+            s.GetRequiredService<ILogger<WebhookNotifier>>(),
             s.GetRequiredService<OutboundHttpHandler>()));
         services.AddSingleton<IIncidentNotifier>(s => s.GetRequiredService<WebhookNotifier>());
         services.AddSingleton<IPairLink>(s => new PairLink(
             () => settings.Pair, s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
 
-        // Hosted services stop in reverse: first the swarm, then the grains. What they handed over becomes durable last.
+        // Hosted services stop in reverse order: first the swarm, then the grains. The store writer stops last and persists what
+        // they submitted.
         services.AddHostedService(s => s.GetRequiredService<StoreWriter>());
         services.AddHostedService(s => s.GetRequiredService<Verifier>());
         if (settings.Cluster is not null) services.AddHostedService<WarmUp>();
@@ -148,7 +150,8 @@ public static class SiloHosting
     private static AccessList CreateAccessList(IServiceProvider services)
     {
         SiloSettings settings = services.GetRequiredService<SiloSettings>();
-        AccessList access = new(services.GetRequiredService<TimeProvider>(), log: services.GetRequiredService<ILogger<AccessList>>());
+        AccessList access = new(
+            services.GetRequiredService<TimeProvider>(), log: services.GetRequiredService<ILogger<AccessList>>());
         foreach (AccessEntry entry in settings.Allow) entry.AllowIn(access);
         foreach (AccessEntry entry in settings.Block) entry.BlockIn(access);
         access.AllowOnly = settings.AllowOnly;

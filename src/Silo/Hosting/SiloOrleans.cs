@@ -11,11 +11,13 @@ using Orleans.Storage;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Orleans as a silo uses it: as a member of a cluster over PostgreSQL, or alone in its process.</summary>
+/// <summary>Configures Orleans for a silo: as a member of a PostgreSQL-backed cluster, or standalone.</summary>
 internal static class SiloOrleans
 {
-    /// <summary>Most grain locations that a silo remembers. Each block has a grain, which is soon gone. With Orleans' default of
-    /// a million, their locations would take more memory than everything else.</summary>
+    /// <summary>
+    /// Size of the grain directory cache. Each block has a short-lived grain, so with the Orleans default of a million the cache
+    /// would use more memory than everything else.
+    /// </summary>
     private const int DirectoryCacheSize = 10_000;
 
     /// <summary>Why this silo is not a member of its cluster, or null if it is.</summary>
@@ -28,7 +30,8 @@ internal static class SiloOrleans
 
     public static void Add(IHostApplicationBuilder builder, SiloSettings settings)
     {
-        if (settings.Cluster is not null) builder.Services.AddSingleton(static s => new SiloPorts(s.GetRequiredService<IOptions<EndpointOptions>>()));
+        if (settings.Cluster is not null)
+            builder.Services.AddSingleton(static s => new SiloPorts(s.GetRequiredService<IOptions<EndpointOptions>>()));
         Add(builder, settings, silo =>
         {
             if (settings.Cluster is { } cluster) Join(silo, cluster, DatabaseOf(settings).Source);
@@ -41,13 +44,16 @@ internal static class SiloOrleans
     public static void AddReminders(ISiloBuilder silo, SiloSettings settings)
     {
         if (settings.State is { } state) silo.AddReminders().Services.AddSingleton<IReminderTable>(new StateReminderTable(state));
-        else silo.UseAdoNetReminderService(o => (o.Invariant, o.DataSource) = (PostgresDatabase.Invariant, DatabaseOf(settings).Source));
+        else
+            silo.UseAdoNetReminderService(
+                o => (o.Invariant, o.DataSource) = (PostgresDatabase.Invariant, DatabaseOf(settings).Source));
     }
 
     /// <summary>Adds Orleans with the grain state of the settings. The caller adds the cluster and the reminders.</summary>
     public static void Add(IHostApplicationBuilder builder, SiloSettings settings, Action<ISiloBuilder> join)
     {
-        if (settings.State is { } state) builder.Services.AddKeyedSingleton<IGrainStorage>(GrainStorageNames.OpSync, new StateGrainStorage(state));
+        if (settings.State is { } state)
+            builder.Services.AddKeyedSingleton<IGrainStorage>(GrainStorageNames.OpSync, new StateGrainStorage(state));
         else builder.Services.AddPostgresGrainStorage(GrainStorageNames.OpSync, DatabaseOf(settings));
         builder.UseOrleans(silo =>
         {
@@ -55,18 +61,21 @@ internal static class SiloOrleans
             silo.Configure<GrainDirectoryOptions>(static o => o.CacheSize = DirectoryCacheSize);
 
             // Otherwise these exceptions lose their type between silos, and our catch clauses miss them.
-            silo.Configure<ExceptionSerializationOptions>(static o => o.SupportedNamespacePrefixes.UnionWith(["OpSync.", "Npgsql"]));
+            silo.Configure<ExceptionSerializationOptions>(
+                static o => o.SupportedNamespacePrefixes.UnionWith(["OpSync.", "Npgsql"]));
         });
         builder.Services.AddHostedService<MembershipMonitor>();
 
-        // Orleans plans by the time of day when to end idle grains. After that was set back, it would refuse to activate any.
+        // Orleans schedules idle grain collection by wall-clock time, and would fail all activations after the clock is set back.
         foreach (string area in (string[])[TimeProviderNames.ActivationManagement, TimeProviderNames.Messaging])
             builder.Services.AddKeyedSingleton<TimeProvider>(
                 area, static (s, _) => new SteadyTimeProvider(s.GetRequiredService<TimeProvider>()));
     }
 
     private static PostgresDatabase DatabaseOf(SiloSettings settings) =>
-        settings.Database ?? throw new ArgumentException("A silo needs a state store or a database, and a database in a cluster.", nameof(settings));
+        settings.Database
+        ?? throw new ArgumentException(
+            "A silo needs a state store or a database, and a database in a cluster.", nameof(settings));
 
     private static void Join(ISiloBuilder silo, SiloCluster cluster, NpgsqlDataSource source)
     {
@@ -77,10 +86,11 @@ internal static class SiloOrleans
         else silo.ConfigureEndpoints(cluster.SiloPort, cluster.GatewayPort);
         if (cluster.Tls is { } tls) silo.UseTls(tls);
         silo.AddActivityPropagation();
-        silo.Configure<ClusterMembershipOptions>(cluster.FastFailover ? FailureDetection.ConfigureFast : FailureDetection.Configure);
+        silo.Configure<ClusterMembershipOptions>(
+            cluster.FastFailover ? FailureDetection.ConfigureFast : FailureDetection.Configure);
     }
 
-    /// <summary>A cluster of one that opens no port: its address is only a name.</summary>
+    /// <summary>Configures a single-silo cluster that opens no port. Its address is only an identifier.</summary>
     private static void UseStandalone(ISiloBuilder silo)
     {
         silo.UseLocalhostClustering(siloPort: 1, gatewayPort: 0, serviceId: "opsync", clusterId: "opsync");

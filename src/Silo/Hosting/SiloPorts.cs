@@ -12,13 +12,19 @@ public sealed class SiloPorts
 
     internal SiloPorts(IOptions<EndpointOptions> endpoints) => _endpoints = endpoints.Value;
 
-    /// <summary>Binds each port once before the silo starts, to see whether it is free. Orleans would share a port that is taken:
-    /// the later of two silos with one address would replace the earlier one, and neither would report it.</summary>
-    /// <exception cref="IOException">Names the port that is taken, and its setting.</exception>
+    /// <summary>
+    /// Verifies that each port is free by binding it before the silo starts. Orleans would share a port in use: the later of two
+    /// silos with the same address would silently replace the earlier one.
+    /// </summary>
+    /// <exception cref="IOException">A port is in use. The message includes the port and its setting.</exception>
     public void Check()
     {
-        Check(_endpoints.SiloListeningEndpoint ?? new IPEndPoint(_endpoints.AdvertisedIPAddress, _endpoints.SiloPort), "cluster.siloPort");
-        Check(_endpoints.GatewayListeningEndpoint ?? new IPEndPoint(_endpoints.AdvertisedIPAddress, _endpoints.GatewayPort), "cluster.gatewayPort");
+        Check(
+            _endpoints.SiloListeningEndpoint ?? new IPEndPoint(_endpoints.AdvertisedIPAddress, _endpoints.SiloPort),
+            "cluster.siloPort");
+        Check(
+            _endpoints.GatewayListeningEndpoint ?? new IPEndPoint(_endpoints.AdvertisedIPAddress, _endpoints.GatewayPort),
+            "cluster.gatewayPort");
     }
 
     private static void Check(IPEndPoint endpoint, string setting)
@@ -30,7 +36,10 @@ public sealed class SiloPorts
         }
         catch (SocketException e)
         {
-            throw new IOException($"This silo cannot listen on {endpoint}: {e.Message}. Set {setting} to a port that is free, or cluster.address to an address of this host.", e);
+            throw new IOException(
+                $"This silo cannot listen on {endpoint}: {e.Message}. "
+                    + $"Set {setting} to a port that is free, or cluster.address to an address of this host.",
+                e);
         }
     }
 }

@@ -18,16 +18,20 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Everything a silo needs to know. The composition root of the process fills it; nothing below reads configuration.</summary>
+/// <summary>
+/// All settings of a silo. The process's composition root fills them in; lower layers do not read configuration.
+/// </summary>
 public sealed record SiloSettings
 {
-    private volatile SiloSettings? _reloaded;   // what was taken since
+    private volatile SiloSettings? _reloaded;   // the latest hot-reloaded settings
 
     /// <summary>Chains with their open stores. The caller closes the stores after the silo has stopped.</summary>
     public required IReadOnlyList<ServedChain> Chains { get; init; }
 
-    /// <summary>Grain state and reminders of a silo that is alone. Null if <see cref="Database"/> has them. The caller closes it
-    /// after the silo has stopped.</summary>
+    /// <summary>
+    /// Grain state and reminders of a standalone silo. Null if they are in <see cref="Database"/>. The caller closes the store
+    /// after the silo has stopped.
+    /// </summary>
     public IStateStore? State { get; init; }
 
     /// <summary>The database with grain state, reminders and, in a cluster, the members. Null if <see cref="State"/> has the
@@ -40,28 +44,32 @@ public sealed record SiloSettings
     /// <summary>The cluster to join, which needs <see cref="Database"/>. Null for a silo that is alone in its process.</summary>
     public SiloCluster? Cluster { get; init; }
 
-    /// <summary>Addresses to listen on. If there are none, nobody can connect to this silo.</summary>
+    /// <summary>Addresses to listen on. If empty, the silo accepts no inbound connections.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [];
 
     /// <summary>How this silo finds peers, and whether execution clients may connect.</summary>
     public NetworkSettings Network { get; init; } = new();
 
-    /// <summary>Most bytes of payloads in memory, 32 MiB or more: read, in quarantine, or waiting for the store.</summary>
+    /// <summary>
+    /// Memory budget for payloads, 32 MiB or more. Covers payloads being read, in quarantine, or queued for the store.
+    /// </summary>
     public long MemoryBudget { get; init; } = 128L << 20;
 
-    /// <summary>Most heights in the windows of all ranges, 64 or more. Each may be an active grain with its payload.</summary>
+    /// <summary>
+    /// Maximum total number of heights in the windows of all ranges, 64 or more. Each may be an active grain with its payload.
+    /// </summary>
     public int WindowBlocksMax { get; init; } = WindowShares.BlocksDefault;
 
-    /// <summary>Limits for each peer that is asked.</summary>
+    /// <summary>Per-peer request limits.</summary>
     public PeerPolicyOptions Peers { get => _reloaded?.Peers ?? field; init; } = new();
 
-    /// <summary>Limits for each RPC endpoint that is asked.</summary>
+    /// <summary>Per-endpoint request limits for RPC endpoints.</summary>
     public RpcEndpointLimits Endpoints { get => _reloaded?.Endpoints ?? field; init; } = new();
 
-    /// <summary>Headers for endpoints, sources, L1 and nodes that want a key there.</summary>
+    /// <summary>Authentication headers for RPC endpoints, trusted sources, L1 and nodes.</summary>
     public ServerHeaders Keys { get; init; } = ServerHeaders.None;
 
-    /// <summary>Keys that all silos have, to seal secrets with before they are stored; none where they share none.</summary>
+    /// <summary>Keys shared by all silos to encrypt secrets before storing them; empty if none are shared.</summary>
     public IReadOnlyList<byte[]> SecretKeys { get; init; } = [];
 
     /// <summary>Limits of a range.</summary>
@@ -73,8 +81,9 @@ public sealed record SiloSettings
     /// <summary>Limits of the serve protocol.</summary>
     public ServeOptions Serve { get; init; } = new();
 
-    /// <summary>Peers and networks that may connect even if another rule blocks them. But a rule about a peer counts more than
-    /// one about its network.</summary>
+    /// <summary>
+    /// Allowlist of peers and networks, which overrides other rules. A peer rule takes precedence over a network rule.
+    /// </summary>
     public IReadOnlyList<AccessEntry> Allow { get; init; } = [];
 
     /// <summary>Peers and networks that may not connect and are not dialled.</summary>
@@ -83,29 +92,30 @@ public sealed record SiloSettings
     /// <summary>True if only those in <see cref="Allow"/> may connect.</summary>
     public bool AllowOnly { get; init; }
 
-    /// <summary>Limits for what all silos keep out together.</summary>
+    /// <summary>Limits of the cluster-wide blocklist.</summary>
     public BlocklistOptions Access { get; init; } = new();
 
-    /// <summary>True if other silos serve the same peers, as in a cluster. Then each peer has one bucket for all silos, and not
-    /// one at each.</summary>
+    /// <summary>
+    /// True if other silos serve the same peers, as in a cluster. Each peer then has one token bucket shared by all silos.
+    /// </summary>
     public bool SharesServeRates { get => field || Cluster is not null; init; }
 
     /// <summary>Limits of the block gossip.</summary>
     public GossipsubOptions Gossip { get; init; } = new();
 
-    /// <summary>How often trusted sources and L1 endpoints are asked.</summary>
+    /// <summary>Polling intervals for trusted sources and L1 endpoints.</summary>
     public HeadSourcePollerOptions Sources { get; init; } = new();
 
-    /// <summary>Who hears of incidents over HTTP.</summary>
+    /// <summary>Webhook receivers for incident notifications.</summary>
     public WebhookSettings Webhooks { get; init; } = new();
 
-    /// <summary>The second service for the same fleet; null for none.</summary>
+    /// <summary>The other instance of the HA pair, or null.</summary>
     public PairSettings? Pair { get => _reloaded?.Pair ?? field; init; }
 
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
 
-    /// <summary>Goes on with other rates towards peers and endpoints, and with another way to the second service.</summary>
+    /// <summary>Applies reloaded rate limits for peers and endpoints, and reloaded HA pair settings.</summary>
     public void Reload(SiloSettings updated)
     {
         _reloaded = updated;

@@ -14,48 +14,54 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Starts the silo's one swarm once grains can be called, and wakes the ranges that a former process left.</summary>
+/// <summary>Starts the silo's swarm once grains can be called, and resumes the ranges left by a previous process.</summary>
 /// <remarks>
-/// At the stop, the silo still takes in the blocks that are on their way. Otherwise they would be fetched again.
+/// At shutdown, the silo drains in-flight blocks so that they need not be fetched again.
 /// <code>
-/// 1. ask for no heights below those already asked for
-/// 2. wait for the answers                                         ArrivalMax at most
-/// 3. end all requests, and report to the grains how each ended    StopWait at most
-/// 4. wait until the ranges have promoted what has come            SettleMax at most
-/// 5. close the swarm; the grains stop after it
+/// 1. stop requesting heights below those already requested
+/// 2. wait for the responses
+/// 3. cancel all requests and report their outcomes to the grains
+/// 4. wait until the ranges have promoted the received blocks
+/// 5. close the swarm; the grains stop afterward
 /// </code>
+/// Steps 2 to 4 each have a timeout.
 /// </remarks>
 internal sealed class SwarmService(
-    SiloSettings settings, SwarmHolder holder, AccessList access, BlocklistSync blocklistSync, PeerLinks links, PeerRequestSender sender,
+    SiloSettings settings, SwarmHolder holder, AccessList access,
+    BlocklistSync blocklistSync, PeerLinks links, PeerRequestSender sender,
     Verifier verifier, FetchReporter reports, IByteBudget budget,
     ServeProtocol serve, ChainRegistry chains, SwarmEventDispatcher events, BlockGossip gossip, ExecutionNetwork executionNetwork,
     PeerFinder finder, ChainWakeUpService wakeUp, IGrainFactory grains,
     TimeProvider time, ILogger<SwarmService> log) : IHostedService
 {
-    /// <summary>Banned peers whose grains are woken at the same time.</summary>
+    /// <summary>Number of banned peers whose grains are activated concurrently.</summary>
     private const int RestoredAtOnce = 64;
 
-    /// <summary>Longest wait for one call at the start.</summary>
+    /// <summary>Timeout for one grain call at startup.</summary>
     private static readonly TimeSpan StartWait = TimeSpan.FromSeconds(10);
 
-    /// <summary>Longest wait for answers at the stop, also for those of another peer if the first gave nothing.</summary>
+    /// <summary>Maximum wait for responses at shutdown, including retries with another peer.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The wait for answers is over when no request has been open for this long. It is longer than the half second for
-    /// which a range rests a peer that could not be asked: that peer may be the only one to ask.</summary>
+    /// <summary>
+    /// Draining ends when no request has been in flight for this long. This exceeds the 0.5 s cooldown that a range gives an
+    /// unavailable peer, which may be its only peer.
+    /// </summary>
     private static readonly TimeSpan DrainQuietPeriod = TimeSpan.FromMilliseconds(700);
 
-    /// <summary>Longest wait at the stop for the delivery of reports.</summary>
+    /// <summary>Maximum wait at shutdown for reports to be delivered.</summary>
     private static readonly TimeSpan StopWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>Longest wait at the stop for linked blocks to reach the store writer.</summary>
+    /// <summary>Maximum wait at shutdown for linked blocks to reach the store writer.</summary>
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>Linked blocks have reached the store writer when the accounted bytes stay the same for this long. It is a little
-    /// more than twice the pause after which a range looks again.</summary>
+    /// <summary>
+    /// Linked blocks are assumed to have reached the store writer once budget usage is unchanged for this long. This is slightly
+    /// more than twice a range's reconcile delay.
+    /// </summary>
     private static readonly TimeSpan SettledAfter = TimeSpan.FromMilliseconds(150);
 
-    /// <summary>Pause between two looks at the open requests and the accounted bytes.</summary>
+    /// <summary>Interval for polling the in-flight requests and the budget usage.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -77,9 +83,11 @@ internal sealed class SwarmService(
         finder.Begin(swarm);
     }
 
-    /// <summary>Learns whom the cluster keeps out, and makes this silo known to its chains. Then wakes the grains of peers that
-    /// were banned when a former process ended: they keep the peers out, and dial them again when the ban is over. All this comes
-    /// before anybody can connect.</summary>
+    /// <summary>
+    /// Loads the cluster blocklist and registers this silo with its chains. Then activates the grains of peers that were banned
+    /// when the previous process ended; they enforce the bans and redial when the bans expire. Runs before connections are
+    /// accepted.
+    /// </summary>
     private async Task JoinAsync(CancellationToken cancellationToken)
     {
         await blocklistSync.TryRefreshAsync(cancellationToken).ConfigureAwait(false);
@@ -88,7 +96,8 @@ internal sealed class SwarmService(
             foreach (ulong chain in chains.ChainIds)
             {
                 await wakeUp.JoinAsync(chain).WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
-                ChainReport report = await grains.GetChain(chain).GetReport().WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
+                ChainReport report = await grains.GetChain(chain).GetReport()
+                    .WaitAsync(StartWait, time, cancellationToken).ConfigureAwait(false);
                 foreach (string[] some in report.BannedPeerIds.Chunk(RestoredAtOnce))
                 {
                     await Task.WhenAll(some.Select(id => grains.GetPeer(id).GetReport()))
@@ -98,12 +107,12 @@ internal sealed class SwarmService(
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            // If a ban cannot be read now, the silo starts all the same. The ban is in force as soon as its peer is asked.
+            // Start even if a ban cannot be read. It takes effect when its peer is next used.
             Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);
         }
     }
 
-    /// <summary>Takes in the blocks that are on their way, while the grains still listen. Then closes the swarm.</summary>
+    /// <summary>Drains in-flight blocks while the grains are still running, then closes the swarm.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await finder.DisposeAsync().ConfigureAwait(false);
@@ -112,21 +121,25 @@ internal sealed class SwarmService(
         await DrainRequestsAsync(cancellationToken).ConfigureAwait(false);
         links.Stop();
 
-        // The requests end now. Tell the grains how each of them ended.
+        // Report the outcomes of the canceled requests to the grains.
         await WithinAsync(FlushReportsAsync(), StopWait, cancellationToken).ConfigureAwait(false);
         await SettleAsync(cancellationToken).ConfigureAwait(false);
         await executionNetwork.DisposeAsync().ConfigureAwait(false);
         await blocklistSync.StopAsync().ConfigureAwait(false);
-        if (holder.IsReady) await holder.Value.DisposeAsync().AsTask().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (holder.IsReady)
+            await holder.Value.DisposeAsync().AsTask().WaitAsync(cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Waits for the open requests, and for those that go to another peer because the first failed. Without their
-    /// blocks, nothing below them can be linked.</summary>
+    /// <summary>
+    /// Waits for in-flight requests, including retries with another peer. Blocks below a missing one cannot be linked.
+    /// </summary>
     private async Task DrainRequestsAsync(CancellationToken cancellationToken)
     {
         long started = time.GetTimestamp(), changedAt = started;
         (int Open, long Used) last = (sender.Open, budget.Used);
-        while (last != (0, 0) && (last.Open > 0 || time.GetElapsedTime(changedAt) < DrainQuietPeriod) && time.GetElapsedTime(started) < DrainTimeout
+        while (last != (0, 0) && (last.Open > 0 || time.GetElapsedTime(changedAt) < DrainQuietPeriod)
+            && time.GetElapsedTime(started) < DrainTimeout
             && !cancellationToken.IsCancellationRequested)
         {
             await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -143,12 +156,15 @@ internal sealed class SwarmService(
         await reports.DrainAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Waits while ranges promote the blocks that have come. The accounted bytes show it: they are those in quarantine
-    /// and with the store writer. Blocks that remain cannot be linked.</summary>
+    /// <summary>
+    /// Waits while ranges promote received blocks. Progress shows in the budget usage, which covers blocks in quarantine and in
+    /// the store writer. Any blocks that remain cannot be linked.
+    /// </summary>
     private async Task SettleAsync(CancellationToken cancellationToken)
     {
         long started = time.GetTimestamp(), changedAt = started, used = budget.Used;
-        while (used > 0 && time.GetElapsedTime(changedAt) < SettledAfter && time.GetElapsedTime(started) < SettleMax && !cancellationToken.IsCancellationRequested)
+        while (used > 0 && time.GetElapsedTime(changedAt) < SettledAfter
+            && time.GetElapsedTime(started) < SettleMax && !cancellationToken.IsCancellationRequested)
         {
             await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (budget.Used == used) continue;
@@ -157,5 +173,6 @@ internal sealed class SwarmService(
         }
     }
 
-    private Task WithinAsync(Task work, TimeSpan max, CancellationToken cancellationToken) => Task.WhenAny(work, Task.Delay(max, time, cancellationToken));
+    private Task WithinAsync(Task work, TimeSpan max, CancellationToken cancellationToken) =>
+        Task.WhenAny(work, Task.Delay(max, time, cancellationToken));
 }

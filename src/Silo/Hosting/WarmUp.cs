@@ -6,21 +6,23 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Hosting;
 
-/// <summary>Reads and checks some blocks before this silo joins its cluster. As soon as it is a member, gateways give it its
-/// share of the calls. Without this, the first callers would wait while threads start, methods are compiled and connections
-/// are made.</summary>
+/// <summary>
+/// Reads and verifies some blocks before this silo joins its cluster. Gateways send calls to a member immediately, and the first
+/// callers would otherwise wait for thread creation, JIT compilation and new connections.
+/// </summary>
 internal sealed class WarmUp(ChainRegistry chains, TimeProvider time) : IHostedService
 {
-    /// <summary>Threads that the pool starts at once. Beyond its own number, two on a small machine, it adds one or two a
-    /// second.</summary>
+    /// <summary>
+    /// Minimum thread pool size. Above its minimum, which is 2 on a small machine, the pool adds only 1 or 2 threads per second.
+    /// </summary>
     private const int ThreadsMin = 16;
 
-    /// <summary>Blocks read of each chain.</summary>
+    /// <summary>Number of blocks read per chain.</summary>
     private const int BlocksMax = 32;
 
     private const long BytesMax = 4 << 20;
 
-    /// <summary>Longest delay of the start.</summary>
+    /// <summary>Maximum time by which warm-up delays startup.</summary>
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(5);
 
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -35,7 +37,7 @@ internal sealed class WarmUp(ChainRegistry chains, TimeProvider time) : IHostedS
         }
         catch (Exception e) when (TransientErrors.IsTransient(e))
         {
-            // It joins cold. Whether the store answers is for the probes to tell.
+            // Join without warming up. The health probes report whether the store is available.
         }
 
         await cancel.CancelAsync().ConfigureAwait(false);

@@ -4,21 +4,23 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Connects to a name for HTTP: looks it up, and has its addresses race (<see cref="TcpRace"/>).</summary>
+/// <summary>Opens a TCP connection for HTTP: resolves the host name and races its addresses (<see cref="TcpRace"/>).</summary>
 internal static class AddressRace
 {
-    /// <summary>Whom a connection takes longer for is not there: a lost packet is sent again after 1 and after 3 s.</summary>
+    /// <summary>Connect timeout. Allows for the retransmission of a lost packet after 1 s and 3 s.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Looks a name up, as the system does.</summary>
+    /// <summary>Resolves a host name with the system resolver.</summary>
     public static Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken) =>
         Dns.GetHostAddressesAsync(host, cancellationToken);
 
-    /// <summary>Connects.</summary>
-    /// <param name="host">A name or an address.</param>
-    /// <param name="dns">Where to look a name up.</param>
-    /// <exception cref="SocketException">Nobody is there. <see cref="SocketError.TimedOut"/> says that nothing came back, and
-    /// <see cref="SocketError.TryAgain"/> that the name service is silent.</exception>
+    /// <summary>Connects to a host.</summary>
+    /// <param name="host">A host name or IP address.</param>
+    /// <param name="dns">Resolves host names.</param>
+    /// <exception cref="SocketException">
+    /// The host is unreachable. <see cref="SocketError.TimedOut"/> means that it did not respond, and
+    /// <see cref="SocketError.TryAgain"/> that DNS did not respond.
+    /// </exception>
     public static async Task<Socket> ConnectAsync(
         string host, int port, DnsCache dns, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -5,50 +5,50 @@ using OpSync.Codec.Json;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>What a failed call to an endpoint means.</summary>
+/// <summary>Classification of a failed RPC call.</summary>
 internal enum CallFault
 {
-    /// <summary>The endpoint failed, for a reason that says nothing about the next call.</summary>
+    /// <summary>The call failed for a reason that does not predict the next call.</summary>
     Failed,
 
-    /// <summary>Nobody answers at its address, or the connection breaks.</summary>
+    /// <summary>The endpoint is unreachable, or the connection broke.</summary>
     Unreachable,
 
-    /// <summary>It did not answer in time.</summary>
+    /// <summary>The call timed out.</summary>
     Timeout,
 
-    /// <summary>It is asked too much.</summary>
+    /// <summary>The endpoint rate-limited the call.</summary>
     Limited,
 
-    /// <summary>We do not ask it now: it wants to be left alone, or its rate is used up.</summary>
+    /// <summary>The call was not sent: the endpoint is in cooldown, or its rate limit is used up.</summary>
     Spared,
 
-    /// <summary>It does not take so many calls at once, or the answer would be too large.</summary>
+    /// <summary>The batch or its response is too large for the endpoint.</summary>
     TooMany,
 
-    /// <summary>It does not let us in.</summary>
+    /// <summary>The endpoint denied access.</summary>
     Refused,
 
-    /// <summary>It has no such block.</summary>
+    /// <summary>The endpoint does not have the block.</summary>
     NotFound,
 }
 
-/// <summary>Reads what an endpoint means by an error. Providers have many words for the same.</summary>
+/// <summary>Classifies endpoint errors. Providers use many different messages for the same condition.</summary>
 internal static class CallFaults
 {
-    /// <summary>The code of JSON-RPC for "method not found".</summary>
+    /// <summary>The JSON-RPC error code for "method not found".</summary>
     public const long NoMethod = -32601;
 
-    /// <summary>Characters of a refusal that are read.</summary>
+    /// <summary>Maximum number of characters read from an error message.</summary>
     public const int MessageLengthMax = 1_024;
 
     private static readonly string[] s_notFound =
         ["block not found", "header not found", "unknown block", "pruned history"];
 
-    /// <summary>A block that was there once and was pruned (EIP-4444), and a resource that is not there (EIP-1474).</summary>
+    /// <summary>Error codes for a pruned block (EIP-4444) and for "resource not found" (EIP-1474).</summary>
     private static readonly long[] s_notFoundCodes = [4444, -32001];
 
-    /// <summary>These come before the limits: "batch limit exceeded" is no limit on the rate.</summary>
+    /// <summary>Checked before the rate limit phrases, because "batch limit exceeded" is not a rate limit.</summary>
     private static readonly string[] s_tooMany =
         ["batch", "too large", "response size", "request entity", "too many items", "payload"];
 
@@ -58,7 +58,7 @@ internal static class CallFaults
         "usage limit", "limited to", "try again later",
     ];
 
-    /// <summary>The meaning of an error object of JSON-RPC.</summary>
+    /// <summary>Classifies a JSON-RPC error object.</summary>
     public static CallFault Classify(JsonElement error)
     {
         long code = CodeOf(error);
@@ -77,9 +77,9 @@ internal static class CallFaults
             error.Member("code").ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? number : 0;
 
-    /// <summary>The meaning of an HTTP status that is no success.</summary>
-    /// <param name="errorText">The beginning of the body.</param>
-    /// <param name="hasRetryAfter">True if the answer says when to come back.</param>
+    /// <summary>Classifies an HTTP error status.</summary>
+    /// <param name="errorText">The start of the response body.</param>
+    /// <param name="hasRetryAfter">True if the response has a Retry-After header.</param>
     public static CallFault Classify(HttpStatusCode status, string errorText, bool hasRetryAfter) => status switch
     {
         HttpStatusCode.TooManyRequests => CallFault.Limited,
@@ -90,7 +90,7 @@ internal static class CallFaults
         _ => Has(errorText, s_tooMany) ? CallFault.TooMany : CallFault.Failed,
     };
 
-    /// <summary>What an error object says, for the log.</summary>
+    /// <summary>Returns the message of an error object, for logging.</summary>
     public static string MessageOf(JsonElement error)
     {
         JsonElement message = error.Member("message");
@@ -98,5 +98,6 @@ internal static class CallFaults
         return errorText.Length > MessageLengthMax ? errorText[..MessageLengthMax] : errorText;
     }
 
-    private static bool Has(string errorText, string[] some) => some.Any(w => errorText.Contains(w, StringComparison.OrdinalIgnoreCase));
+    private static bool Has(string errorText, string[] some) =>
+        some.Any(w => errorText.Contains(w, StringComparison.OrdinalIgnoreCase));
 }

@@ -4,19 +4,21 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Why an endpoint gave nothing.</summary>
-/// <param name="Text">In our words, for callers. What others say could be taken for our own answer: a "not found" among their
-/// words would tell an op-node that this chain has no such block.</param>
-/// <param name="RemoteMessage">What others say, for the log.</param>
-/// <param name="Fault">What follows from it.</param>
-/// <param name="RetryAfter">When to ask again; zero if the endpoint does not say.</param>
-/// <param name="Code">The code of a JSON-RPC error, or the status of an HTTP answer that is no success; else 0.</param>
+/// <summary>Describes a failed RPC call.</summary>
+/// <param name="Text">
+/// OpSync's own description, for callers. The remote message is not passed on, because an op-node would take a "not found" in it
+/// to mean that this chain has no such block.
+/// </param>
+/// <param name="RemoteMessage">The remote error message, for logging.</param>
+/// <param name="Fault">The classification of the failure.</param>
+/// <param name="RetryAfter">Delay before retrying; zero if the endpoint specified none.</param>
+/// <param name="Code">The JSON-RPC error code or HTTP error status; otherwise 0.</param>
 internal sealed record CallProblem(
     string Text, string RemoteMessage = "", CallFault Fault = CallFault.Failed, TimeSpan RetryAfter = default, long Code = 0)
 {
     private const int RemoteMessageLengthMax = 200;
 
-    /// <summary>What the error in an answer of JSON-RPC says; null if it has none.</summary>
+    /// <summary>Returns the error in a JSON-RPC response, or null if there is none.</summary>
     public static CallProblem? FromResponse(JsonElement response)
     {
         JsonElement error = response.Member("error");
@@ -25,13 +27,14 @@ internal sealed record CallProblem(
             Code: CallFaults.CodeOf(error));
     }
 
-    /// <summary>True if others say this, in small or capital letters.</summary>
+    /// <summary>True if the remote message contains the phrase, ignoring case.</summary>
     public bool Mentions(string phrase) => RemoteMessage.Contains(phrase, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>What others say, short and in one line.</summary>
+    /// <summary>The remote message, truncated and on one line.</summary>
     public string ShortRemoteMessage =>
-        PlainText.Clean(RemoteMessage.Length > RemoteMessageLengthMax ? RemoteMessage[..RemoteMessageLengthMax] : RemoteMessage, ' ').Trim();
+        PlainText.Clean(
+            RemoteMessage.Length > RemoteMessageLengthMax ? RemoteMessage[..RemoteMessageLengthMax] : RemoteMessage, ' ').Trim();
 
-    /// <summary>Both, in one line.</summary>
+    /// <summary>Returns the description and the remote message on one line.</summary>
     public string ForLog() => RemoteMessage.Length == 0 ? Text : $"{Text}: {ShortRemoteMessage}";
 }

@@ -5,12 +5,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>What is wrong with the certificate of a server, in words that an operator can use.</summary>
+/// <summary>A server certificate failed validation. The message is written for operators.</summary>
 internal sealed class CertificateValidationException(string text) : AuthenticationException(text)
 {
-    /// <summary>Finds what is wrong; null if nothing is.</summary>
-    /// <param name="certificate">What the server shows.</param>
-    /// <param name="errors">What .NET has against it.</param>
+    /// <summary>Returns the validation error, or null if the certificate is valid.</summary>
+    /// <param name="certificate">The certificate that the server presented.</param>
+    /// <param name="errors">The policy errors that .NET found.</param>
     public static CertificateValidationException? Find(
         X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, DateTimeOffset now)
     {

@@ -3,10 +3,10 @@ using System.Net.WebSockets;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Why a connection fails, in words that an operator can use.</summary>
+/// <summary>Describes connection failures for operators.</summary>
 public static class ConnectionErrorMessages
 {
-    /// <summary>The reason, to stand in a sentence. It names neither host nor path: those may be secrets.</summary>
+    /// <summary>Returns the reason as a sentence fragment. It omits the host and path, which may be secret.</summary>
     public static string Describe(Exception e) => e switch
     {
         SocketException socket => Describe(socket.SocketErrorCode),

@@ -4,18 +4,23 @@ using System.Net.Sockets;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Looks names up, once for all who ask at a time. While the name service is silent, the last answer counts.</summary>
-/// <remarks>On a machine whose first name server is dead, each answer comes after some 5 s, from the next one. It is too late for
-/// whoever asked first, and serves those who ask after him. Thread-safe.</remarks>
-/// <param name="resolve">Looks a name up. The system may wait for its name service for long, and cannot be stopped.</param>
+/// <summary>
+/// Resolves host names and coalesces concurrent lookups. Returns the last known addresses while DNS is unavailable.
+/// </summary>
+/// <remarks>
+/// If the machine's first name server is down, each response comes from the next one after about 5 s. That is too late for the
+/// first caller, but later callers can use it. Thread-safe.
+/// </remarks>
+/// <param name="resolve">Resolves a host name. The system resolver may block for a long time and cannot be canceled.</param>
 internal sealed class DnsCache(Func<string, CancellationToken, Task<IPAddress[]>> resolve, TimeProvider time)
 {
     private const int NamesMax = 256;
 
     private readonly ConcurrentDictionary<string, Name> _names = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <exception cref="SocketException">There is no such name, or nobody can tell
-    /// (<see cref="SocketError.TryAgain"/>).</exception>
+    /// <exception cref="SocketException">
+    /// The name does not exist, or DNS is unavailable (<see cref="SocketError.TryAgain"/>).
+    /// </exception>
     public async Task<IPAddress[]> FindAsync(string host, CancellationToken cancellationToken)
     {
         if (_names.Count >= NamesMax) _names.Clear();

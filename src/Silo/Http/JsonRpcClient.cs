@@ -9,17 +9,17 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Calls JSON-RPC endpoints that the configuration names, and says in our words why there is no answer.</summary>
-/// <param name="time">Clock of the time limits.</param>
-/// <param name="keys">Headers for servers that want some; null for none.</param>
-/// <param name="handler">Sends the requests; null for the network.</param>
+/// <summary>Calls configured JSON-RPC endpoints and translates failures into OpSync's own error messages.</summary>
+/// <param name="time">Clock for timeouts.</param>
+/// <param name="keys">Per-server request headers, or null.</param>
+/// <param name="handler">Sends the requests; null for the default network handler.</param>
 internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = null, HttpMessageHandler? handler = null)
     : IDisposable
 {
-    /// <summary>Bytes of an answer. A block without transaction objects, of the largest kind, has less.</summary>
+    /// <summary>Maximum response size. The largest block without transaction objects is smaller.</summary>
     private const int ResponseBytesMax = 8 << 20;
 
-    /// <summary>Nobody is left alone for longer on his own word.</summary>
+    /// <summary>Upper bound on a server's Retry-After value.</summary>
     private static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -27,7 +27,7 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
     private readonly RpcSockets _sockets = new(time);
     private readonly HttpMessageInvoker _http = new(handler ?? new OutboundHttpHandler(time));
 
-    /// <summary>Writes a call.</summary>
+    /// <summary>Serializes a call.</summary>
     /// <param name="parameters">Parameters as a JSON array.</param>
     public static string Write(string method, string parameters, int id = 1) =>
         $"{{\"jsonrpc\":\"2.0\",\"id\":{id},\"method\":\"{method}\",\"params\":{parameters}}}";
@@ -35,16 +35,16 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
     /// <summary>Calls a method.</summary>
     /// <param name="method">Name of the method.</param>
     /// <param name="parameters">Parameters as a JSON array.</param>
-    /// <param name="kind">What the result must be.</param>
-    /// <returns>The result, or what is wrong.</returns>
+    /// <param name="kind">The expected JSON kind of the result.</param>
+    /// <returns>The result or the error.</returns>
     public Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
         SourceEndpoint endpoint, string method, string parameters, JsonValueKind kind, CancellationToken cancellationToken) =>
         CallAsync(endpoint, Encoding.UTF8.GetBytes(Write(method, parameters)), kind, Timeout, cancellationToken);
 
-    /// <summary>Sends one call that is written already, and gives its result.</summary>
+    /// <summary>Sends one serialized call and returns its result.</summary>
     /// <param name="body">The JSON to send.</param>
-    /// <param name="kind">What the result must be.</param>
-    /// <param name="timeout">How long the answer may take.</param>
+    /// <param name="kind">The expected JSON kind of the result.</param>
+    /// <param name="timeout">The response timeout.</param>
     public async Task<(JsonElement Result, CallProblem? Problem)> CallAsync(
         SourceEndpoint endpoint, ReadOnlyMemory<byte> body, JsonValueKind kind, TimeSpan timeout,
         CancellationToken cancellationToken)
@@ -54,11 +54,11 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
         using (reply) return reply is null ? (default, problem) : Read(reply.Root, kind);
     }
 
-    /// <summary>Sends a call, or several as an array, and reads the answer.</summary>
+    /// <summary>Sends a call or a batch and reads the response.</summary>
     /// <param name="body">The JSON to send.</param>
-    /// <param name="bytesMax">Bytes of the answer at most.</param>
-    /// <param name="budget">What pays for the answer; null for nobody.</param>
-    /// <returns>The answer, which the caller disposes, or what is wrong.</returns>
+    /// <param name="bytesMax">Maximum response size.</param>
+    /// <param name="budget">The budget to reserve the response from, or null.</param>
+    /// <returns>The response, which the caller disposes, or the error.</returns>
     public Task<(UntrustedJsonDocument? Answer, CallProblem? Problem)> SendAsync(
         SourceEndpoint endpoint, string body, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken) =>
         SendAsync(endpoint, Encoding.UTF8.GetBytes(body), bytesMax, budget, Timeout, cancellationToken);
@@ -100,13 +100,14 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
             e is HttpRequestException or WebSocketException or JsonException or IOException or InvalidDataException
                     or OperationCanceledException)
         {
-            cancellationToken.ThrowIfCancellationRequested();   // also if the call failed in the same moment
+            cancellationToken.ThrowIfCancellationRequested();   // even if the call failed at the same time
             return (null, deadline.IsCancellationRequested
                 ? new CallProblem($"no answer within {timeout.TotalSeconds:0} s", e.Message, CallFault.Timeout)
                 : Explain(e));
         }
 
-        Task<UntrustedJsonDocument> ParseAsync(Stream content) => UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, either.Token);
+        Task<UntrustedJsonDocument> ParseAsync(Stream content) =>
+            UntrustedJsonDocument.ReadAsync(content, bytesMax, budget, either.Token);
     }
 
     public void Dispose()
@@ -115,7 +116,7 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
         _sockets.Dispose();
     }
 
-    /// <summary>Some servers pack their answers although nobody asked for that.</summary>
+    /// <summary>Some servers compress responses even if the request did not allow it.</summary>
     private static Stream Decompress(HttpContent content, Stream packed) => content.Headers.ContentEncoding.LastOrDefault() switch
     {
         "gzip" or "x-gzip" => new GZipStream(packed, CompressionMode.Decompress),
@@ -130,7 +131,8 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
         JsonException => new CallProblem("its answer is no JSON", e.Message),
         UntrustedJsonDocument.TooLargeException => new CallProblem("its answer is too large", Fault: CallFault.TooMany),
         HttpRequestException { StatusCode: { } status } => new CallProblem(
-            $"it answers with HTTP status {(int)status}", "", CallFaults.Classify(status, "", hasRetryAfter: false), Code: (int)status),
+            $"it answers with HTTP status {(int)status}", "",
+            CallFaults.Classify(status, "", hasRetryAfter: false), Code: (int)status),
         _ => new CallProblem(ConnectionErrorMessages.Describe(e), e.Message, CallFault.Unreachable),
     };
 
@@ -140,7 +142,8 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
     private async Task<CallProblem> ReadHttpErrorAsync(
         HttpResponseMessage response, Stream content, CancellationToken cancellationToken)
     {
-        // Not followed, or a key would go to whoever stands there. The new path may have the key too, and is told to nobody.
+        // Not followed, because that would send credentials to the new host. The new path may also contain a key, so it is not
+        // reported.
         if ((int)response.StatusCode is >= 300 and < 400 && response.Headers.Location is { } location)
         {
             Uri target = new(response.RequestMessage!.RequestUri!, location);
@@ -154,9 +157,11 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
             begin, begin.Length, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
         string errorText = Encoding.UTF8.GetString(begin, 0, read);
 
-        // proxyd refuses what is not on its list with 403, and says in JSON-RPC that there is no such method.
+        // proxyd rejects methods that are not on its allowlist with HTTP 403 and a JSON-RPC "method not found" error.
         if (FindError(begin.AsMemory(0, read)) is { Code: CallFaults.NoMethod } unknown) return unknown;
-        TimeSpan? retryAfter = response.Headers.RetryAfter is { } header ? header.Delta ?? (header.Date - time.GetUtcNow()) : null;
+        TimeSpan? retryAfter = response.Headers.RetryAfter is { } header
+            ? header.Delta ?? (header.Date - time.GetUtcNow())
+            : null;
         long delayTicks = Math.Clamp((retryAfter ?? TimeSpan.Zero).Ticks, 0, RetryAfterMax.Ticks);
         CallFault fault = CallFaults.Classify(response.StatusCode, errorText, retryAfter is not null);
         return new CallProblem(
@@ -164,7 +169,7 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
                 delayTicks), (int)response.StatusCode);
     }
 
-    /// <summary>The error of JSON-RPC that a refusal has in its body; null if it has none.</summary>
+    /// <summary>Returns the JSON-RPC error in the body of an HTTP error response, or null.</summary>
     private static CallProblem? FindError(ReadOnlyMemory<byte> body)
     {
         try
@@ -184,7 +189,7 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
         JsonElement result = reply.Member("result");
         if (result.ValueKind == kind) return (result.Clone(), null);
 
-        // A null says that there is no such thing. Everything else says nothing.
+        // A null result means "not found". Any other unexpected kind is a failure.
         return (default, new CallProblem(
             "it gave no result", Fault: result.ValueKind == JsonValueKind.Null ? CallFault.NotFound : CallFault.Failed));
     }

@@ -7,19 +7,23 @@ using OpSync.Silo.Monitoring;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Sends HTTP requests over the network, whoever they are for: nodes, sources, endpoints, L1, webhooks. Connections are
-/// kept. If a name moves to another machine, the next requests go there, even if the old machine still answers.</summary>
+/// <summary>
+/// Sends all outbound HTTP requests: to nodes, trusted sources, RPC endpoints, L1 and webhooks. Connections are pooled. When a
+/// host name resolves to a new address, later requests go there, even if the old address still responds.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class OutboundHttpHandler : HttpMessageHandler
 {
-    /// <summary>A name in use is looked up this often.</summary>
+    /// <summary>Interval at which a host name in use is resolved again.</summary>
     private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Some name services tell a few of many addresses, others each time. Such a name does not move with each
-    /// look.</summary>
+    /// <summary>
+    /// Minimum time between pool replacements. Some DNS servers return a different subset of addresses each time, which must not
+    /// replace the pool on every lookup.
+    /// </summary>
     private static readonly TimeSpan SwitchCooldown = TimeSpan.FromSeconds(30);
 
-    /// <summary>Names beyond which those that nobody asked for lately are forgotten.</summary>
+    /// <summary>Number of host names above which idle ones are evicted.</summary>
     private const int NamesMax = 256;
 
     private static readonly TimeSpan EvictAfter = TimeSpan.FromMinutes(5);
@@ -29,8 +33,8 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
     private readonly DnsCache _dns;
     private readonly ConcurrentDictionary<string, HostEntry> _hosts = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <param name="certificates">Hears of the certificates that servers show; null for nobody.</param>
-    /// <param name="resolve">Looks a name up; null for the system.</param>
+    /// <param name="certificates">Records the certificates that servers present, or null.</param>
+    /// <param name="resolve">Resolves a host name; null for the system resolver.</param>
     public OutboundHttpHandler(
         TimeProvider time, CertificateExpiryTracker? certificates = null,
         Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null) =>
@@ -39,7 +43,7 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
     /// <inheritdoc/>
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        // An address stays what it is, so all of them share a line.
+        // IP addresses need no resolution, so they all share one entry.
         string host = request.RequestUri!.IdnHost;
         string name = IPAddress.TryParse(host, out _) ? "" : host;
         if (!_hosts.TryGetValue(name, out HostEntry? entry))
@@ -59,7 +63,7 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
         }
     }
 
-    /// <summary>The way to one name, which changes when the name moves.</summary>
+    /// <summary>Holds the connection pool of one host name and replaces it when the DNS records change.</summary>
     private sealed class HostEntry(OutboundHttpHandler owner, string name)
     {
         private volatile ConnectionPool _pool = new(owner, name);
@@ -76,22 +80,24 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
             return _pool.Calls.SendAsync(request, cancellationToken);
         }
 
-        /// <summary>Opens a new way if the name has left an address that we are connected to. While nobody tells where it is, the
-        /// connections that there are stay in use.</summary>
+        /// <summary>
+        /// Replaces the pool if the name no longer resolves to a connected address. Existing connections stay in use while DNS is
+        /// unavailable.
+        /// </summary>
         private async Task RefreshAsync()
         {
             try
             {
                 IPAddress[] now = await owner._dns.FindAsync(name, CancellationToken.None).ConfigureAwait(false);
 
-                // Calls under way end where they began. The old connections close when they are idle.
+                // In-flight calls finish on the old connections, which close when idle.
                 bool mayMove = _movedAt is not { } at || owner._time.GetElapsedTime(at) >= SwitchCooldown;
                 if (mayMove && now.Length > 0 && _pool.Reached.Keys.Except(now).Any())
                     (_pool, _movedAt) = (new ConnectionPool(owner, name), owner._time.GetTimestamp());
             }
             catch (Exception e) when (e is SocketException or ArgumentException or OperationCanceledException)
             {
-                // The next look tries it again.
+                // The next refresh retries.
             }
             finally
             {
@@ -101,7 +107,7 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
         }
     }
 
-    /// <summary>Connections to a name, made while it stood for the same machines.</summary>
+    /// <summary>Connections to a host name that were opened while it resolved to the same addresses.</summary>
     private sealed class ConnectionPool
     {
         private readonly OutboundHttpHandler _owner;
@@ -112,10 +118,10 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
             (_owner, _name) = (owner, name);
             Calls = new HttpMessageInvoker(new SocketsHttpHandler
             {
-                // No redirect is followed: what is sent, and the keys in it, are for the server that was named.
+                // Redirects are not followed: the request and its credentials are only for the configured server.
                 AllowAutoRedirect = false,
                 ConnectCallback = ConnectAsync,
-                ConnectTimeout = AddressRace.ConnectTimeout + TimeSpan.FromSeconds(3),   // with its TLS
+                ConnectTimeout = AddressRace.ConnectTimeout + TimeSpan.FromSeconds(3),   // includes the TLS handshake
                 PooledConnectionLifetime = TimeSpan.FromMinutes(5),   // so that a renewed certificate is seen
                 SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = Check },
             });
@@ -123,12 +129,12 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
 
         public HttpMessageInvoker Calls { get; }
 
-        /// <summary>The addresses that the name led to.</summary>
+        /// <summary>The addresses that connections were opened to.</summary>
         public ConcurrentDictionary<IPAddress, bool> Reached { get; } = [];
 
         private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
         {
-            DnsEndPoint end = context.DnsEndPoint;   // a proxy, where the system has one
+            DnsEndPoint end = context.DnsEndPoint;   // may be the system proxy
             Socket socket = await AddressRace.ConnectAsync(
                 end.Host, end.Port, _owner._dns, _owner._time, cancellationToken).ConfigureAwait(false);
             if (end.Host.Equals(_name, StringComparison.OrdinalIgnoreCase) && socket.RemoteEndPoint is IPEndPoint remote)
@@ -141,7 +147,7 @@ internal sealed class OutboundHttpHandler : HttpMessageHandler
             X509Certificate2? certificate = presented as X509Certificate2;
             if (certificate is not null) _owner._certificates?.Record(((SslStream)sender).TargetHostName, certificate);
             return CertificateValidationException.Find(certificate, chain, errors, _owner._time.GetUtcNow()) is { } fault
-                ? throw fault : true;   // "false" would not say why
+                ? throw fault : true;   // returning false would lose the reason
         }
     }
 }

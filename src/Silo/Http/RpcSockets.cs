@@ -5,20 +5,20 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Carries calls over WebSockets, one at a time on each. Sockets are used again.</summary>
+/// <summary>Sends calls over pooled WebSockets, one call per socket at a time.</summary>
 internal sealed class RpcSockets(TimeProvider time) : IDisposable
 {
-    /// <summary>After this time a socket is not used again: its name may have moved to another machine.</summary>
+    /// <summary>Maximum age for reusing a socket, because its host name may now resolve to another address.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(15);
 
     private readonly ConcurrentDictionary<Uri, ConcurrentBag<(ClientWebSocket Socket, long OpenedAt)>> _idle = new();
 
-    /// <summary>Sends a call and reads its answer.</summary>
+    /// <summary>Sends a call and reads its response.</summary>
     /// <param name="http">Opens sockets.</param>
-    /// <param name="endpoint">Where: ws or wss.</param>
-    /// <param name="headers">Headers of the request that opens a socket.</param>
-    /// <param name="read">Reads the answer to its end.</param>
-    /// <param name="cancellationToken">Ends the call, and its socket.</param>
+    /// <param name="endpoint">A ws or wss endpoint.</param>
+    /// <param name="headers">Headers for the upgrade request.</param>
+    /// <param name="read">Reads the response to its end.</param>
+    /// <param name="cancellationToken">Cancels the call and closes its socket.</param>
     public async Task<T> CallAsync<T>(
         HttpMessageInvoker http, SourceEndpoint endpoint, IEnumerable<(string Name, string Value)> headers,
         ReadOnlyMemory<byte> body, Func<Stream, Task<T>> read, CancellationToken cancellationToken)
@@ -54,7 +54,7 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
             HttpStatusCode status = socket.HttpStatusCode;
             socket.Dispose();
             if (status < HttpStatusCode.BadRequest) throw;
-            throw new HttpRequestException(e.Message, e, status);   // it refused the socket, for instance for a wrong token
+            throw new HttpRequestException(e.Message, e, status);   // upgrade rejected, for example for an invalid token
         }
 
         return await CallAsync((socket, time.GetTimestamp()), idle, body, read, cancellationToken).ConfigureAwait(false);
@@ -81,12 +81,12 @@ internal sealed class RpcSockets(TimeProvider time) : IDisposable
         }
         catch (Exception e) when (socket.CloseStatus is not null && e is not WebSocketException)
         {
-            // The stream has no message to give, and says so with exceptions of many kinds.
+            // A stream without a message throws various exception types.
             throw new WebSocketException("The endpoint closed the connection.", e);
         }
         finally
         {
-            // What is left of an answer would be taken for the next one.
+            // The unread rest of a response would be mistaken for the next response.
             if (isFullyRead && socket.State == WebSocketState.Open) idle.Add(open);
             else socket.Dispose();
         }

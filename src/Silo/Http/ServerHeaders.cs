@@ -2,29 +2,33 @@ using System.Text;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>Headers for the servers that want a key there. Each server gets its own, and no other one hears of them.</summary>
+/// <summary>
+/// Per-server request headers, such as API keys. A header is sent only to the server that it is configured for.
+/// </summary>
 public sealed class ServerHeaders
 {
-    private volatile ServerHeaders? _reloaded;   // what was taken since
+    private volatile ServerHeaders? _reloaded;   // the latest hot-reloaded settings
     private readonly ILookup<string, (string Name, string Value)> _byServer;
 
-    /// <param name="headers">The headers, with the URL of the server that each is for. Of a URL the host and the port
-    /// count.</param>
+    /// <param name="headers">The headers, each with its server's URL. URLs are matched by host and port.</param>
     public ServerHeaders(IEnumerable<(Uri Server, string Name, string Value)> headers) =>
         _byServer = headers.ToLookup(static h => NameOf(h.Server), static h => (h.Name, h.Value));
 
-    /// <summary>No headers for anybody.</summary>
+    /// <summary>An empty set of headers.</summary>
     public static ServerHeaders None => new([]);
 
     /// <summary>The headers for requests to a URL.</summary>
     public IEnumerable<(string Name, string Value)> For(Uri url) => _reloaded?.For(url) ?? _byServer[NameOf(url)];
 
-    /// <summary>Goes on with other headers.</summary>
+    /// <summary>Applies reloaded headers.</summary>
     public void Reload(ServerHeaders updated) => _reloaded = updated;
 
-    /// <summary>The same with some more, and with what no client sends by itself: what stands before the @ of the URL (RFC 7617,
-    /// section 2), and behind TLS the name of a server whose address was put in its place (<see cref="PinnedUrl"/>). With that
-    /// name its certificate is compared. Without TLS, clients refuse names more often than addresses.</summary>
+    /// <summary>
+    /// Returns the configured headers, the additional ones, and two that HTTP clients do not add automatically: basic
+    /// authentication from the URL's user info (RFC 7617, section 2) and, with TLS, the original host of a
+    /// <see cref="PinnedUrl"/>, against which the certificate is validated. Without TLS the host is not set, because execution
+    /// clients reject host names more often than IP addresses.
+    /// </summary>
     public IEnumerable<(string Name, string Value)> For(Uri url, IEnumerable<(string Name, string Value)> more)
     {
         (string Name, string Value)[] headers = [.. For(url), .. more];
@@ -38,7 +42,7 @@ public sealed class ServerHeaders
         bool Has(string name) => headers.Any(h => h.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>The same for HTTP and for WebSockets, with and without TLS kept apart.</summary>
+    /// <summary>Returns a key that is the same for HTTP and WebSockets, but differs with and without TLS.</summary>
     private static string NameOf(Uri url) =>
         $"{url.Scheme is "https" or "wss"} {PinnedUrl.NameIn(url) ?? url.IdnHost}:{url.Port}";
 }

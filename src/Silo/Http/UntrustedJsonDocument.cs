@@ -6,13 +6,17 @@ using OpSync.Libp2p.Protocols.RequestResponse;
 
 namespace OpSync.Silo.Http;
 
-/// <summary>JSON that somebody else wrote. It is paid for in full, and every text in it can be read: half a character becomes a
-/// replacement character, where <see cref="JsonElement.GetString"/> would throw.</summary>
-/// <remarks>Its values may be of any kind. <see cref="OpSync.Codec.Json.JsonValues"/> reads them without exceptions.</remarks>
+/// <summary>
+/// An untrusted JSON document. All of its memory is reserved from the budget, and every string in it is readable: invalid
+/// characters, on which <see cref="JsonElement.GetString"/> would throw, are replaced.
+/// </summary>
+/// <remarks>Values may be of any kind. <see cref="OpSync.Codec.Json.JsonValues"/> reads them without throwing.</remarks>
 internal sealed class UntrustedJsonDocument : IDisposable
 {
-    /// <summary>What a document keeps for each name, value, and end of a list or object. <c>[0,0,0]</c> takes seven times its
-    /// text.</summary>
+    /// <summary>
+    /// Bytes of metadata that a parsed document stores per name, value, and end of an array or object. <c>[0,0,0]</c> needs 7
+    /// times its text size.
+    /// </summary>
     private const int RowBytes = 12;
 
     private const int FirstRead = 16 << 10;
@@ -25,14 +29,14 @@ internal sealed class UntrustedJsonDocument : IDisposable
 
     private UntrustedJsonDocument(byte[] text, JsonDocument document) => (_text, _document) = (text, document);
 
-    /// <summary>The whole of it, until this is disposed.</summary>
+    /// <summary>The root element, valid until disposal.</summary>
     public JsonElement Root => _document.RootElement;
 
-    /// <summary>Reads to the end of a stream.</summary>
-    /// <param name="bytesMax">Bytes of the text at most, and of what the document makes of it.</param>
-    /// <param name="budget">Pays for both; null for nobody.</param>
-    /// <exception cref="TooLargeException">It is larger.</exception>
-    /// <exception cref="JsonException">It is no JSON.</exception>
+    /// <summary>Reads a stream to its end and parses it.</summary>
+    /// <param name="bytesMax">Maximum size of the text, and of the parsed document's metadata.</param>
+    /// <param name="budget">The budget to reserve both from, or null.</param>
+    /// <exception cref="TooLargeException">The limit is exceeded.</exception>
+    /// <exception cref="JsonException">The content is not valid JSON.</exception>
     public static async Task<UntrustedJsonDocument> ReadAsync(
         Stream source, int bytesMax, IReadBudget? budget, CancellationToken cancellationToken)
     {
@@ -74,7 +78,9 @@ internal sealed class UntrustedJsonDocument : IDisposable
         if (Interlocked.Exchange(ref _text, null) is { } text) ArrayPool<byte>.Shared.Return(text);
     }
 
-    /// <summary>Rows of a document at most: before each name and value is a mark of these, and each end is one.</summary>
+    /// <summary>
+    /// Returns an upper bound on the metadata rows: one of these characters precedes every name and value and marks every end.
+    /// </summary>
     private static int CountRows(ReadOnlySpan<byte> text)
     {
         int rows = 0;
@@ -82,7 +88,7 @@ internal sealed class UntrustedJsonDocument : IDisposable
         return rows;
     }
 
-    /// <summary>Replaces what is no character, in the text itself and in its escapes, by as many bytes.</summary>
+    /// <summary>Replaces invalid UTF-8 and unpaired surrogate escapes in place, keeping the length.</summary>
     private static void RepairEncoding(Span<byte> text)
     {
         for (Span<byte> rest = Utf8.IsValid(text) ? [] : text; rest.Length > 0;)
@@ -102,10 +108,10 @@ internal sealed class UntrustedJsonDocument : IDisposable
         }
     }
 
-    /// <summary>True for <c>\udXnn</c>, half of a pair, where X is one of some digits.</summary>
+    /// <summary>True for a surrogate escape <c>\udXnn</c> where X is one of the given digits.</summary>
     private static bool IsEscape(ReadOnlySpan<byte> text, ReadOnlySpan<byte> digits) =>
         text is [(byte)'\\', (byte)'u', (byte)'d' or (byte)'D', var digit, _, _, ..] && digits.Contains(digit);
 
-    /// <summary>The text, or what a document would make of it, is larger than it may be.</summary>
+    /// <summary>The text or its parsed metadata exceeds the size limit.</summary>
     public sealed class TooLargeException : IOException;
 }

@@ -3,28 +3,34 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>When the certificates run out that servers showed to this process, and its own.</summary>
+/// <summary>Tracks the expiry of this process's own certificates and of those that servers present to it.</summary>
 /// <remarks>Thread-safe.</remarks>
 public sealed class CertificateExpiryTracker(TimeProvider time)
 {
-    /// <summary>Time to renew one.</summary>
+    /// <summary>How long before expiry a certificate is reported.</summary>
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(30);
 
-    /// <summary>A certificate is seen again with each connection, and none is kept for longer than some minutes.</summary>
+    /// <summary>
+    /// How long an entry stays relevant. Each new connection refreshes it, and connections last only a few minutes.
+    /// </summary>
     private static readonly TimeSpan EntryLifetime = TimeSpan.FromHours(1);
 
-    /// <summary>One name may stand for several servers, each with its own certificate. The one that ends first counts until it
-    /// was not seen for this long: a little longer than a connection is kept.</summary>
+    /// <summary>
+    /// One host name may have several servers with different certificates. The one that expires first is tracked until it has not
+    /// been seen for this long, slightly more than a connection's lifetime.
+    /// </summary>
     private static readonly TimeSpan ReplacedAfter = TimeSpan.FromMinutes(6);
 
-    /// <summary>Servers that are remembered.</summary>
+    /// <summary>Maximum number of servers tracked.</summary>
     private const int ServersMax = 1_024;
 
     private readonly ConcurrentDictionary<string, (DateTimeOffset Begins, DateTimeOffset Ends, long At)> _seen =
         new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Those that run out soon or have, the first ones first. Those that live for weeks only are renewed by programs,
-    /// mostly when a third of their time is left.</summary>
+    /// <summary>
+    /// Certificates that have expired or expire soon, earliest first. Short-lived certificates have a shorter threshold, because
+    /// they are usually renewed automatically when a third of their lifetime is left.
+    /// </summary>
     public IReadOnlyList<(string Whose, DateTimeOffset Ends)> Expiring
     {
         get
@@ -41,8 +47,8 @@ public sealed class CertificateExpiryTracker(TimeProvider time)
         }
     }
 
-    /// <summary>A certificate was seen.</summary>
-    /// <param name="subject">Host name of the server, or what the certificate is for.</param>
+    /// <summary>Records a certificate.</summary>
+    /// <param name="subject">The server's host name, or the certificate's purpose.</param>
     public void Record(string subject, X509Certificate2 certificate)
     {
         if (_seen.Count >= ServersMax && !_seen.ContainsKey(subject)) return;

@@ -2,20 +2,24 @@ using System.Collections.Concurrent;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Compares this machine's clock with those of others: each HTTP answer has a date, and a database has a
-/// clock.</summary>
+/// <summary>Detects clock skew by comparing the local clock with HTTP Date headers and the database clock.</summary>
 /// <remarks>Thread-safe.</remarks>
 public sealed class ClockSkewMonitor(TimeProvider time)
 {
-    /// <summary>Blocks from further ahead are refused. Dates have whole seconds, and answers take a while.</summary>
+    /// <summary>
+    /// Maximum tolerated skew. Blocks further in the future are rejected. Date headers have 1 s resolution, and responses add
+    /// latency.
+    /// </summary>
     public static readonly TimeSpan SkewMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>Who has not answered for so long does not count: either clock may have been set since.</summary>
+    /// <summary>Older samples are ignored, because either clock may have been adjusted since.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<string, (TimeSpan Ahead, long At)> _others = new();
 
-    /// <summary>How far most others are ahead of this machine, in seconds; null if it is right, or nobody tells.</summary>
+    /// <summary>
+    /// Median number of seconds by which remote clocks are ahead; null if that is within tolerance or there are no samples.
+    /// </summary>
     public long? Ahead
     {
         get
@@ -25,10 +29,11 @@ public sealed class ClockSkewMonitor(TimeProvider time)
         }
     }
 
-    /// <summary>If most clocks differ from ours in the same way, ours is wrong: the one in the middle tells.</summary>
+    /// <summary>Returns the median offset. If most clocks differ in the same direction, the local clock is wrong.</summary>
     public static TimeSpan? Median(IReadOnlyCollection<TimeSpan> ahead) =>
         ahead.Count == 0 ? null : ahead.Order().ElementAt((ahead.Count - 1) / 2);
 
-    /// <summary>Somebody told the time.</summary>
-    public void Record(string source, DateTimeOffset remoteTime) => _others[source] = (remoteTime - time.GetUtcNow(), time.GetTimestamp());
+    /// <summary>Records a remote clock reading.</summary>
+    public void Record(string source, DateTimeOffset remoteTime) =>
+        _others[source] = (remoteTime - time.GetUtcNow(), time.GetTimestamp());
 }

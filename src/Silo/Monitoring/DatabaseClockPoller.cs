@@ -5,8 +5,10 @@ using OpSync.Storage.Postgres;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Asks the database of a cluster for the time. Silos whose clocks differ by more than 10 s take each other for
-/// dead.</summary>
+/// <summary>
+/// Polls the cluster database for its time, to detect clock skew. Silos whose clocks differ by more than 10 s declare each other
+/// dead.
+/// </summary>
 internal sealed class DatabaseClockPoller(
     PostgresDatabase database, ClockSkewMonitor clock, TimeProvider time, ILogger<DatabaseClockPoller> log) : BackgroundService
 {
@@ -23,7 +25,7 @@ internal sealed class DatabaseClockPoller(
         }
         catch (StoreUnavailableException)
         {
-            // Others tell of that.
+            // Reported elsewhere.
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Notes the dates of all answers.</summary>
+/// <summary>Records the Date header of every HTTP response, to detect clock skew.</summary>
 internal sealed class DateHeaderHandler(ClockSkewMonitor clock, HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

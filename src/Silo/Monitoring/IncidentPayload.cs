@@ -6,17 +6,19 @@ using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>What a receiver gets of incidents that have one cause. Chats show <c>text</c>, programs read the rest.</summary>
-/// <param name="Text">All of it in a line.</param>
-/// <param name="Service">Which service it comes from.</param>
-/// <param name="Incident">The first of them; <c>ended</c> tells the begin from the end.</param>
-/// <param name="Incidents">All of them.</param>
-/// <param name="State">How all stands now: <c>well</c>, <c>catchingUp</c> or <c>notWell</c>.</param>
+/// <summary>
+/// The webhook payload for incidents with a common cause. Chat services display <c>text</c>; programs read the other fields.
+/// </summary>
+/// <param name="Text">A one-line summary.</param>
+/// <param name="Service">Name of the sending instance.</param>
+/// <param name="Incident">The first incident. <c>ended</c> is set if it is resolved.</param>
+/// <param name="Incidents">All incidents.</param>
+/// <param name="State">The current health status: <c>well</c>, <c>catchingUp</c> or <c>notWell</c>.</param>
 internal sealed record IncidentPayload(
     string Text, string Service, Incident Incident, IReadOnlyList<Incident> Incidents, string State)
 {
-    /// <summary>Writes the note of incidents.</summary>
-    /// <param name="health">How all stands now.</param>
+    /// <summary>Creates the payload for a group of incidents.</summary>
+    /// <param name="health">The current health status.</param>
     public static IncidentPayload Of(IReadOnlyList<Incident> incidents, HealthSummary health, WebhookSettings settings)
     {
         Incident first = incidents[0];
@@ -30,14 +32,14 @@ internal sealed record IncidentPayload(
         return new IncidentPayload(Escape(text), settings.Service, first, incidents, EnumText<HealthState>.Of(health.State));
     }
 
-    /// <summary>What was asked of a person is settled once it is over.</summary>
+    /// <summary>Removes questions to the operator, which are irrelevant once the incident is resolved.</summary>
     private static string WithoutQuestions(string text)
     {
         string[] rest = [.. text.Split(". ").Where(static s => !s.EndsWith('?'))];
         return rest.Length == 0 ? text : string.Join(". ", rest).TrimEnd('.') + ".";
     }
 
-    /// <summary>A message that shows whether a receiver takes notes.</summary>
+    /// <summary>Creates a test notification.</summary>
     public static IncidentPayload CreateTest(WebhookSettings settings, DateTimeOffset now)
     {
         const string content = "This is a trial message. Incidents come here.";
@@ -54,8 +56,10 @@ internal sealed record IncidentPayload(
             $"{settings.Service}: {content}", settings.Service, incident, [incident], EnumText<HealthState>.Of(HealthState.Well));
     }
 
-    /// <summary>The note in each form that receivers take: whole for programs and most chats, its text alone for those that
-    /// refuse other fields, such as Google Chat, as Discord wants it, and as Prometheus' Alertmanager does.</summary>
+    /// <summary>
+    /// Serializes the notification in every supported format: the full payload for programs and most chat services, text only for
+    /// services that reject other fields (such as Google Chat), Discord, and Prometheus Alertmanager.
+    /// </summary>
     public byte[][] Write()
     {
         string plain = Text.Replace("&lt;", "<", StringComparison.Ordinal).Replace("&gt;", ">", StringComparison.Ordinal)
@@ -68,14 +72,18 @@ internal sealed record IncidentPayload(
                 new DiscordPayload(plain.Length > ContentMax ? plain[..ContentMax] : plain, new Mentions([])),
                 WebhookJson.Default.DiscordPayload),
             JsonSerializer.SerializeToUtf8Bytes(
-                Incidents.SelectMany(i => AlertmanagerPayload.Of(i, Service)).ToArray(), WebhookJson.Default.AlertmanagerPayloadArray),
+                Incidents.SelectMany(i => AlertmanagerPayload.Of(i, Service)).ToArray(),
+                WebhookJson.Default.AlertmanagerPayloadArray),
         ];
     }
 
-    /// <summary>Characters that Discord takes.</summary>
+    /// <summary>Discord's maximum message length.</summary>
     private const int ContentMax = 2_000;
 
-    /// <summary>In chats like Slack, these three begin mentions and links, and the words of a node may have them.</summary>
+    /// <summary>
+    /// Escapes the 3 characters that start mentions and links in Slack and similar services. A node's error message may contain
+    /// them.
+    /// </summary>
     private static string Escape(string text) => text.Replace("&", "&amp;", StringComparison.Ordinal)
         .Replace("<", "&lt;", StringComparison.Ordinal).Replace(">", "&gt;", StringComparison.Ordinal);
 
@@ -87,22 +95,24 @@ internal sealed record IncidentPayload(
         string.Create(CultureInfo.InvariantCulture, $"{amount:F0} {unit}");
 }
 
-/// <summary>A note for chats that take a text and nothing else.</summary>
+/// <summary>The payload for chat services that accept only a text field.</summary>
 internal sealed record ChatPayload(string Text);
 
-/// <summary>A note for Discord. What looks like a mention in it calls nobody.</summary>
+/// <summary>The payload for Discord, with mentions disabled.</summary>
 internal sealed record DiscordPayload(string Content, [property: JsonPropertyName("allowed_mentions")] Mentions Allowed);
 
-/// <summary>A note for Alertmanager, at its path <c>/api/v2/alerts</c>.</summary>
+/// <summary>The payload for Alertmanager's <c>/api/v2/alerts</c>.</summary>
 internal sealed record AlertmanagerPayload(
     IReadOnlyDictionary<string, string> Labels, IReadOnlyDictionary<string, string> Annotations, DateTimeOffset StartsAt,
     DateTimeOffset EndsAt)
 {
-    /// <summary>What is not told again within 5 minutes has ended for Alertmanager, unless it was given an end.</summary>
+    /// <summary>Alertmanager resolves an alert that is not resent within 5 minutes, unless it has an explicit end time.</summary>
     private static readonly TimeSpan ActiveDurationMax = TimeSpan.FromDays(30), TestDuration = TimeSpan.FromMinutes(5);
 
-    /// <summary>Alertmanager knows an alert by its labels. An incident may have had another level when it began, so its end is
-    /// told for both.</summary>
+    /// <summary>
+    /// Alertmanager identifies an alert by its labels. An incident's severity may have changed since it began, so it is resolved
+    /// for both severities.
+    /// </summary>
     public static AlertmanagerPayload[] Of(Incident incident, string service) =>
         incident is { Ended: not null, Level: > Severity.Notice }
             ? [Of(incident, Severity.Critical, service), Of(incident, Severity.Warning, service)]
@@ -121,15 +131,17 @@ internal sealed record AlertmanagerPayload(
         if (incident.Peer is { } peer) labels["peer"] = peer;
         Dictionary<string, string> content = new() { ["summary"] = incident.Text };
         if (incident.Advice is { } advice) content["description"] = advice;
-        DateTimeOffset end = incident.Id == 0 ? incident.Began + TestDuration : incident.Ended ?? incident.Began + ActiveDurationMax;
+        DateTimeOffset end = incident.Id == 0
+            ? incident.Began + TestDuration
+            : incident.Ended ?? incident.Began + ActiveDurationMax;
         return new AlertmanagerPayload(labels, content, incident.Began, end);
     }
 }
 
-/// <summary>Which mentions call somebody.</summary>
+/// <summary>The mention types that Discord may notify.</summary>
 internal sealed record Mentions(string[] Parse);
 
-/// <summary>The JSON of webhooks. Incidents look as REST shows them.</summary>
+/// <summary>JSON serialization for webhooks. Incidents have the same format as in the REST API.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(IncidentPayload))]
 [JsonSerializable(typeof(ChatPayload))]

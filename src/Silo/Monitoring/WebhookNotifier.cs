@@ -6,8 +6,10 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Posts incidents to every receiver of the configuration, and signs of life to another one. One that is slow or down
-/// delays no other.</summary>
+/// <summary>
+/// Posts incidents to all configured receivers, and heartbeats to the heartbeat URL. A slow or unavailable receiver does not
+/// delay the others.
+/// </summary>
 internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -20,8 +22,8 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     private volatile WebhookSettings _settings = new();
     private volatile Line[] _targets = [];
 
-    /// <param name="keys">Headers for receivers that want a key there.</param>
-    /// <param name="handler">Sends the requests; null for the network.</param>
+    /// <param name="keys">Authentication headers for receivers.</param>
+    /// <param name="handler">Sends the requests; null for the default network handler.</param>
     public WebhookNotifier(
         WebhookSettings settings, ServerHeaders keys, TimeProvider time, ILogger<WebhookNotifier> log,
         HttpMessageHandler? handler = null)
@@ -31,7 +33,7 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
         Reload(settings);
     }
 
-    /// <summary>Tells these receivers from now on. One that was there before hears what waits for it.</summary>
+    /// <summary>Applies new settings. Receivers that remain configured keep their queued notifications.</summary>
     public void Reload(WebhookSettings settings)
     {
         IEnumerable<(Uri, NotificationKind)> wanted = settings.Urls.Select(static u => (u, NotificationKind.Incidents));
@@ -46,7 +48,8 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     }
 
     /// <inheritdoc/>
-    public bool HasReceivers => Array.Exists(_targets, static l => l.Kind == NotificationKind.Incidents && l.Receiver.IsResponding);
+    public bool HasReceivers =>
+        Array.Exists(_targets, static l => l.Kind == NotificationKind.Incidents && l.Receiver.IsResponding);
 
     /// <inheritdoc/>
     public void Notify(IReadOnlyList<Incident> incidents, HealthSummary health)
@@ -79,10 +82,11 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     {
         WebhookReceiver receiver = new(wanted.Url, _keys, wanted.Kind, _http, _time, _log);
         CancellationTokenSource stop = new();
-        _ = Loop.RunPeriodicAsync(RetryAfter, _time, receiver.RunAsync, e => Log.Failed(_log, nameof(WebhookNotifier), e), stop.Token);
+        _ = Loop.RunPeriodicAsync(
+            RetryAfter, _time, receiver.RunAsync, e => Log.Failed(_log, nameof(WebhookNotifier), e), stop.Token);
         return new Line(wanted.Url, wanted.Kind, receiver, stop);
     }
 
-    /// <summary>A receiver, and what ends the work for it.</summary>
+    /// <summary>A receiver and the cancellation source of its delivery loop.</summary>
     private sealed record Line(Uri Url, NotificationKind Kind, WebhookReceiver Receiver, CancellationTokenSource Stop);
 }

@@ -6,14 +6,14 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Brings notes to one receiver, in their order. While it does not take one, the others wait behind that.</summary>
-/// <param name="url">Where they are posted.</param>
-/// <param name="keys">Headers that receivers want.</param>
-/// <param name="kind">What it is told.</param>
+/// <summary>Delivers notifications to one receiver, in order. A failing notification blocks those behind it.</summary>
+/// <param name="url">The receiver's URL.</param>
+/// <param name="keys">Per-server request headers.</param>
+/// <param name="kind">The type of notification.</param>
 internal sealed class WebhookReceiver(
     Uri url, ServerHeaders keys, NotificationKind kind, HttpMessageInvoker http, TimeProvider time, ILogger log)
 {
-    /// <summary>Time for one answer.</summary>
+    /// <summary>Timeout for one request.</summary>
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan BackoffFirst = TimeSpan.FromSeconds(1), BackoffMax = TimeSpan.FromMinutes(5);
@@ -23,29 +23,31 @@ internal sealed class WebhookReceiver(
 
     private TimeSpan _backoff;
 
-    /// <summary>False from its first failure until it takes a note again.</summary>
+    /// <summary>False from the first failure until the next successful delivery.</summary>
     public bool IsResponding => _backoff == default;
 
-    /// <summary>The receiver without what may be a secret.</summary>
+    /// <summary>The receiver's scheme and host, without parts that may be secret.</summary>
     private string Name => url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    /// <summary>Has a note brought to it.</summary>
-    /// <param name="formats">The note in each form that receivers take, the fullest first; none for a call without a body.</param>
+    /// <summary>Queues a notification.</summary>
+    /// <param name="formats">
+    /// The notification in every supported format, most complete first; empty for a request without a body.
+    /// </param>
     public void Add(byte[][] formats) => _waiting.Writer.TryWrite((formats, time.GetTimestamp()));
 
-    /// <summary>Brings it one note now.</summary>
-    /// <returns>Why it was not taken; null if it was.</returns>
+    /// <summary>Sends one notification immediately.</summary>
+    /// <returns>The error, or null on success.</returns>
     public async Task<string?> TryAsync(byte[][] formats, CancellationToken stop) =>
         (await SendAsync(formats, stop).ConfigureAwait(false))?.Problem;
 
-    /// <summary>Brings notes until it is stopped.</summary>
+    /// <summary>Delivers queued notifications until canceled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         await foreach ((byte[][] formats, long queuedAt) in _waiting.Reader.ReadAllAsync(stop).ConfigureAwait(false))
         {
             while (await SendAsync(formats, stop).ConfigureAwait(false) is { } failure)
             {
-                bool isFinal = failure.IsFinal && formats.Length > 0;   // it is the note that is wrong
+                bool isFinal = failure.IsFinal && formats.Length > 0;   // the payload itself was rejected
                 TimeSpan delay = isFinal ? default : NextBackoff(failure);
                 if (isFinal || time.GetElapsedTime(queuedAt) + delay > kind.GiveUpAfter)
                 {
@@ -58,7 +60,7 @@ internal sealed class WebhookReceiver(
         }
     }
 
-    /// <summary>Longer each time, until it takes a note again.</summary>
+    /// <summary>Returns the next retry delay. The backoff doubles until a delivery succeeds.</summary>
     private TimeSpan NextBackoff(Refusal failure)
     {
         if (_backoff == default) Log.WebhookFailed(log, Name, kind.Name, failure.Problem);
@@ -68,9 +70,10 @@ internal sealed class WebhookReceiver(
 
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    /// <summary>Sends a note once. Some chats refuse a message with fields that they do not know: they get one with
-    /// less.</summary>
-    /// <returns>Why it was not taken; null if it was.</returns>
+    /// <summary>
+    /// Makes one delivery attempt. Some chat services reject unknown fields, so a rejected payload is resent in the next format.
+    /// </summary>
+    /// <returns>The failure, or null on success.</returns>
     private async Task<Refusal?> SendAsync(byte[][] formats, CancellationToken stop)
     {
         Refusal? first = null;
@@ -108,14 +111,16 @@ internal sealed class WebhookReceiver(
             e is HttpRequestException or IOException or OperationCanceledException && !stop.IsCancellationRequested)
         {
             return new Refusal(
-                deadline.IsCancellationRequested ? $"no answer within {ResponseTimeout.TotalSeconds:F0} s" : ConnectionErrorMessages.Describe(e));
+                deadline.IsCancellationRequested
+                    ? $"no answer within {ResponseTimeout.TotalSeconds:F0} s"
+                    : ConnectionErrorMessages.Describe(e));
         }
     }
 
-    /// <summary>Why a note was not taken.</summary>
-    /// <param name="Problem">For the log, without the words of others.</param>
-    /// <param name="IsFinal">True if the receiver will never take this note.</param>
-    /// <param name="Wait">How long it wants to be left alone.</param>
+    /// <summary>A failed delivery.</summary>
+    /// <param name="Problem">Description for the log, without remote text.</param>
+    /// <param name="IsFinal">True if the receiver will never accept this payload.</param>
+    /// <param name="Wait">The receiver's Retry-After delay.</param>
     private sealed record Refusal(string Problem, bool IsFinal = false, TimeSpan Wait = default)
     {
         public static Refusal Of(HttpResponseMessage response) => new(

@@ -1,18 +1,18 @@
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Who hears of incidents over HTTP.</summary>
+/// <summary>Webhook receivers for incident notifications.</summary>
 public sealed record WebhookSettings
 {
-    /// <summary>Where incidents are posted. What follows the host may be a secret, and is shown nowhere.</summary>
+    /// <summary>URLs that incidents are posted to. Everything after the host may be secret and is never displayed.</summary>
     public IReadOnlyList<Uri> Urls { get; init; } = [];
 
-    /// <summary>What is called each minute while the service does its work; null for nothing. A secret too.</summary>
+    /// <summary>URL that is called every minute while the service is working, or null. Also secret.</summary>
     public Uri? Heartbeat { get; init; }
 
-    /// <summary>The page as people reach it: notes end with this link; null for none.</summary>
+    /// <summary>Public URL of the dashboard, appended to notifications; null for none.</summary>
     public Uri? Page { get; init; }
 
-    /// <summary>Name of this service, for receivers that hear of several.</summary>
+    /// <summary>Name of this instance, for receivers that serve several.</summary>
     public string Service { get; init; } = "opsync";
 
     /// <summary>Names of the chains, by id.</summary>

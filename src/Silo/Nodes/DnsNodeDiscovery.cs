@@ -9,9 +9,10 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Has a node for each address of a name. Every silo does so: what another one has done already stays as it
-/// is.</summary>
-/// <param name="resolve">Gives the addresses of a name.</param>
+/// <summary>
+/// DNS discovery: maintains one node for each address of a host name. Runs on every silo, and its changes are idempotent.
+/// </summary>
+/// <param name="resolve">Resolves a host name.</param>
 internal sealed class DnsNodeDiscovery(
     NodeGroup group, Func<string, CancellationToken, Task<IPAddress[]>> resolve, IGrainFactory grains, TimeProvider time,
     ILogger<DnsNodeDiscovery> log) : BackgroundService
@@ -22,7 +23,9 @@ internal sealed class DnsNodeDiscovery(
     private bool _hasPlaceholder;
     private string? _problem;
 
-    /// <summary>The addresses of a name, one for each client: one that has IPv4 and IPv6 is the same.</summary>
+    /// <summary>
+    /// Resolves a host name to one address per client. Prefers IPv4, so that a dual-stack client is not counted twice.
+    /// </summary>
     public static async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
     {
         IPAddress[] all = await Dns.GetHostAddressesAsync(host, cancellationToken).ConfigureAwait(false);
@@ -53,8 +56,8 @@ internal sealed class DnsNodeDiscovery(
         _problem = problem;
     }
 
-    /// <summary>Takes an answer.</summary>
-    /// <returns>What could not be done, and is tried again with the next one; null if all is done.</returns>
+    /// <summary>Reconciles the nodes with a DNS result.</summary>
+    /// <returns>Null on success, or the error. A failed step is retried with the next result.</returns>
     private async Task<string?> ReconcileAsync(HashSet<string>? resolved)
     {
         try
@@ -64,7 +67,7 @@ internal sealed class DnsNodeDiscovery(
             foreach (string missed in nodes.Where(n => resolved?.Contains(n) != true).ToArray())
             {
                 NodeReport? report = await grains.GetNode(missed).GetReport().ConfigureAwait(false);
-                if (report is { IsConfigured: false }) nodes.Remove(missed);   // somebody has added it by command
+                if (report is { IsConfigured: false }) nodes.Remove(missed);   // added by an operator command
                 if (report is null or { State: NodeState.Unreachable }) unreachable.Add(missed);
             }
 
@@ -75,7 +78,8 @@ internal sealed class DnsNodeDiscovery(
                 Log.NodeRemoved(log, node, group.Host);
             }
 
-            // While there is no node, the name itself stands among them: so all see that nobody is fed, and why.
+            // While there are no nodes, list the group itself as a placeholder, so that operators see that no node is driven, and
+            // why.
             bool hasNoNodes = add.Length == 0 && nodes.Count == remove.Length;
             if (hasNoNodes && !_hasPlaceholder) await SetUpAsync(group.Name).ConfigureAwait(false);
             else if (!hasNoNodes && all.Contains(group.Name)) await RemoveAsync(group.Name).ConfigureAwait(false);

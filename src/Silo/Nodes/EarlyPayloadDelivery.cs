@@ -4,17 +4,21 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Hands a new block to the clients that wait for it, while it is being stored. That makes it nobody's head: a client
-/// hears of its head once the chain has the block.</summary>
+/// <summary>
+/// Sends a new payload to waiting execution clients while it is still being stored. This changes no head: the forkchoice update
+/// follows once the chain has the block.
+/// </summary>
 internal sealed class EarlyPayloadDelivery
 {
     private readonly ConcurrentDictionary<Uri, Client> _clients = new();
 
-    /// <summary>A client may get the block after the one that it has, until the result is disposed. If it got that already,
-    /// nothing changes.</summary>
-    /// <param name="head">Its newest block.</param>
-    /// <param name="push">Hands a block over.</param>
-    /// <param name="stop">Cancelled once nobody feeds the client any more.</param>
+    /// <summary>
+    /// Registers a client to receive the child of its current block, until the result is disposed. Has no effect if that block
+    /// was already sent.
+    /// </summary>
+    /// <param name="head">The client's latest block.</param>
+    /// <param name="push">Sends a payload.</param>
+    /// <param name="stop">Canceled when the client is no longer driven.</param>
     public IDisposable Expect(Uri node, Hash32 head, Func<CachedPayload, Task<NodeRpcResponse>> push, CancellationToken stop)
     {
         Client client = new(this, node, head, push, stop);
@@ -22,23 +26,24 @@ internal sealed class EarlyPayloadDelivery
             node, client, (_, before) => before.Head == head && before.Sent is { Answer.IsCanceled: false } ? before : client);
     }
 
-    /// <summary>A signed block has come.</summary>
+    /// <summary>Handles a newly received signed block.</summary>
     public void OnBlock(CachedPayload block)
     {
         foreach (KeyValuePair<Uri, Client> entry in _clients)
         {
-            if (entry.Value.IsAbandoned) _clients.TryRemove(entry);   // it got a block, and nobody asked for its answer
+            if (entry.Value.IsAbandoned) _clients.TryRemove(entry);   // a payload was sent, but its response was never collected
             else if (entry.Value.Head == block.Block.ParentHash) entry.Value.Send(block);
         }
     }
 
-    /// <summary>What a client answers to a block that it got early; null if it did not get this one.</summary>
+    /// <summary>Returns the client's response to a payload that was sent early, or null if this block was not sent.</summary>
     public Task<NodeRpcResponse>? Take(Uri node, Hash32 block) =>
         _clients.TryRemove(node, out Client? client) && client.Sent is { Answer.IsCanceled: false } sent && sent.Block == block
             ? sent.Answer : null;
 
     private sealed class Client(
-        EarlyPayloadDelivery all, Uri node, Hash32 head, Func<CachedPayload, Task<NodeRpcResponse>> push, CancellationToken stop) : IDisposable
+        EarlyPayloadDelivery all, Uri node, Hash32 head, Func<CachedPayload, Task<NodeRpcResponse>> push, CancellationToken stop)
+        : IDisposable
     {
         private readonly Lock _lock = new();
         private bool _isDisposed;
@@ -57,7 +62,7 @@ internal sealed class EarlyPayloadDelivery
             }
         }
 
-        /// <summary>What was sent stays, until somebody asks for it.</summary>
+        /// <summary>Unregisters the client. A sent payload's response is retained until it is collected.</summary>
         public void Dispose()
         {
             lock (_lock)

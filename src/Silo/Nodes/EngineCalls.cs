@@ -16,7 +16,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         (BlockId? latest, NodeRpcResponse? failure) = await BlockAsync("latest").ConfigureAwait(false);
         if (latest is not { } head) return (null, failure);
 
-        // Before a client was told these, it answers with an error, or with nothing.
+        // Before its first forkchoice update, a client returns an error or null for these tags.
         (BlockId? safe, _) = await BlockAsync("safe").ConfigureAwait(false);
         (BlockId? finalized, _) = await BlockAsync("finalized").ConfigureAwait(false);
         (JsonElement syncing, failure) = await Rpc.CallAsync("eth_syncing", "[]").ConfigureAwait(false);
@@ -33,7 +33,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
         return failure ?? ReadStatus(result) with { ExecutionTime = Rpc.Time.GetElapsedTime(began) };
     }
 
-    /// <summary>Names its heads.</summary>
+    /// <summary>Sends a forkchoice update.</summary>
     public async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose heads)
     {
         string parameters = $"[{{\"headBlockHash\":\"{heads.Head.Hash}\",\"safeBlockHash\":\"{heads.Safe?.Hash ?? default}\","
@@ -48,18 +48,20 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
                 : new NodeRpcResponse(NodeStatusCode.Failed, "its answer has no payloadStatus"));
     }
 
-    /// <summary>How far a client is that fetches blocks by itself, by its answer to <c>eth_syncing</c>; null if it does
-    /// not.</summary>
+    /// <summary>
+    /// Returns the client's EL sync progress from its <c>eth_syncing</c> response, or null if it is not syncing.
+    /// </summary>
     internal static string? ProgressOf(JsonElement syncing)
     {
         if (syncing.ValueKind != JsonValueKind.Object) return null;
 
-        // op-geth answers so too while it has all blocks and only indexes their transactions. op-reth always names equal blocks.
+        // op-geth also reports syncing while it has all blocks and is only indexing transactions. op-reth always reports equal
+        // block numbers.
         bool hasAll = syncing.TryGetProperty("currentBlock", out JsonElement current)
             && syncing.TryGetProperty("highestBlock", out JsonElement highest) && JsonElement.DeepEquals(current, highest);
         if (hasAll && !syncing.TryGetProperty("stages", out _)) return null;
 
-        // Without `highestBlock`: we told the client that number ourselves.
+        // Exclude `highestBlock`, which only reflects the head that OpSync sent.
         return string.Join(
             ',', syncing.EnumerateObject().Where(static p => p.Name is not ("highestBlock" or "startingBlock")).Select(
                 static p => p.Value.GetRawText()));

@@ -4,38 +4,42 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Finds which heads of an execution client L1 still supports, as op-node does when it starts.</summary>
+/// <summary>Finds the heads of an execution client that are still consistent with L1, as op-node does at startup.</summary>
 /// <remarks>
-/// It goes down from the newest block, one parent at a time:
+/// Walks back from the latest block, one parent at a time:
 /// <code>
-/// finalized      safe                              newest
+/// finalized      safe                              latest
 /// ====|===========|=======================|---------|
 ///                                         ▲ highest block whose L1 origin, and all below, is canonical: the unsafe head
 ///          ▲ a sequencing window below that, at the first block of an origin: the safe head
 /// </code>
-/// An origin that L1 does not have yet is plausible: the L1 endpoint may lag. Specification: OP Stack, derivation, "finding the
-/// sync starting point".
+/// An origin that L1 does not have yet is plausible, because the L1 endpoint may lag. Specification: OP Stack, derivation,
+/// "finding the sync starting point".
 /// </remarks>
-/// <param name="chain">The chain, with its genesis and its window.</param>
-/// <param name="findL1">Finds the canonical L1 block of a height; null if there is none yet. The hash helps where it is known
-/// from the block above. False if L1 does not answer.</param>
-/// <param name="findL2">Finds an L2 block; null if the client does not give it.</param>
+/// <param name="chain">The chain, with its genesis and sequencing window.</param>
+/// <param name="findL1">
+/// Returns the canonical L1 block at a height, or null if there is none yet. The hash is passed if known from the child block.
+/// The flag is false if L1 is unavailable.
+/// </param>
+/// <param name="findL2">Returns an L2 block, or null if the client does not serve it.</param>
 internal sealed class L2HeadFinder(
     ChainSpec chain, Func<ulong, Hash32?, Task<(bool IsAnswered, L1BlockRef? Block)>> findL1,
     Func<BlockId, Task<L2BlockRef?>> findL2)
 {
-    /// <summary>So many windows may be lost. Beyond that, somebody has to look at it.</summary>
+    /// <summary>Maximum reorg depth in sequencing windows. A deeper reorg needs operator action.</summary>
     private const ulong WindowsLostMax = 5;
 
-    /// <summary>With nothing safe, and the head so many windows above genesis, the client has synced by itself.</summary>
+    /// <summary>
+    /// A client without a safe block whose head is this many sequencing windows above genesis is assumed to have used EL sync.
+    /// </summary>
     private const ulong WindowsSynced = 14;
 
     /// <summary>Finds the heads.</summary>
-    /// <param name="latest">The client's newest block.</param>
-    /// <param name="safe">Its safe block; its finalized one if it has none.</param>
-    /// <param name="finalized">Its finalized block; genesis if it has none.</param>
-    /// <param name="skipsChecks">True to go from the highest supported block straight to the safe head.</param>
-    /// <returns><see cref="NodeStepResult.Found"/>; null if L1 does not answer; or why there are none.</returns>
+    /// <param name="latest">The client's latest block.</param>
+    /// <param name="safe">Its safe block, or its finalized block if it has none.</param>
+    /// <param name="finalized">Its finalized block, or genesis if it has none.</param>
+    /// <param name="skipsChecks">True to skip from the highest block with a canonical origin directly to the safe head.</param>
+    /// <returns><see cref="NodeStepResult.Found"/>, an error, or null if L1 is unavailable.</returns>
     public async Task<NodeStepResult?> FindAsync(L2BlockRef latest, L2BlockRef safe, L2BlockRef finalized, bool skipsChecks)
     {
         if (HasSynced(latest, safe, finalized) || latest.Id.Number < finalized.Id.Number || latest.Id.Number < safe.Id.Number)
@@ -81,7 +85,8 @@ internal sealed class L2HeadFinder(
 
             BlockId below = new(at.Id.Number - 1, at.ParentHash);
             if (await findL2(below).ConfigureAwait(false) is not { } parent)
-                return new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Failed, $"it does not give its block {below.Number}"));
+                return new NodeStepResult.Failed(
+                    new NodeRpcResponse(NodeStatusCode.Failed, $"it does not give its block {below.Number}"));
             if (FindBreak(at, parent, isCanonical ? l1 : null) is { } wrong) return Impossible(wrong);
             if (isNextSafe) return Found(parent);
             at = parent;
@@ -92,14 +97,14 @@ internal sealed class L2HeadFinder(
 
     private static ulong OriginOf(in L2BlockRef block) => block.L1Origin?.Number ?? 0;
 
-    /// <summary>The blocks cannot be of one chain with this L1.</summary>
+    /// <summary>Returns the error for blocks that are inconsistent with this L1.</summary>
     private static NodeStepResult.Failed Impossible(string text) => new(new NodeRpcResponse(NodeStatusCode.ChainMismatch, text));
 
     private bool HasSynced(in L2BlockRef latest, in L2BlockRef safe, in L2BlockRef finalized) =>
         finalized.Id == chain.Genesis && safe.Id == chain.Genesis && latest.Id.Number > chain.Genesis.Number
         && OriginOf(latest) > chain.L1Genesis.Number + (WindowsSynced * chain.SequencingWindow);
 
-    /// <summary>Why a block cannot be where it is, or null.</summary>
+    /// <summary>Returns an error if the block conflicts with genesis or the finalized block; otherwise null.</summary>
     private string? FindFault(in L2BlockRef at, L1BlockRef? l1, in L2BlockRef finalized)
     {
         if (at.Id.Number == chain.Genesis.Number && at.Id != chain.Genesis)
@@ -112,8 +117,10 @@ internal sealed class L2HeadFinder(
             : null;
     }
 
-    /// <summary>What is wrong between a block and its parent, or null.</summary>
-    /// <param name="l1">The L1 block of the child, if that is canonical.</param>
+    /// <summary>
+    /// Returns an error if a block's L1 origin or sequence number does not follow from its parent's; otherwise null.
+    /// </summary>
+    /// <param name="l1">The child's L1 origin, if it is canonical.</param>
     private static string? FindBreak(in L2BlockRef child, in L2BlockRef parent, L1BlockRef? l1)
     {
         bool isSame = parent.L1Origin == child.L1Origin;

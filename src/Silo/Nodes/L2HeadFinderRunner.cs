@@ -11,8 +11,10 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Gives a <see cref="L2HeadFinder"/> the blocks that it looks at. Those of L2 come from the store where it has them,
-/// and from the client where not; those of L1 come many in a call.</summary>
+/// <summary>
+/// Supplies blocks to a <see cref="L2HeadFinder"/>. L2 blocks come from the store, or from the client if not stored. L1 blocks
+/// are fetched in batches.
+/// </summary>
 internal sealed class L2HeadFinderRunner : IReadBudget
 {
     private const int L1BlocksMax = 64;
@@ -27,8 +29,10 @@ internal sealed class L2HeadFinderRunner : IReadBudget
     private L2HeadFinderRunner(RpcSyncClient l1, NodeRpc rpc, ServedChain chain, TimeProvider time) =>
         (_l1, _rpc, _chain, _time) = (l1, rpc, chain, time);
 
-    /// <summary>Finds the heads that L1 supports.</summary>
-    /// <returns>They; the client's own where L1 cannot be asked or the blocks say nothing of it; or why there are none.</returns>
+    /// <summary>Finds the heads that are consistent with L1.</summary>
+    /// <returns>
+    /// The heads found; the client's own heads if L1 is unavailable or the blocks have no L1 origin; or an error.
+    /// </returns>
     public static async Task<NodeStepResult> FindAsync(
         JsonRpcClient client, NodeRpc rpc, NodeAddress node, ServedChain chain, NodeHeads heads, TimeProvider time,
         CancellationToken cancellationToken)
@@ -38,9 +42,11 @@ internal sealed class L2HeadFinderRunner : IReadBudget
         L2HeadFinderRunner runner = new(source, rpc, chain, time);
         L2BlockRef? latest = await runner.FindL2Async(heads.Unsafe).ConfigureAwait(false);
         L2BlockRef? finalized = await runner.FindL2Async(heads.Finalized ?? chain.Spec.Genesis).ConfigureAwait(false);
-        L2BlockRef? safe = heads.Safe is { } reportedSafe ? await runner.FindL2Async(reportedSafe).ConfigureAwait(false) : finalized;
+        L2BlockRef? safe = heads.Safe is { } reportedSafe
+            ? await runner.FindL2Async(reportedSafe).ConfigureAwait(false)
+            : finalized;
 
-        // A chain without deposits does not say which L1 blocks it is of.
+        // Blocks of a chain without deposits have no L1 origin.
         if (latest is not { L1Origin: not null } top || safe is not { } low || finalized is not { } final)
             return new NodeStepResult.Found(heads);
         L2HeadFinder finder = new(
@@ -48,7 +54,7 @@ internal sealed class L2HeadFinderRunner : IReadBudget
         return await finder.FindAsync(top, low, final, node.SkipsChecks).ConfigureAwait(false) ?? new NodeStepResult.Found(heads);
     }
 
-    /// <summary>Headers are small, and few at a time.</summary>
+    /// <summary>No budget is needed: headers are small, and few are fetched at a time.</summary>
     ValueTask IReadBudget.ExtendAsync(int moreBytes, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     private async Task<L2BlockRef?> FindL2Async(BlockId id)
@@ -76,8 +82,8 @@ internal sealed class L2HeadFinderRunner : IReadBudget
         }
     }
 
-    /// <summary>A block of L1, with those below it for the next questions.</summary>
-    /// <param name="hash">Its hash, if that is known.</param>
+    /// <summary>Returns an L1 block, and prefetches the blocks below it.</summary>
+    /// <param name="hash">The block's hash, if known.</param>
     private async Task<(bool IsAnswered, L1BlockRef? Block)> FindL1Async(
         ulong number, Hash32? hash, CancellationToken cancellationToken)
     {

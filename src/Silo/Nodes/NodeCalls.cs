@@ -6,7 +6,7 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>What both kinds of nodes are asked, each in its own words.</summary>
+/// <summary>Operations common to execution clients and op-nodes, each implemented with its own API.</summary>
 internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
 {
     protected NodeRpc Rpc { get; } = rpc;
@@ -14,20 +14,20 @@ internal abstract class NodeCalls(NodeRpc rpc, ChainSpec chain)
     protected ChainSpec Chain { get; } = chain;
 
     /// <inheritdoc cref="INodeCalls.GetHeadsAsync"/>
-    /// <param name="client">Its program.</param>
+    /// <param name="client">The node's client implementation.</param>
     public abstract Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client);
 
     /// <inheritdoc cref="INodeCalls.BlockAsync"/>
     public Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number) =>
         BlockAsync(number is null ? "latest" : string.Create(CultureInfo.InvariantCulture, $"0x{number:x}"));
 
-    /// <summary>The call that hands a block over.</summary>
+    /// <summary>Returns the call format for sending a block.</summary>
     public abstract PayloadForm FormatFor(StoredBlock block);
 
-    /// <summary>Hands a block over.</summary>
-    /// <param name="body">The call, as <see cref="PayloadCall"/> writes it.</param>
+    /// <summary>Sends a payload.</summary>
+    /// <param name="body">The call, as serialized by <see cref="PayloadCall"/>.</param>
     public abstract Task<NodeRpcResponse> PushAsync(StoredBlock block, ReadOnlyMemory<byte> body);
 
-    /// <summary>Its block of a height in hex, or of a tag.</summary>
+    /// <summary>Returns the node's block for a hex height or a tag.</summary>
     protected abstract Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which);
 }

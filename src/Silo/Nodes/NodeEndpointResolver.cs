@@ -5,12 +5,12 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Finds out where nodes answer, whatever they are called: two names may lead to one of them.</summary>
+/// <summary>Resolves node URLs to addresses, because two host names may refer to the same node.</summary>
 internal sealed class NodeEndpointResolver
 {
     private readonly ConcurrentDictionary<Uri, ResolvedNodeEndpoint> _known = new();
 
-    /// <summary>Its address; null if its name says none.</summary>
+    /// <summary>Returns the node's address, or null if its host name does not resolve.</summary>
     public async Task<ResolvedNodeEndpoint?> FindAsync(Uri url, CancellationToken cancellationToken)
     {
         if (_known.TryGetValue(url, out ResolvedNodeEndpoint? known)) return known;
@@ -20,7 +20,8 @@ internal sealed class NodeEndpointResolver
             IPAddress[] all = await Dns.GetHostAddressesAsync(host, cancellationToken).ConfigureAwait(false);
             if (all.Length == 0) return null;
             IPAddress first = all.MinBy(static a => a.ToString(), StringComparer.Ordinal)!;   // some servers change the order
-            return _known[url] = new ResolvedNodeEndpoint((IPAddress.IsLoopback(first) ? IPAddress.Loopback : first).ToString(), url.Port);
+            return _known[url] = new ResolvedNodeEndpoint(
+                (IPAddress.IsLoopback(first) ? IPAddress.Loopback : first).ToString(), url.Port);
         }
         catch (SocketException)
         {
@@ -28,6 +29,6 @@ internal sealed class NodeEndpointResolver
         }
     }
 
-    /// <summary>It failed: it may have moved.</summary>
+    /// <summary>Invalidates the entry after a failure, because the node may have moved.</summary>
     public void Invalidate(Uri url) => _known.TryRemove(url, out _);
 }

@@ -4,27 +4,29 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>An entry of the configuration that stands for a node at each address of a name.</summary>
-/// <param name="Name">What the names of its nodes begin with.</param>
-/// <param name="Setup">What they have in common. The hosts of its URLs are the name.</param>
+/// <summary>A configuration entry that expands to one node for each address of a host name.</summary>
+/// <param name="Name">Prefix of the node names.</param>
+/// <param name="Setup">Settings shared by the nodes. Its URLs contain the host name.</param>
 public sealed record NodeGroup(string Name, NodeSetup Setup)
 {
-    /// <summary>Longest name: a dash and an IPv6 address follow.</summary>
+    /// <summary>Maximum name length, leaving space for a dash and an IPv6 address.</summary>
     public const int NameLengthMax = NodeGrainKey.NameLengthMax - 40;
 
     /// <summary>The name that is resolved.</summary>
     public string Host => new Uri(Setup.Url).IdnHost;
 
-    /// <summary>What the node at an address is called: <c>replicas-10.0.0.21</c>, <c>replicas-fd00--21</c>.</summary>
+    /// <summary>
+    /// Returns the node name for an address, for example <c>replicas-10.0.0.21</c> or <c>replicas-fd00--21</c>.
+    /// </summary>
     public string NameOf(IPAddress address) => $"{Name}-{address}".Replace(':', '-');
 
-    /// <summary>The address of a node; null if it is none of these.</summary>
+    /// <summary>Returns a node's address, or null if the node is not in this group.</summary>
     public IPAddress? AddressOf(string node) =>
         node.StartsWith($"{Name}-", StringComparison.Ordinal)
         && IPAddress.TryParse(node[(Name.Length + 1)..].Replace('-', ':'), out IPAddress? address)
         && NameOf(address) == node ? address : null;
 
-    /// <summary>True for its nodes, and for the one that stands for all while none is known.</summary>
+    /// <summary>True for the group's nodes, and for its placeholder while it has none.</summary>
     public bool Has(string node) => node == Name || AddressOf(node) is not null;
 
     /// <summary>How the node of that name is set up.</summary>

@@ -9,9 +9,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Does for nodes what their grains decide: asks for heads, hands blocks over, chooses heads.</summary>
+/// <summary>Executes the steps that node grains decide on: polls heads, sends payloads, and sends forkchoice updates.</summary>
 internal sealed class NodeLinks(
-    JsonRpcClient client, ChainRegistry chains, RecentPayloadCache payloads, TimeProvider time, ILogger<NodeLinks> log) : INodeLinks
+    JsonRpcClient client, ChainRegistry chains, RecentPayloadCache payloads, TimeProvider time, ILogger<NodeLinks> log)
+    : INodeLinks
 {
     private readonly NodeSoftwareDetector _software = new(time);
 
@@ -19,7 +20,7 @@ internal sealed class NodeLinks(
 
     private readonly EarlyPayloadDelivery _early = Listen(payloads);
 
-    /// <summary>op-nodes that know no envelope.</summary>
+    /// <summary>op-nodes that do not support payload envelopes.</summary>
     private readonly ConcurrentDictionary<Uri, bool> _preEnvelope = new();
 
     public bool HasL1(ulong chainId) => chains.Get(chainId).Following.L1 is not null;
@@ -33,7 +34,8 @@ internal sealed class NodeLinks(
             ? await StepsOf(chain, cancellationToken).FindTipAsync(found, safe, finalized).ConfigureAwait(false) : null;
     }
 
-    public Task<NodeSyncTarget?> FindTipAsync(ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken) =>
+    public Task<NodeSyncTarget?> FindTipAsync(
+        ulong chainId, NodeSyncTarget tip, ulong height, CancellationToken cancellationToken) =>
         StepsOf(chains.Get(chainId), cancellationToken).FindTipAsync(tip, height);
 
     public IDisposable ExpectBlock(NodeAddress node, BlockId taken, CancellationToken cancellationToken)
@@ -86,8 +88,9 @@ internal sealed class NodeLinks(
         return early;
     }
 
-    /// <summary>The calls of one step, with what the silo knows already: who answers there, and which block it got
-    /// early.</summary>
+    /// <summary>
+    /// The calls of one step. Uses what the silo has cached: the node's software, and any payload that was sent early.
+    /// </summary>
     private sealed class StepCalls(
         NodeLinks links, RecentPayloadCache payloads, NodeAddress node, ServedChain chain, NodeRpc rpc, NodeCalls calls,
         CancellationToken cancellationToken) : INodeCalls
@@ -127,7 +130,7 @@ internal sealed class NodeLinks(
         {
             PayloadForm form = calls.FormatFor(block);
             if (payloads.FindCall(block.Hash, form) is { } written) return written;
-            (_buffer, _spareBuffer) = (_spareBuffer, _buffer);   // the call before may still be under way
+            (_buffer, _spareBuffer) = (_spareBuffer, _buffer);   // the previous call may still be in flight
             _buffer.ResetWrittenCount();
             PayloadCall.Write(_buffer, chain.Spec, block, form);
             return _buffer.WrittenMemory;

@@ -5,10 +5,16 @@ using OpSync.Grains.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Spreads the nodes over the silos by their names. If a silo comes or goes, only its share moves.</summary>
-internal sealed class NodePlacement(IClusterMembershipService membership, ILocalSiloDetails self, TimeProvider time) : INodePlacement
+/// <summary>
+/// Assigns nodes to silos by rendezvous hashing of their names. When a silo joins or leaves, only its share moves.
+/// </summary>
+internal sealed class NodePlacement(IClusterMembershipService membership, ILocalSiloDetails self, TimeProvider time)
+    : INodePlacement
 {
-    /// <summary>A client gets no blocks for some seconds while it moves. So it waits until a rolling restart is over.</summary>
+    /// <summary>
+    /// How long membership must be stable before nodes move. A moving node gets no blocks for a few seconds, so it waits until a
+    /// rolling restart is over.
+    /// </summary>
     private static readonly TimeSpan SettledAfter = TimeSpan.FromMinutes(5);
 
     private readonly Lock _lock = new();

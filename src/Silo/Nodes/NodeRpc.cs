@@ -7,20 +7,22 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Calls the JSON-RPC of one node, with a fresh token each time, and says what its refusals mean.</summary>
-/// <param name="time">Clock of the tokens.</param>
+/// <summary>Calls one node's JSON-RPC API with a fresh JWT each time, and classifies its errors.</summary>
+/// <param name="time">Clock for the tokens.</param>
 internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider time, CancellationToken cancellationToken)
 {
-    /// <summary>A question is answered within this time, whatever else the node does.</summary>
+    /// <summary>Timeout for queries, which a node serves even while it is busy.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Work that takes longer than this makes us ask whether the node is still there.</summary>
+    /// <summary>A call that runs longer than this triggers liveness probes.</summary>
     private static readonly TimeSpan LivenessProbeDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>To give up thousands of blocks for others takes a client minutes: 298 s were seen.</summary>
+    /// <summary>
+    /// Timeout for long-running calls. A reorg of thousands of blocks takes a client minutes: 298 s has been observed.
+    /// </summary>
     private static readonly TimeSpan WorkTimeout = TimeSpan.FromMinutes(30);
 
-    /// <summary>Questions without an answer after which nobody is there any more.</summary>
+    /// <summary>Number of consecutive failed probes after which the node is considered unavailable.</summary>
     private const int MissedProbesMax = 2;
 
     /// <summary>Clock of the calls.</summary>
@@ -28,25 +30,26 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
 
     private int _failedCalls;
 
-    /// <summary>Calls so far that the node did not answer, or answered with an HTTP error. An error of JSON-RPC is an
-    /// answer.</summary>
+    /// <summary>Number of calls that got no response or an HTTP error. JSON-RPC errors are not counted.</summary>
     public int FailedCalls => _failedCalls;
 
-    /// <summary>The same node at another address, where it wants no secret.</summary>
+    /// <summary>Returns a client for the same node at another URL that needs no JWT.</summary>
     public NodeRpc At(Uri url) => new(rpc, node with { Url = url, JwtSecret = null }, time, cancellationToken);
 
-    /// <summary>Asks a question whose parameters are short.</summary>
-    /// <returns>The result, or why there is none.</returns>
+    /// <summary>Sends a query with small parameters.</summary>
+    /// <returns>The result or the error.</returns>
     public Task<(JsonElement Result, NodeRpcResponse? Trouble)> CallAsync(
         string method, string parameters, JsonValueKind kind = JsonValueKind.Object) =>
         SendAsync(Body(method, parameters), kind, QueryTimeout, cancellationToken);
 
-    /// <summary>Has the node do something whose parameters are short.</summary>
+    /// <summary>Sends a long-running call with small parameters.</summary>
     public Task<(JsonElement Result, NodeRpcResponse? Trouble)> WorkAsync(string method, string parameters, JsonValueKind kind) =>
         WorkAsync(Body(method, parameters), kind);
 
-    /// <summary>Has the node do something, and waits as long as it answers to anything at all: a node that is slow is not asked
-    /// again for what it is doing.</summary>
+    /// <summary>
+    /// Sends a long-running call and waits as long as the node responds to probes, so that a slow node is not sent the same work
+    /// twice.
+    /// </summary>
     public async Task<(JsonElement Result, NodeRpcResponse? Trouble)> WorkAsync(ReadOnlyMemory<byte> body, JsonValueKind kind)
     {
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -56,7 +59,8 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
         while (missedProbes < MissedProbesMax)
         {
             if (missedProbes == 0)
-                await done.WaitAsync(LivenessProbeDelay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await done.WaitAsync(LivenessProbeDelay, time, cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (work.IsCompleted) return await work.ConfigureAwait(false);
             (_, NodeRpcResponse? failure) = await CallAsync("eth_blockNumber", "[]", JsonValueKind.String).ConfigureAwait(false);
             missedProbes = failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable ? missedProbes + 1 : 0;
@@ -85,7 +89,7 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
 
     private NodeRpcResponse Explain(CallProblem problem)
     {
-        // go-ethereum answers so to a host name that --authrpc.vhosts does not have.
+        // go-ethereum returns this for a host name that is not in --authrpc.vhosts.
         if (problem.Code == 403 && problem.RemoteMessage.Contains("invalid host", StringComparison.OrdinalIgnoreCase))
             return new NodeRpcResponse(NodeStatusCode.HostRejected, node.Url.Host);
         return new NodeRpcResponse(
@@ -105,8 +109,10 @@ internal sealed class NodeRpc(JsonRpcClient rpc, NodeAddress node, TimeProvider 
             IsSafeToShow(problem) ? problem.ShortRemoteMessage : problem.Text);
     }
 
-    /// <summary>Its own words help where it refuses a call or a token. Those of a proxy may have the URL, which may have a
-    /// secret.</summary>
+    /// <summary>
+    /// True if the node's error message may be shown. It helps when a call or token is rejected, but a proxy's message may echo
+    /// the URL, which may contain a secret.
+    /// </summary>
     private bool IsSafeToShow(CallProblem problem) => problem.Code is < 0 or 401 or 403 && problem.RemoteMessage.Length > 0
         && (node.Url.PathAndQuery.Length < 2 || !problem.RemoteMessage.Contains(node.Url.PathAndQuery, StringComparison.Ordinal));
 }

@@ -7,13 +7,15 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Finds out who answers at the address of a node: once, and again after each failure.</summary>
+/// <summary>Detects and caches which software runs at a node's address. Detection repeats after each failure.</summary>
 internal sealed class NodeSoftwareDetector(TimeProvider time)
 {
-    /// <summary>op-reth and others know the codes of a list only. The name beside it still says who asks.</summary>
+    /// <summary>
+    /// op-reth and others accept only client codes from a fixed list. The name sent with the code still identifies OpSync.
+    /// </summary>
     private static readonly string[] s_codes = ["OS", "LH"];
 
-    /// <summary>What it says of itself is asked again after this time: a restart may be over before anybody notices.</summary>
+    /// <summary>Cache lifetime. A node may restart without any call failing.</summary>
     private static readonly TimeSpan CacheDuration = TimeSpan.FromMinutes(10);
 
     private const int TimesMax = 64;
@@ -22,9 +24,9 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
 
     private readonly ConcurrentDictionary<(Uri Url, Uri? Rpc, ulong ChainId), (NodeSoftwareInfo Program, long At)> _known = new();
 
-    /// <summary>The program that answers, or why nothing can be done with it.</summary>
-    /// <param name="genesis">First block of the chain.</param>
-    /// <param name="calls">Its calls.</param>
+    /// <summary>Returns the node's software, or the reason that the node is unusable.</summary>
+    /// <param name="genesis">Genesis block of the chain.</param>
+    /// <param name="calls">The node's API.</param>
     public async Task<(NodeSoftwareInfo Program, NodeRpcResponse? Fault)> FindAsync(
         NodeAddress node, BlockId genesis, NodeRpc rpc, NodeCalls calls)
     {
@@ -37,18 +39,21 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
         return (software, fault);
     }
 
-    /// <summary>It failed: another one may answer there next.</summary>
+    /// <summary>Invalidates the entry after a failure, because different software may run there next.</summary>
     public void Invalidate(NodeAddress node) => _known.TryRemove((node.Url, node.Rpc, node.ChainId), out _);
 
-    /// <summary>The name of its program; empty if it does not say.</summary>
+    /// <summary>Returns the name of the client implementation, or an empty string if it is not reported.</summary>
     public static async Task<string> NameAsync(NodeRpc rpc) => (await DetectClientAsync(rpc).ConfigureAwait(false)).Client;
 
-    /// <summary>Its program. At the port of the Engine API many clients tell it by a method of that only.</summary>
+    /// <summary>
+    /// Detects the client implementation. On the Engine API port, many clients report it only through an Engine API method.
+    /// </summary>
     private static async Task<NodeSoftwareInfo> DetectClientAsync(NodeRpc rpc)
     {
         (JsonElement version, _) = await rpc.CallAsync("web3_clientVersion", "[]", JsonValueKind.String).ConfigureAwait(false);
         string text = version.Text() ?? "";
-        if (ClientName.Parse(text) is { Length: > 0 } clientName) return new NodeSoftwareInfo(clientName, ClientName.VersionOf(text));
+        if (ClientName.Parse(text) is { Length: > 0 } clientName)
+            return new NodeSoftwareInfo(clientName, ClientName.VersionOf(text));
         foreach (string code in s_codes)
         {
             (JsonElement versions, NodeRpcResponse? failure) = await rpc.CallAsync(
@@ -94,18 +99,21 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
             ? await AddAnnouncedForksAsync(rpc, software).ConfigureAwait(false) : software, null);
     }
 
-    /// <summary>Nodes of Base read coming upgrades from a contract on L1. One that applies them while it runs needs no list of
-    /// its own. Either kind is ready only if its version is one that L1 asks for.</summary>
+    /// <summary>
+    /// Adds the hardforks that Base nodes read from an L1 contract. A node that applies them at runtime needs no built-in
+    /// schedule. Either kind is ready only if its version meets the requirement on L1.
+    /// </summary>
     private static async Task<NodeSoftwareInfo> AddAnnouncedForksAsync(NodeRpc rpc, NodeSoftwareInfo software)
     {
-        (JsonElement readiness, NodeRpcResponse? failure) = await rpc.CallAsync("base_upgradeReadiness", "[]").ConfigureAwait(false);
+        (JsonElement readiness, NodeRpcResponse? failure) = await rpc.CallAsync("base_upgradeReadiness", "[]")
+            .ConfigureAwait(false);
         JsonElement upgrades = readiness.Member("upgrades");
         if (failure is not null || upgrades.ValueKind != JsonValueKind.Array) return software;
         bool isLive = readiness.Member("mode").Text() is "runtime-admin";
         List<PlannedFork> announced = [];
         HashSet<ulong> ready = [.. software.ForkTimes ?? []];
 
-        // The list begins with the upgrades of years ago. A time that is no date means "never".
+        // The list starts with hardforks from years ago. An out-of-range timestamp means "never".
         var latest = upgrades.EnumerateArray().Select(static u => (Upgrade: u, Time: u.Member("activation_timestamp").Number()))
             .Where(static u => u.Time <= RollupConfig.TimeMax).OrderByDescending(static u => u.Time).Take(AnnouncedMax);
         foreach ((JsonElement upgrade, ulong time) in latest.Select(static u => (u.Upgrade, u.Time!.Value)))
@@ -121,7 +129,7 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
         return software with { Announced = [.. announced], ForkTimes = [.. ready] };
     }
 
-    /// <summary>Programs have a key for each upgrade that they know, under various names.</summary>
+    /// <summary>Returns all numeric values, because implementations use different keys for their hardfork times.</summary>
     private static IEnumerable<ulong> TimesOf(JsonElement config) => config.ValueKind != JsonValueKind.Object ? []
         : config.EnumerateObject().Select(static p => p.Value.Number()).OfType<ulong>().Take(TimesMax);
 
@@ -132,7 +140,7 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
         {
             if (config.Member("l2_chain_id") is { ValueKind: JsonValueKind.Number } id) return Compare(node, id.Number());
 
-            // kona-node and base-consensus write "base" for 8453. The first block tells them apart as well.
+            // kona-node and base-consensus report "base" instead of 8453, so compare the genesis block.
             string? first = config.Member("genesis").Member("l2").Member("hash").Text();
             return first == genesis.Hash.ToString() ? null : new NodeRpcResponse(
                 NodeStatusCode.ChainMismatch, $"It does not begin with the first block of chain {node.ChainId}, {genesis.Hash}: "

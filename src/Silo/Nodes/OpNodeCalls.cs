@@ -9,19 +9,24 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Calls an op-node, or a program with its API.</summary>
-/// <param name="preEnvelope">Those that know no envelope.</param>
+/// <summary>Calls an op-node, or another implementation of its API.</summary>
+/// <param name="preEnvelope">Nodes that do not support payload envelopes.</param>
 internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, ConcurrentDictionary<Uri, bool> preEnvelope)
     : NodeCalls(rpc, chain)
 {
-    /// <summary>Its program, as far as it shows. kona-node and base-consensus take "latest" for a height, and then say what their
-    /// execution client has. op-node calls this no number (-32602).</summary>
+    /// <summary>
+    /// Detects op-node. kona-node and base-consensus accept "latest" as a height and return their execution client's head, while
+    /// op-node rejects it (-32602).
+    /// </summary>
     public async Task<string> NameAsync() =>
-        (await BlockAsync("latest").ConfigureAwait(false)).Trouble?.Status == NodeStatusCode.HardforkMismatch ? ClientName.OpNode : "";
+        (await BlockAsync("latest").ConfigureAwait(false)).Trouble?.Status == NodeStatusCode.HardforkMismatch
+            ? ClientName.OpNode
+            : "";
 
-    /// <summary>All of them may name a block that their execution client lacks: op-node does so with
-    /// <c>--syncmode=execution-layer</c>, as soon as that client says SYNCING. After a start the others name none at
-    /// all.</summary>
+    /// <summary>
+    /// Polls the heads. Any implementation may report a block that its execution client does not have: op-node does so with
+    /// <c>--syncmode=execution-layer</c> as soon as the client returns SYNCING. The others report no head at all after a restart.
+    /// </summary>
     public override async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client)
     {
         (JsonElement result, NodeRpcResponse? failure) = await Rpc.CallAsync("optimism_syncStatus", "[]").ConfigureAwait(false);
@@ -32,7 +37,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         BlockId? head = Known(status.UnsafeL2);
         (BlockId? executed, failure) = client == ClientName.OpNode ? default : await BlockAsync("latest").ConfigureAwait(false);
 
-        // It may have been silent when it was asked for its program.
+        // The node may have been unresponsive during software detection.
         if (client == ClientName.OpNode || failure?.Status == NodeStatusCode.HardforkMismatch)
         {
             if (head is not { } own)
@@ -40,7 +45,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
             return await CheckAsync(new NodeHeads(own, safe, finalized, Client: ClientName.OpNode)).ConfigureAwait(false);
         }
 
-        // Without a safe block, its execution client lacks some below the head that it names.
+        // Without a safe block, the execution client is missing blocks below the reported head.
         if ((executed ?? (safe is null ? null : head)) is not { } latest) return (null, null);
         NodeHeads heads = new(latest, safe, finalized, Client: client);
         return (heads with { Reported = head ?? latest, ReportsExecuted = executed is not null }, null);
@@ -62,24 +67,26 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         return new NodeRpcResponse(NodeStatusCode.Valid);
     }
 
-    /// <summary>Has it find its heads anew.</summary>
+    /// <summary>Resets the derivation pipeline, so that the node finds its heads again.</summary>
     public async Task<NodeStepResult> ResetAsync()
     {
         await Rpc.CallAsync("admin_resetDerivationPipeline", "[]", JsonValueKind.Null).ConfigureAwait(false);
         return new NodeStepResult.WasReset();
     }
 
-    /// <summary>What the execution client of op-node has of the head that op-node names.</summary>
+    /// <summary>Finds the highest block that op-node's execution client has, up to the reported head.</summary>
     private async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> CheckAsync(NodeHeads heads)
     {
-        // From the named block down in steps of 1, 2, 4 ..., and then by halves. A height at which it fails may be pruned, so
-        // the search goes on above that.
+        // Search down from the reported head in steps of 1, 2, 4 and so on, then bisect. A height that returns an error may be
+        // pruned, so the search continues above it.
         NodeHeads unverified = heads with { ReportsExecuted = false };
         (ulong genesis, ulong reported) = (Chain.Genesis.Number, heads.Unsafe.Number);
         (ulong lowestMissing, ulong? below, BlockId? has) = (reported + 1, null, null);
         for (ulong step = 1; below is null || lowestMissing - below > 1; step *= 2)
         {
-            ulong at = below is { } low ? low + ((lowestMissing - low) / 2) : lowestMissing - Math.Min(step, lowestMissing - genesis);
+            ulong at = below is { } low
+                ? low + ((lowestMissing - low) / 2)
+                : lowestMissing - Math.Min(step, lowestMissing - genesis);
             (BlockId? block, NodeRpcResponse? failure) = await BlockAsync(at).ConfigureAwait(false);
             if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable && at < reported) return (null, failure);
             if (failure?.Status != NodeStatusCode.Lacking) (below, has) = (at, block?.Number == at ? block : null);
@@ -92,7 +99,7 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
 
     private static BlockId? Known(in L2BlockRef block) => SyncStatus.IsKnown(block) ? block.Id : null;
 
-    /// <summary>op-node knows the envelope since it knows Ecotone. Older ones are only of use before that.</summary>
+    /// <summary>op-node has supported envelopes since Ecotone. Older versions are usable only for earlier blocks.</summary>
     private bool HasEnvelope(StoredBlock block) => Chain.VersionAt(block.Timestamp).HasEnvelope();
 
     protected override async Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(string which)

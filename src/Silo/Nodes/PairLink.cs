@@ -8,8 +8,8 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Calls the gateway of the second service.</summary>
-/// <param name="pair">Where it is now; null all the time if there is none.</param>
+/// <summary>Calls the gateway of the other instance of the HA pair.</summary>
+/// <param name="pair">Returns the current pair settings; always null if no pair is configured.</param>
 internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler handler, TimeProvider time) : IPairLink, IDisposable
 {
     private const int ResponseBytesMax = 1 << 20;
@@ -65,7 +65,7 @@ internal sealed class PairLink(Func<PairSettings?> pair, HttpMessageHandler hand
     };
 }
 
-/// <summary>The JSON of pairs.</summary>
+/// <summary>JSON serialization for HA pair messages.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(PairSyncMessage))]
 internal sealed partial class PairJson : JsonSerializerContext;

@@ -1,11 +1,11 @@
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Where the second service for the same fleet is. No record: that would print the token.</summary>
+/// <summary>Address of the other instance of the HA pair. Not a record, because a record would print the token.</summary>
 public sealed class PairSettings(Uri url, string? token)
 {
-    /// <summary>Its gateway.</summary>
+    /// <summary>URL of the other instance's gateway.</summary>
     public Uri Url => url;
 
-    /// <summary>A token that it takes for changes; null for none.</summary>
+    /// <summary>A token with write access to the other instance, or null.</summary>
     public string? Token => token;
 }

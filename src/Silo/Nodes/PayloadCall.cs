@@ -6,13 +6,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>Writes the call that hands a stored block to a node.</summary>
+/// <summary>Serializes the JSON-RPC call that sends a stored block to a node.</summary>
 internal static class PayloadCall
 {
     private static readonly JsonWriterOptions s_options = new() { SkipValidation = true };
 
-    /// <summary>Writes the call of one form.</summary>
-    /// <exception cref="InvalidDataException">The stored block is damaged.</exception>
+    /// <summary>Writes the call in the given format.</summary>
+    /// <exception cref="InvalidDataException">The stored block is corrupt.</exception>
     public static void Write(IBufferWriter<byte> target, ChainSpec chain, StoredBlock block, PayloadForm form)
     {
         byte[] ssz = [];
@@ -68,15 +68,15 @@ internal static class PayloadCall
     }
 }
 
-/// <summary>Calls that hand a block over.</summary>
+/// <summary>The call used to send a payload.</summary>
 internal enum PayloadForm
 {
-    /// <summary><c>engine_newPayload</c> in the version that the block's time asks for.</summary>
+    /// <c>engine_newPayload</c>, in the version for the block's timestamp.
     Engine,
 
     /// <summary><c>admin_postUnsafePayload</c>.</summary>
     OpNode,
 
-    /// <summary>The same without the envelope, as op-node took it before Ecotone.</summary>
+    /// <summary>The same without the envelope, as op-node accepted it before Ecotone.</summary>
     BareOpNode,
 }

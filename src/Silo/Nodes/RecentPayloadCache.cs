@@ -6,14 +6,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>The newest blocks of all chains in memory, and the calls that hand them over. Each call is written once for all nodes
-/// of the silo.</summary>
+/// <summary>
+/// Caches the most recent blocks of all chains and their serialized payload calls. Each call is serialized once for all nodes of
+/// the silo.
+/// </summary>
 internal sealed class RecentPayloadCache
 {
-    /// <summary>Whoever lacks more blocks than this reads them from the store.</summary>
+    /// <summary>Ranges with more blocks than this are read from the store.</summary>
     private const int PageMax = 4;
 
-    /// <summary>Of the blocks as they are stored. A call takes two to three times as much.</summary>
+    /// <summary>Cache size, measured in stored block bytes. A serialized call is 2 to 3 times as large.</summary>
     private const int BytesMax = 8 << 20;
 
     private readonly Lock _lock = new();
@@ -21,13 +23,13 @@ internal sealed class RecentPayloadCache
     private readonly Queue<StoredBlock> _order = new();
     private int _bytes;
 
-    /// <summary>Told of a block that the sequencer has signed. It may not be stored yet.</summary>
+    /// <summary>Raised for each block signed by the sequencer. The block may not be stored yet.</summary>
     public event Action<CachedPayload>? Received;
 
-    /// <summary>A signed block has come.</summary>
+    /// <summary>Handles a newly received signed block.</summary>
     public void OnSignedBlock(ChainSpec chain, StoredBlock block) => Received?.Invoke(Add(chain, block));
 
-    /// <summary>The call that hands a block over, if the block is in memory.</summary>
+    /// <summary>Returns the serialized payload call for a block, if the block is cached.</summary>
     public ReadOnlyMemory<byte>? FindCall(Hash32 block, PayloadForm format)
     {
         CachedPayload? found;
@@ -35,9 +37,11 @@ internal sealed class RecentPayloadCache
         return found?.WriteCall(format);
     }
 
-    /// <summary>The blocks that readers have at some heights: what stands there is asked of the store, and the blocks themselves
-    /// come from memory, where they are there.</summary>
-    /// <param name="bytesMax">Bytes at most, where they are read from the store.</param>
+    /// <summary>
+    /// Returns the canonical blocks of a range. The store determines which blocks are canonical, and their payloads come from the
+    /// cache if possible.
+    /// </summary>
+    /// <param name="bytesMax">Maximum number of bytes to read from the store.</param>
     public async Task<IReadOnlyList<StoredBlock>> ReadAsync(
         ServedChain chain, BlockRange range, long bytesMax, CancellationToken cancellationToken)
     {
@@ -49,7 +53,7 @@ internal sealed class RecentPayloadCache
         return blocks;
     }
 
-    /// <summary>Forgets all of them: one may be damaged, as it was stored.</summary>
+    /// <summary>Clears the cache, because it may hold a block that was corrupt in the store.</summary>
     public void Clear()
     {
         lock (_lock)
@@ -96,7 +100,7 @@ internal sealed class RecentPayloadCache
     }
 }
 
-/// <summary>A block, and the calls that hand it over.</summary>
+/// <summary>A cached block and its serialized payload calls.</summary>
 internal sealed class CachedPayload(ChainSpec chain, StoredBlock block)
 {
     private readonly Lock _lock = new();
@@ -104,8 +108,8 @@ internal sealed class CachedPayload(ChainSpec chain, StoredBlock block)
 
     public StoredBlock Block => block;
 
-    /// <summary>The call in some form. The first one who wants it writes it, and the others wait for that.</summary>
-    /// <exception cref="InvalidDataException">The stored block is damaged.</exception>
+    /// <summary>Returns the call in the given format. The first caller serializes it while the others wait.</summary>
+    /// <exception cref="InvalidDataException">The stored block is corrupt.</exception>
     public ReadOnlyMemory<byte> WriteCall(PayloadForm format)
     {
         lock (_lock)

@@ -5,10 +5,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Nodes;
 
-/// <summary>The stored chain as it is read for nodes.</summary>
+/// <summary>The view of the stored chain that node drivers read.</summary>
 internal sealed class StoredView(ServedChain chain, RecentPayloadCache payloads, CancellationToken cancellationToken) : INodeStore
 {
-    /// <summary>Bytes of stored blocks in memory for one node.</summary>
+    /// <summary>Maximum bytes of stored blocks held in memory per node.</summary>
     private const long PageBytesMax = 4 << 20;
 
     public BlockId Genesis => chain.Spec.Genesis;

@@ -6,9 +6,9 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>A line of the configured lists of who may connect: a peer or a network, never both.</summary>
+/// <summary>An entry of the configured allowlist or blocklist: either a peer or a network.</summary>
 /// <param name="Peer">The peer, or null.</param>
-/// <param name="Network">The network, or null. One address is a network of its full length.</param>
+/// <param name="Network">The network, or null. A single address is a network with a full-length prefix.</param>
 public sealed record AccessEntry(PeerId? Peer, IPNetwork? Network)
 {
     /// <summary>Reads a peer id, an IP address, or a subnet such as 192.0.2.0/24.</summary>

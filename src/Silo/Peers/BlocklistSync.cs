@@ -6,11 +6,15 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>Keeps out of this silo every peer and network that the whole cluster keeps out, wherever that was decided. The same
-/// call tells the cluster that this silo is there.</summary>
-/// <remarks>While the cluster does not answer, the bans and blocks that are known stay in force.</remarks>
+/// <summary>
+/// Applies the cluster-wide blocklist of peers and networks to this silo. The same call serves as the silo's heartbeat to the
+/// cluster.
+/// </summary>
+/// <remarks>Known bans and blocks remain in effect while the cluster is unavailable.</remarks>
 internal sealed class BlocklistSync(
-    IGrainFactory grains, SwarmBlocklist blocklist, PeerLinks links, LocalPeerInfo self, TimeProvider time, ILogger<BlocklistSync> log) : IDisposable
+    IGrainFactory grains, SwarmBlocklist blocklist, PeerLinks links,
+    LocalPeerInfo self, TimeProvider time, ILogger<BlocklistSync> log)
+    : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
     private readonly Dictionary<string, BlockedEntry> _known = new(StringComparer.Ordinal);
@@ -18,11 +22,12 @@ internal sealed class BlocklistSync(
     private bool _isReached = true;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>Asks once for what has changed, and applies it. For one caller at a time.</summary>
-    /// <exception cref="TimeoutException">No answer came in time; nothing changed.</exception>
+    /// <summary>Fetches and applies the latest changes. Must not be called concurrently.</summary>
+    /// <exception cref="TimeoutException">The call timed out; nothing was changed.</exception>
     public async Task RefreshAsync(CancellationToken cancellationToken)
     {
-        BlocklistDelta changes = await grains.GetCluster().Read(_version, self.Present()).WaitAsync(BlocklistOptions.AccessReadTimeout, time, cancellationToken).ConfigureAwait(false);
+        BlocklistDelta changes = await grains.GetCluster().Read(_version, self.Present())
+            .WaitAsync(BlocklistOptions.AccessReadTimeout, time, cancellationToken).ConfigureAwait(false);
         HashSet<string> listed = [.. changes.Entries.Select(e => e.Subject)];
         if (changes.IsFullList)
         {
@@ -31,7 +36,9 @@ internal sealed class BlocklistSync(
 
         foreach (BlockedEntry entry in changes.Entries)
         {
-            if (!_known.TryGetValue(entry.Subject, out BlockedEntry? known) || known.Until != entry.Until || !known.From.SequenceEqual(entry.From)) Block(entry);
+            if (!_known.TryGetValue(entry.Subject, out BlockedEntry? known)
+                || known.Until != entry.Until || !known.From.SequenceEqual(entry.From))
+                Block(entry);
         }
 
         _version = changes.Version;
@@ -40,8 +47,10 @@ internal sealed class BlocklistSync(
         blocklist.RemoveExpired(now);
     }
 
-    /// <summary>Asks once. A failure stops nothing: a silo starts and goes on without the cluster. Of failures in a row, only the
-    /// first is logged.</summary>
+    /// <summary>
+    /// Refreshes once and tolerates failure, because a silo must start and run without the cluster. Only the first of consecutive
+    /// failures is logged.
+    /// </summary>
     public async Task TryRefreshAsync(CancellationToken cancellationToken)
     {
         try
@@ -58,7 +67,7 @@ internal sealed class BlocklistSync(
         }
     }
 
-    /// <summary>Begins to ask again and again.</summary>
+    /// <summary>Starts the periodic refresh.</summary>
     public void Begin() => _running = Loop.RunPeriodicAsync(
         BlocklistOptions.AccessReadPeriod, time, TryRefreshAsync, e => Log.Failed(log, nameof(BlocklistSync), e), _stop.Token);
 
@@ -78,7 +87,9 @@ internal sealed class BlocklistSync(
     {
         if (entry.IsPeer && PeerId.TryParse(entry.Subject, out PeerId? peer))
         {
-            IEnumerable<IPAddress> from = entry.From.Select(text => IPAddress.TryParse(text, out IPAddress? address) ? address : IPAddress.None).Where(a => !a.Equals(IPAddress.None));
+            IEnumerable<IPAddress> from = entry.From.Select(
+                text => IPAddress.TryParse(text, out IPAddress? address) ? address : IPAddress.None)
+                .Where(a => !a.Equals(IPAddress.None));
             blocklist.Exclude(peer, entry.Until, from, links.WantedAddresses(peer).Contains);
         }
         else if (!entry.IsPeer && NetworkText.TryParse(entry.Subject, out IPNetwork network))

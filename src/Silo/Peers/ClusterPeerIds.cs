@@ -2,8 +2,10 @@ using System.Collections.Frozen;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>The identities of all silos of this cluster, this one included. They share one store, so no silo needs to ask another
-/// for blocks. Thread-safe.</summary>
+/// <summary>
+/// The peer IDs of all silos in this cluster, including this one. They share one store, so they never request blocks from each
+/// other. Thread-safe.
+/// </summary>
 internal sealed class ClusterPeerIds
 {
     private volatile FrozenSet<string> _ids = [];
@@ -11,6 +13,6 @@ internal sealed class ClusterPeerIds
     /// <summary>True for a silo of this cluster.</summary>
     public bool Contains(PeerKey peer) => _ids.Contains(peer.Value);
 
-    /// <summary>Adds what was learned.</summary>
+    /// <summary>Adds peer IDs.</summary>
     public void Add(IEnumerable<string> ids) => _ids = [.. _ids, .. ids];
 }

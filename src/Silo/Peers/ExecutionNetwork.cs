@@ -17,18 +17,20 @@ using OpSync.Silo.Serving;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>This silo in the network of the execution clients: one node for each chain, all with the key of the silo.</summary>
+/// <summary>
+/// This silo's presence in the devp2p network of execution clients: one node per chain, all using the silo's key.
+/// </summary>
 internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposable
 {
-    /// <summary>geth and reth refuse an address for 30 s after each connection from it.</summary>
+    /// <summary>geth and reth reject an address for 30 s after each connection from it.</summary>
     private static readonly TimeSpan RedialMin = TimeSpan.FromSeconds(35);
 
-    private readonly Dictionary<IPEndPoint, long> _dialledAt = [];   // under its own lock
+    private readonly Dictionary<IPEndPoint, long> _dialledAt = [];   // locked on itself
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<PeerKey, ExecutionLink> _links = new();
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _resolve;
 
-    /// <param name="resolve">Looks a name up; null for the system's way.</param>
+    /// <param name="resolve">Resolves a host name; null for the system resolver.</param>
     public ExecutionNetwork(
         ChainRegistry chains, PeerIdentity identity, TimeProvider time, ILogger log,
         Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
@@ -49,36 +51,38 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         }
     }
 
-    /// <summary>The clock of what is remembered of dials.</summary>
+    /// <summary>The clock used for dial records.</summary>
     public TimeProvider Time { get; }
 
     /// <summary>A chain in this network.</summary>
-    /// <param name="Blocks">What is served of it.</param>
+    /// <param name="Blocks">The blocks served for it.</param>
     public sealed record Member(ServedChain Chain, StoredEthBlocks Blocks, EthChain Eth, EthNode Node)
     {
         public ForkList Forks => Eth.Forks;
 
         public ulong ChainId => Chain.Spec.ChainId;
 
-        /// <summary>The fork id of the newest block.</summary>
+        /// <summary>The fork ID of the latest block.</summary>
         public ForkId ForkId => Blocks.Served is var held ? Forks.At(held.Last, held.LastTimestamp) : default;
 
-        /// <summary>True if a record is of a client of this chain.</summary>
+        /// <summary>True if a remote fork ID is compatible with this chain.</summary>
         public bool Fits(ForkId remote) =>
             Blocks.Served is var held && Forks.Validate(remote, held.Last, held.LastTimestamp) == ForkIdVerdict.Fits;
     }
 
-    /// <summary>The silo's key; null if its identity is of a kind that this network does not know.</summary>
+    /// <summary>The silo's node key; null if its identity is not a secp256k1 key.</summary>
     public NodeKey? Key { get; }
 
-    /// <summary>The chains that this network has a name for, in the order of the configuration.</summary>
+    /// <summary>The chains that have a fork ID, in configuration order.</summary>
     public IReadOnlyList<Member> Members { get; }
 
-    /// <summary>A chain; null if this network has no name for it.</summary>
+    /// <summary>Returns a chain, or null if it has no fork ID.</summary>
     public Member? Find(ulong chainId) => Members.FirstOrDefault(m => m.ChainId == chainId);
 
-    /// <summary>Lets execution clients connect to a swarm. Each gets the chain that it names. Those that wait for us to speak
-    /// first hear of the first chain.</summary>
+    /// <summary>
+    /// Accepts execution client connections on a swarm's ports. Each client joins the chain that it announces. Clients that wait
+    /// for our status first are offered the first chain.
+    /// </summary>
     public void Open(Swarm swarm)
     {
         if (Members is not [{ } member, ..]) return;
@@ -87,13 +91,13 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
             (connection, from) => DetachedWork.Run(() => member.Node.AcceptAsync(connection, from).AsTask()));
     }
 
-    /// <summary>Tells clients the port at which they reach us.</summary>
+    /// <summary>Sets the port advertised to execution clients.</summary>
     public void AdvertisePort(int port)
     {
         foreach (Member member in Members) member.Node.Port = port;
     }
 
-    /// <summary>How long an address must not be dialled yet, whoever dialled it last.</summary>
+    /// <summary>Returns an address's remaining redial cooldown, which all callers share.</summary>
     public TimeSpan CooldownOf(IPEndPoint address)
     {
         lock (_dialledAt)
@@ -103,9 +107,9 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         }
     }
 
-    /// <summary>Dials a client, which becomes a peer of the chain that it names.</summary>
-    /// <param name="member">The chain to name if the client waits for us to speak first.</param>
-    /// <returns>What came of it; null if an address has to rest.</returns>
+    /// <summary>Dials a client, which becomes a peer of the chain that it announces.</summary>
+    /// <param name="member">The chain to announce if the client waits for our status first.</param>
+    /// <returns>The result, or null if an address is in cooldown.</returns>
     public async ValueTask<ConnectResult?> DialAsync(
         Member member, NodePublicKey client, IReadOnlyList<IPEndPoint> addresses, CancellationToken cancellationToken)
     {
@@ -113,7 +117,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         {
             foreach (IPEndPoint expired in _dialledAt.Keys.Where(a => CooldownOf(a) == TimeSpan.Zero).ToArray())
                 _dialledAt.Remove(expired);
-            if (addresses.Any(_dialledAt.ContainsKey)) return null;   // at its other addresses is the same client
+            if (addresses.Any(_dialledAt.ContainsKey)) return null;   // its other addresses reach the same client
             foreach (IPEndPoint address in addresses) _dialledAt[address] = Time.GetTimestamp();
         }
 
@@ -121,7 +125,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         if (result.End?.Cause != EndCause.Unreachable) return result;
         lock (_dialledAt)
         {
-            foreach (IPEndPoint address in addresses) _dialledAt.Remove(address);   // nobody has seen the connection
+            foreach (IPEndPoint address in addresses) _dialledAt.Remove(address);   // the client never saw the connection
         }
 
         return result;
@@ -131,7 +135,7 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
                 ? new NetworkStream(won.Socket, ownsSocket: true) : null;
     }
 
-    /// <summary>The addresses of a client's name; none if it has none.</summary>
+    /// <summary>Resolves a client's host name; returns an empty array if that fails.</summary>
     public async Task<IPEndPoint[]> ResolveAsync(EnodeUrl url, CancellationToken cancellationToken)
     {
         try
@@ -139,19 +143,19 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
             IPAddress[] found = await _resolve(url.Host, cancellationToken).ConfigureAwait(false);
             return [.. found.Take(TcpTransport.ResolvedMax).Select(ip => new IPEndPoint(ip, url.TcpPort))];
         }
-        catch (Exception e) when (e is SocketException or ArgumentException)   // the latter: 0.0.0.0, or a name that is none
+        catch (Exception e) when (e is SocketException or ArgumentException)   // the latter for 0.0.0.0 or an invalid name
         {
             return [];
         }
     }
 
-    /// <summary>Never true: a client is named by the configuration as a peer is, and its grain remembers where it is.</summary>
+    /// <summary>Always false: execution clients are configured as peers, and their grains store their addresses.</summary>
     public bool Has(PeerKey source) => false;
 
     public SourceLink? Link(PeerKey source, LinkContext context) =>
         Key is not null && ExecutionKey.Is(source.Value) ? _links[source] = new ExecutionLink(source, this, context) : null;
 
-    /// <summary>A link has ended.</summary>
+    /// <summary>Removes a link that has stopped.</summary>
     public void RemoveLink(ExecutionLink link) => _links.TryRemove(KeyValuePair.Create(link.Key, link));
 
     public void Connected(EthPeer peer) => _links.GetValueOrDefault(ExecutionKey.Of(peer.Key.Id))?.Wake();
@@ -165,9 +169,9 @@ internal sealed class ExecutionNetwork : ITransport, IEthObserver, IAsyncDisposa
         Key?.Dispose();
     }
 
-    /// <summary>The URL that execution clients take; null if they may not connect.</summary>
-    /// <param name="swarm">At whose ports they connect.</param>
-    /// <param name="advertised">Where others reach us, if that is known.</param>
+    /// <summary>Returns the enode URL for execution clients, or null if they may not connect.</summary>
+    /// <param name="swarm">The swarm whose ports they connect to.</param>
+    /// <param name="advertised">The externally reachable address, if known.</param>
     public string? UrlAt(Swarm swarm, IPAddress? advertised = null) =>
         Key is { } key && swarm.SharedProtocolAddress is { } at
             ? new EnodeUrl(key.PublicKey, (advertised ?? at.Address).ToString(), at.Port, at.Port).ToString() : null;

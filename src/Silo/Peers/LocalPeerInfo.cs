@@ -12,8 +12,10 @@ internal sealed class LocalPeerInfo(SiloSettings settings, SwarmHolder swarm)
     private readonly string _nodeId = NodeIdOf(settings.Identity.PublicKey);
     private SiloPresence? _listening;
 
-    /// <summary>What the cluster may tell others about this silo. The addresses are those of its network interfaces when the
-    /// swarm began to listen.</summary>
+    /// <summary>
+    /// Returns this silo's peer information for the cluster to publish. The addresses are those of its network interfaces when
+    /// the swarm started listening.
+    /// </summary>
     public SiloPresence Present() => _listening ?? (swarm.IsReady ? _listening = Describe(swarm.Value) : Describe(null));
 
     private SiloPresence Describe(Swarm? listening) => new(
@@ -27,5 +29,7 @@ internal sealed class LocalPeerInfo(SiloSettings settings, SwarmHolder swarm)
 
     /// <summary>Keccak-256 of the key's point (go-ethereum, <c>enode.PubkeyToIDV4</c>).</summary>
     private static string NodeIdOf(PublicKey key) =>
-        key.Type == KeyType.Secp256k1 && NodePublicKey.TryRead(key.Data.Span, out NodePublicKey? node) ? Convert.ToHexStringLower(node.Id.Bytes) : "";
+        key.Type == KeyType.Secp256k1 && NodePublicKey.TryRead(key.Data.Span, out NodePublicKey? node)
+            ? Convert.ToHexStringLower(node.Id.Bytes)
+            : "";
 }

@@ -4,27 +4,31 @@ using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>How a silo takes part in discovery, and in the network of the execution clients.</summary>
+/// <summary>Settings for discovery and for the devp2p network of execution clients.</summary>
 public sealed record NetworkSettings
 {
-    /// <summary>Where to find peers by discv5 and to be found; nothing for nowhere.</summary>
+    /// <summary>The discv5 networks to join; empty to disable discovery.</summary>
     public IReadOnlyList<DiscoveryNetwork> Networks { get; init; } = [];
 
-    /// <summary>Address at which others reach us; null to believe what they say.</summary>
+    /// <summary>The externally reachable address; null to use the address that peers report.</summary>
     public IPAddress? Advertise { get; init; }
 
     /// <summary>Whether execution clients may connect and get blocks.</summary>
     public bool ServesClients { get; init; }
 
-    /// <summary>The only address at which they may; null for those of libp2p. One of its own is not told to strangers.</summary>
+    /// <summary>
+    /// A dedicated listen address for execution clients; null to share the libp2p addresses. A dedicated address is not
+    /// advertised through discovery.
+    /// </summary>
     public Multiaddr? ClientListen { get; init; }
 }
 
-/// <summary>A network of discv5. Its nodes do not answer those of another.</summary>
-/// <param name="IsOfBase">True for that of Base's execution clients, false for that of everybody else.</param>
-/// <param name="Bootnodes">Nodes to begin with.</param>
-/// <param name="Port">UDP port to listen on; null for the number of the first TCP port, and in Base's network for the one
-/// above it.</param>
+/// <summary>A discv5 network. Nodes do not respond to nodes of other networks.</summary>
+/// <param name="IsOfBase">True for the network of Base's execution clients, false for the default network.</param>
+/// <param name="Bootnodes">Nodes to bootstrap from.</param>
+/// <param name="Port">
+/// UDP port to listen on. Null for the first TCP port's number, or that number plus 1 in Base's network.
+/// </param>
 public sealed record DiscoveryNetwork(bool IsOfBase, IReadOnlyList<Bootnode> Bootnodes, int? Port = null)
 {
     /// <summary>The UDP port for a TCP port; 0 for any.</summary>

@@ -14,20 +14,20 @@ using OpSync.Silo.Hosting;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>Finds peers by discovery, and lets this silo be found.</summary>
+/// <summary>Discovers peers and advertises this silo.</summary>
 /// <remarks>
 /// <code>
-/// record ──► of one of our chains, and peers are wanted? ──► dialled ──► connected: its PeerGrain keeps it, over restarts too
+/// record ──► on one of our chains, and peers are needed? ──► dialed ──► connected: its PeerGrain persists it across restarts
 ///                opstack  consensus clients, by libp2p
 ///                eth      execution clients, by devp2p
 /// </code>
-/// A peer that has not been there for a day is forgotten.
+/// A peer that has been disconnected for a day is removed.
 /// </remarks>
 internal sealed class PeerFinder(
     SiloSettings settings, ChainRegistry chains, ExecutionNetwork executionNetwork, IGrainFactory grains, TimeProvider time,
     ILogger<PeerFinder> log) : IAsyncDisposable
 {
-    /// <summary>Found peers of one kind that are kept for a chain. op-node looks for more until it has 20 in all.</summary>
+    /// <summary>Target number of discovered peers per chain and kind. op-node discovers until it has 20 in total.</summary>
     internal const int WantedMax = 16;
 
     private const int DialsMax = 4;
@@ -35,7 +35,7 @@ internal sealed class PeerFinder(
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(1), LostAfter = TimeSpan.FromDays(1),
         RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Longest wait at the stop for a call to a grain, which may be on a silo that has just died.</summary>
+    /// <summary>Maximum wait at shutdown for a grain call, which may target a silo that has just died.</summary>
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -45,11 +45,11 @@ internal sealed class PeerFinder(
     private readonly List<(DiscoveryNetwork Network, DiscoveryService Service)> _discoveries = [];
     private Task _work = Task.CompletedTask;
 
-    /// <summary>Our own record in the network that most nodes are in; null without discovery.</summary>
+    /// <summary>This silo's record in the main discovery network; null if discovery is off.</summary>
     public NodeRecord? Record => _discoveries.FirstOrDefault().Service?.Record;
 
-    /// <summary>Begins, once the swarm listens and grains can be called.</summary>
-    /// <exception cref="IOException">A UDP port is taken.</exception>
+    /// <summary>Starts discovery. Call this once the swarm is listening and grains can be called.</summary>
+    /// <exception cref="IOException">A UDP port is in use.</exception>
     public void Begin(Swarm swarm)
     {
         if (executionNetwork.Key is not { } key)
@@ -99,7 +99,7 @@ internal sealed class PeerFinder(
         }
         catch (System.Net.Sockets.SocketException) when (network is { IsOfBase: true, Port: null } && options.Listen.Port > 0)
         {
-            // Nobody asked for this very port.
+            // This port was not configured explicitly, so any free port will do.
             options = options with { Listen = new IPEndPoint(options.Listen.Address, 0) };
             return DiscoveryService.Start(key, entries, options, IsWanted, time, log);
         }
@@ -114,7 +114,7 @@ internal sealed class PeerFinder(
         }
     }
 
-    /// <summary>The chain of a node, and which kind of client it is; null if it is none of ours.</summary>
+    /// <summary>Returns a node's chain and client kind, or null if it is not on one of our chains.</summary>
     private (ulong ChainId, bool IsExecution)? ChainOf(NodeRecord record)
     {
         if (record.Has("eth2") || TcpOf(record) is null) return null;
@@ -134,7 +134,7 @@ internal sealed class PeerFinder(
     private static IPEndPoint? TcpOf(NodeRecord record) =>
         record.GetTcp() ?? record.GetTcp(System.Net.Sockets.AddressFamily.InterNetworkV6);
 
-    /// <summary>Says which forks of the network's first chain have passed, for execution clients that look for peers.</summary>
+    /// <summary>Advertises the fork ID of the network's first chain, so that execution clients can discover this silo.</summary>
     private void Describe(NodeRecordBuilder record, DiscoveryNetwork network)
     {
         if (settings.Network is { ServesClients: true, ClientListen: null }
@@ -162,7 +162,7 @@ internal sealed class PeerFinder(
             }
             catch (Exception e) when (e is not OperationCanceledException)
             {
-                Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);   // it is found again
+                Log.DeliveryFailed(log, nameof(IPeerGrain), 1, e);   // discovery will find it again
             }
         });
 
@@ -178,9 +178,10 @@ internal sealed class PeerFinder(
     private async ValueTask<(string, string)?> DialClientAsync(
         ulong chainId, NodeRecord record, CancellationToken cancellationToken)
     {
-        // On public chains nobody keeps a peer that knows no block yet. The first ones come by gossip.
+        // On public chains, clients drop peers that have no blocks. The first blocks arrive by gossip.
         if (executionNetwork.Find(chainId) is not { Blocks.HasBlocks: true } member) return null;
-        if (member.Node.FindDialRecord(record.Id) is { } dialRecord && dialRecord.DialAfter > executionNetwork.Time.GetUtcNow()) return null;
+        if (member.Node.FindDialRecord(record.Id) is { } dialRecord && dialRecord.DialAfter > executionNetwork.Time.GetUtcNow())
+            return null;
         ConnectResult? result = await executionNetwork.DialAsync(
             member, record.PublicKey, [TcpOf(record)!], cancellationToken).ConfigureAwait(false);
         return result?.Peer is null ? null : (ExecutionKey.Of(record.Id).Value, EnodeUrl.From(record)!.ToString());
@@ -193,7 +194,7 @@ internal sealed class PeerFinder(
         return PeerId.FromPublicKey(Libp2p.Identity.PublicKey.Create(KeyType.Secp256k1, compressed));
     }
 
-    /// <summary>Keeps our records up to date, and forgets found peers that are gone.</summary>
+    /// <summary>Updates the local records and removes discovered peers that are gone.</summary>
     private async Task RefreshAsync()
     {
         foreach ((DiscoveryNetwork network, DiscoveryService service) in _discoveries)
@@ -220,7 +221,7 @@ internal sealed class PeerFinder(
                     continue;
                 }
 
-                // Whoever is away leaves its place to others, and is dialled all the same.
+                // A disconnected peer frees its slot, but is still redialed.
                 (ulong, bool) kind = (chainId, ExecutionKey.Is(id));
                 if (peer.Connected) kept[kind] = kept.GetValueOrDefault(kind) + 1;
             }

@@ -14,7 +14,7 @@ using OpSync.Silo.Fetching;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>The link to one libp2p peer: keeps it connected, and knows what it speaks.</summary>
+/// <summary>The link to one libp2p peer. Maintains the connection and tracks the protocols that the peer supports.</summary>
 internal sealed class PeerLink : SourceLink
 {
     private readonly SwarmHolder _swarm;
@@ -34,10 +34,10 @@ internal sealed class PeerLink : SourceLink
 
     public PeerId Id { get; }
 
-    /// <summary>What the peer told about itself on this connection, or null.</summary>
+    /// <summary>The peer's identify message on this connection, or null.</summary>
     public IdentifyInfo? Identify { get; set; }
 
-    /// <summary>IP addresses at which the peer can be dialled. Host names are not resolved.</summary>
+    /// <summary>IP addresses at which the peer can be dialed. Host names are not resolved.</summary>
     public IEnumerable<IPAddress> KnownAddresses
     {
         get
@@ -49,8 +49,10 @@ internal sealed class PeerLink : SourceLink
         }
     }
 
-    /// <remarks>It is dialled in the background, and again whenever the connection is lost. A new address is tried at once, even
-    /// during the pause after a failure.</remarks>
+    /// <remarks>
+    /// Dials in the background, and again whenever the connection is lost. A new address is tried immediately, even during
+    /// backoff.
+    /// </remarks>
     public override void Connect(IReadOnlyList<string> addresses)
     {
         bool hasNewAddress;
@@ -65,10 +67,10 @@ internal sealed class PeerLink : SourceLink
         Maintain();
     }
 
-    /// <summary>True if the peer said that it serves the chain.</summary>
+    /// <summary>True if the peer advertises the chain.</summary>
     public bool Serves(ulong chainId) => _chains is { } chains && Array.IndexOf(chains, chainId) >= 0;
 
-    /// <summary>True if the peer said that it gives consecutive blocks in one answer.</summary>
+    /// <summary>True if the peer advertises support for span requests on the chain.</summary>
     public bool SupportsSpans(ulong chainId) => Array.IndexOf(_spanChains, chainId) >= 0;
 
     public override int SpanBlocksMax(ulong chainId) => SupportsSpans(chainId) ? Options.SpanBlocksMax : 1;
@@ -76,8 +78,8 @@ internal sealed class PeerLink : SourceLink
     public override async Task<PeerResponse> QueryAsync(
         ChainSpec chain, PeerRequest request, ReadReservation reservation, CancellationToken cancellationToken)
     {
-        // What the peer has said of itself decides only where there is a choice: at first it has said nothing, and one that lacks
-        // the protocol refuses it.
+        // The advertised protocols matter only if the request has a fallback. Identify may not have completed yet, and a peer
+        // without the protocol rejects it anyway.
         bool isSupported = Identify?.Protocols.Contains(request.ProtocolsOf(chain.ChainId).FirstOrDefault("")) == true;
         if (!isSupported) request = request.Fallback ?? request;
         IReadOnlyList<string> protocols = request.ProtocolsOf(chain.ChainId);
@@ -106,7 +108,7 @@ internal sealed class PeerLink : SourceLink
             _swarm.Value, Id, range.ChainId, new PayloadsRequest(first, first + (ulong)count - 1, bytesMax), reservation,
             Options.Limits(reservation), Logger, cancellationToken);
 
-    /// <summary>The connection is lost: dials again, and tells the grain.</summary>
+    /// <summary>Handles a lost connection: redials and notifies the grain.</summary>
     public void Lost(string reason)
     {
         _problem = Describe(reason);
@@ -114,7 +116,7 @@ internal sealed class PeerLink : SourceLink
         NotifyChanged();
     }
 
-    /// <summary>The peer told what it speaks.</summary>
+    /// <summary>Records the capabilities from the peer's identify message.</summary>
     public void Identified(ulong[] chains, ulong[] headerChains, ulong[] spanChains, string agent, bool mayGrantMore)
     {
         _chains = chains;
@@ -158,8 +160,10 @@ internal sealed class PeerLink : SourceLink
         return _swarm.Value.IsConnected(Id) || await DialAsync().ConfigureAwait(false) ? null : TimeSpan.Zero;
     }
 
-    /// <summary>Keeps this connection when strangers need places in the swarm, whoever of the two dialled. Does nothing after
-    /// <see cref="SourceLink.Stop"/>.</summary>
+    /// <summary>
+    /// Protects this connection, inbound or outbound, from eviction in favor of unknown peers. Does nothing after
+    /// <see cref="SourceLink.Stop"/>.
+    /// </summary>
     private void Protect()
     {
         lock (_lock)
@@ -189,7 +193,7 @@ internal sealed class PeerLink : SourceLink
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // Dialling must go on, whatever this attempt failed with.
+            // Keep redialing, whatever this attempt failed with.
             _problem = e.Message;
             Log.DialFailed(Logger, Key.Value, _problem);
             return false;
@@ -201,7 +205,7 @@ internal sealed class PeerLink : SourceLink
         return false;
     }
 
-    /// <summary>Why a connection ended, to stand behind the name of the peer.</summary>
+    /// <summary>Describes why a connection ended, as a phrase that follows the peer's name.</summary>
     private static string Describe(string reason) => Enum.TryParse(reason, out YamuxEnd end) ? end switch
     {
         YamuxEnd.RemoteClose or YamuxEnd.RemoteGoAway => "closed the connection",

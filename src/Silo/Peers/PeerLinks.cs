@@ -15,16 +15,17 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>The silo's links to the peers and endpoints it asks, and the requests open on them.</summary>
+/// <summary>The silo's links to peers and RPC endpoints, and their in-flight requests.</summary>
 internal sealed class PeerLinks(
     SwarmHolder swarm, ChainRegistry chains, IEnumerable<ITransport> transports, IGrainFactory grains, SwarmBlocklist blocklist,
-    PeerEpochs epochs, ClusterPeerIds own, PeerRequestSender sender, FetchReporter reports, IOptions<PeerLinkOptions> options, TimeProvider time,
+    PeerEpochs epochs, ClusterPeerIds own, PeerRequestSender sender,
+    FetchReporter reports, IOptions<PeerLinkOptions> options, TimeProvider time,
     ILogger<PeerLinks> log) : IPeerLinks, IPeerRequestSender, ISwarmObserver
 {
-    /// <summary>A peer is another OpSync if a protocol or the agent version that it tells begins like this.</summary>
+    /// <summary>Prefixes of the protocols and the agent version that identify an OpSync peer.</summary>
     private const string OwnProtocols = "/opsync/", OwnAgent = "opsync/";
 
-    /// <summary>Most connected peers without a link whose protocols are remembered, in case they get a link.</summary>
+    /// <summary>Maximum number of identify messages cached for connected peers that have no link yet.</summary>
     internal const int IdentifyCacheMax = 4_096;
 
     private readonly ConcurrentDictionary<PeerKey, SourceLink> _links = new();
@@ -51,7 +52,8 @@ internal sealed class PeerLinks(
         if (_links.TryRemove(peer, out SourceLink? link)) link.Stop();
         if (!PeerId.TryParse(peer.Value, out PeerId? id)) return [];
         IEnumerable<IPAddress> from = Connections.Where(c => c.Peer == id).Select(c => c.RemoteIp)
-            .Concat(knownFrom.Select(text => IPAddress.TryParse(text, out IPAddress? address) ? address : IPAddress.None).Where(a => a != IPAddress.None));
+            .Concat(knownFrom.Select(text => IPAddress.TryParse(text, out IPAddress? address) ? address : IPAddress.None)
+                .Where(a => a != IPAddress.None));
         IReadOnlyList<IPAddress> closed = blocklist.Exclude(id, until, from, WantedAddresses(id).Contains);
         if (swarm.IsReady) swarm.Value.Disconnect(id, "banned");
         return [.. closed.Select(a => a.ToString())];
@@ -63,8 +65,9 @@ internal sealed class PeerLinks(
         if (!_links.TryRemove(KeyValuePair.Create(peer, link))) return;
         link.Stop();
 
-        // The peer does not tell this again on the same connection. Remember it, in case the peer's grain comes back.
-        if (link is PeerLink { Identify: { } info } peerLink && _identifyCache.Count < IdentifyCacheMax && swarm.IsReady && swarm.Value.IsConnected(peerLink.Id))
+        // The peer does not identify again on the same connection, so cache the message in case its grain is reactivated.
+        if (link is PeerLink { Identify: { } info } peerLink && _identifyCache.Count < IdentifyCacheMax
+            && swarm.IsReady && swarm.Value.IsConnected(peerLink.Id))
             _identifyCache[peerLink.Id] = info;
     }
 
@@ -83,9 +86,10 @@ internal sealed class PeerLinks(
 
         if (_closing)
         {
-            // A missing block above the lowest one asked for is still fetched. Otherwise the blocks below it could not be linked.
+            // Still fetch missing blocks above the lowest requested height. Otherwise the blocks below them could not be linked.
             ILookup<bool, BlockRequest> wanted = items.ToLookup(i => _requested.IsAbove(range, i.Number));
-            foreach (BlockRequest item in wanted[false]) reports.ReportEnded(peer, range, item, FetchOutcome.NotAsked, TimeSpan.Zero);
+            foreach (BlockRequest item in wanted[false])
+                reports.ReportEnded(peer, range, item, FetchOutcome.NotAsked, TimeSpan.Zero);
             items = [.. wanted[true]];
             if (items.Count == 0) return;
         }
@@ -114,8 +118,9 @@ internal sealed class PeerLinks(
         }
     }
 
-    /// <summary>True if a connected peer said that it is another OpSync.</summary>
-    public bool IsOpSync(PeerId peer) => (Find(peer)?.Identify ?? _identifyCache.GetValueOrDefault(peer)) is { } info && IsOpSync(info);
+    /// <summary>True if a connected peer identifies as OpSync.</summary>
+    public bool IsOpSync(PeerId peer) =>
+        (Find(peer)?.Identify ?? _identifyCache.GetValueOrDefault(peer)) is { } info && IsOpSync(info);
 
     /// <summary>Peers that are connected here and serve a chain.</summary>
     public IReadOnlyList<PeerKey> Serving(ulong chainId) =>
@@ -164,12 +169,12 @@ internal sealed class PeerLinks(
         if (_identifyCache.Count >= IdentifyCacheMax) return;
         _identifyCache[peer] = info;
 
-        // Meanwhile a link may have been made without this entry, or the connection has ended and nothing else removes it.
+        // A link may have been created concurrently and missed this entry, or the connection may have closed and left it behind.
         if (Find(peer) is { } late && _identifyCache.TryRemove(peer, out _)) ApplyIdentify(late, info);
         else if (HasLeft(peer)) _identifyCache.TryRemove(peer, out _);
     }
 
-    /// <summary>From now on, asks for no blocks below those that were already asked for.</summary>
+    /// <summary>Stops requesting blocks below those already requested.</summary>
     public void Close() => _closing = true;
 
     /// <summary>IP addresses of the peers that are wanted here, except one peer.</summary>
@@ -179,7 +184,7 @@ internal sealed class PeerLinks(
         .. PeerLinksOnly.Where(l => l.Id != except).SelectMany(l => l.KnownAddresses),
     ];
 
-    /// <summary>Stops dialling and ends every request, for good.</summary>
+    /// <summary>Permanently stops dialing and cancels all requests.</summary>
     public void Stop()
     {
         _stopping.Cancel();

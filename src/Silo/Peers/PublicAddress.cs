@@ -3,11 +3,12 @@ using System.Net.Sockets;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>Tells addresses of the internet from those of a machine or a private network.</summary>
+/// <summary>Distinguishes public IP addresses from loopback and private ones.</summary>
 public static class PublicAddress
 {
-    /// <summary>False for a loopback or private address: behind it may be anybody, by way of a proxy, a load balancer or a whole
-    /// cluster.</summary>
+    /// <summary>
+    /// False for a loopback or private address, which many peers may share through a proxy, a load balancer or a cluster.
+    /// </summary>
     public static bool IsPublic(IPAddress address)
     {
         if (IPAddress.IsLoopback(address)) return false;

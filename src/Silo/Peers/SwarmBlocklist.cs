@@ -6,35 +6,37 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>Keeps out of the swarm the peers that are banned or blocked, and the networks that an operator blocked while the
-/// service runs. Thread-safe.</summary>
+/// <summary>
+/// Enforces the swarm's bans and blocks of peers, and the network blocks that an operator added at runtime. Thread-safe.
+/// </summary>
 /// <remarks>
-/// A peer is kept out by its id, and by the addresses it came from. But others may use the same address:
+/// A peer is blocked by its ID and by the addresses that it connected from. Other peers may share an address, so:
 /// <code>
-/// a loopback or private address    is never closed on account of a peer
-/// an address of a wanted peer      is not closed, or is opened again
-/// what an operator blocked         stays closed, whoever uses it
-/// a rule of the configuration      is never changed here
+/// a loopback or private address    is never blocked because of a peer
+/// an address of a wanted peer      is not blocked, or is unblocked
+/// an operator's block              remains, whichever peers use the address
+/// a configured rule                is never changed here
 /// </code>
 /// </remarks>
 internal sealed class SwarmBlocklist(AccessList access)
 {
-    /// <summary>Most addresses that are closed on account of one peer.</summary>
+    /// <summary>Maximum number of addresses blocked because of one peer.</summary>
     public const int AddressesMax = 8;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<PeerId, (DateTimeOffset? Until, IPAddress[] From)> _excluded = [];
     private readonly Dictionary<IPNetwork, DateTimeOffset?> _blocked = [];
-    // Rules made here. Only these may be taken back, and not those of the configuration.
+    // Rules added by this class. Only these may be removed; configured rules may not.
     private readonly HashSet<PeerId> _peersClosed = [];
     private readonly HashSet<IPNetwork> _networksClosed = [];
 
-    /// <summary>Keeps a peer out. This replaces an earlier exclusion of the same peer.</summary>
-    /// <param name="until">When the exclusion ends, or null for never.</param>
-    /// <param name="from">Addresses that the peer came from.</param>
+    /// <summary>Blocks a peer, replacing any earlier block of it.</summary>
+    /// <param name="until">When the block expires, or null for never.</param>
+    /// <param name="from">Addresses that the peer connected from.</param>
     /// <param name="isWanted">True for an address that a wanted peer uses.</param>
-    /// <returns>The addresses that are closed.</returns>
-    public IReadOnlyList<IPAddress> Exclude(PeerId peer, DateTimeOffset? until, IEnumerable<IPAddress> from, Func<IPAddress, bool> isWanted)
+    /// <returns>The addresses that were blocked.</returns>
+    public IReadOnlyList<IPAddress> Exclude(
+        PeerId peer, DateTimeOffset? until, IEnumerable<IPAddress> from, Func<IPAddress, bool> isWanted)
     {
         IPAddress[] closed =
             [.. from.Select(Normalize).Where(PublicAddress.IsPublic).Distinct().Where(a => !isWanted(a)).Take(AddressesMax)];
@@ -52,7 +54,7 @@ internal sealed class SwarmBlocklist(AccessList access)
         return closed;
     }
 
-    /// <summary>Ends the exclusion of a peer.</summary>
+    /// <summary>Unblocks a peer.</summary>
     public void Readmit(PeerId peer)
     {
         lock (_lock)
@@ -63,14 +65,17 @@ internal sealed class SwarmBlocklist(AccessList access)
         }
     }
 
-    /// <summary>Opens an address again, because a wanted peer uses it. The excluded peers stay out by their ids, and what an
-    /// operator blocked stays closed.</summary>
+    /// <summary>
+    /// Unblocks an address because a wanted peer uses it. Blocked peers remain blocked by ID, and operator blocks remain in
+    /// effect.
+    /// </summary>
     public void ExemptAddress(IPAddress address)
     {
         IPAddress plain = Normalize(address);
         lock (_lock)
         {
-            foreach ((PeerId peer, (DateTimeOffset? until, IPAddress[] from)) in _excluded.Where(e => e.Value.From.Contains(plain)).ToArray())
+            foreach ((PeerId peer, (DateTimeOffset? until, IPAddress[] from)) in
+                _excluded.Where(e => e.Value.From.Contains(plain)).ToArray())
             {
                 _excluded[peer] = (until, [.. from.Where(a => !a.Equals(plain))]);
             }
@@ -79,7 +84,7 @@ internal sealed class SwarmBlocklist(AccessList access)
         }
     }
 
-    /// <summary>Keeps a network out. This replaces an earlier block of exactly this network.</summary>
+    /// <summary>Blocks a network, replacing any earlier block of exactly this network.</summary>
     public void Block(IPNetwork network, DateTimeOffset? until)
     {
         lock (_lock)
@@ -89,7 +94,7 @@ internal sealed class SwarmBlocklist(AccessList access)
         }
     }
 
-    /// <summary>Ends the block of exactly this network.</summary>
+    /// <summary>Removes the block of exactly this network.</summary>
     public void Unblock(IPNetwork network)
     {
         lock (_lock)
@@ -98,7 +103,7 @@ internal sealed class SwarmBlocklist(AccessList access)
         }
     }
 
-    /// <summary>Forgets exclusions and blocks whose time is over.</summary>
+    /// <summary>Removes expired peer and network blocks.</summary>
     public void RemoveExpired(DateTimeOffset now)
     {
         lock (_lock)
@@ -108,13 +113,17 @@ internal sealed class SwarmBlocklist(AccessList access)
         }
     }
 
-    private void Update(IPAddress address) => Update(NetworkText.Of(address, address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128));
+    private void Update(IPAddress address) =>
+        Update(NetworkText.Of(address, address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128));
 
-    /// <summary>Closes or opens a network, as it should be now. An operator's block closes it until the block ends. A single
-    /// address also stays closed until the last exclusion that names it ends.</summary>
+    /// <summary>
+    /// Recomputes whether a network is blocked. An operator's block applies until it expires. A single address also stays blocked
+    /// until the last peer block that includes it expires.
+    /// </summary>
     private void Update(IPNetwork network)
     {
-        DateTimeOffset? until = _blocked.TryGetValue(network, out DateTimeOffset? operators) ? operators : DateTimeOffset.MinValue;
+        DateTimeOffset? until =
+            _blocked.TryGetValue(network, out DateTimeOffset? operators) ? operators : DateTimeOffset.MinValue;
         foreach ((DateTimeOffset? end, IPAddress[] from) in _excluded.Values)
         {
             if (until is null) break;

@@ -4,7 +4,7 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>Passes the news of the silo's swarm on to all who listen.</summary>
+/// <summary>Forwards swarm events to all registered observers.</summary>
 internal sealed class SwarmEventDispatcher : ISwarmObserver
 {
     private readonly Lock _lock = new();

@@ -2,7 +2,7 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Silo.Peers;
 
-/// <summary>The silo's one swarm. It is made when the silo starts, after the grains that may ask for it.</summary>
+/// <summary>Holds the silo's swarm, which is created at startup after the grains that may need it.</summary>
 internal sealed class SwarmHolder
 {
     private Swarm? _swarm;
@@ -10,9 +10,9 @@ internal sealed class SwarmHolder
     /// <exception cref="InvalidOperationException">The silo has not started yet.</exception>
     public Swarm Value => _swarm ?? throw new InvalidOperationException("The silo's swarm has not started yet.");
 
-    /// <summary>True once it was set.</summary>
+    /// <summary>True once the swarm is set.</summary>
     public bool IsReady => _swarm is not null;
 
-    /// <summary>Sets it, once.</summary>
+    /// <summary>Sets the swarm. Called once.</summary>
     public void Set(Swarm swarm) => _swarm = swarm;
 }

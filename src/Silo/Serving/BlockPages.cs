@@ -19,7 +19,8 @@ internal sealed class BlockPages(ServedChain chain, PayloadsRequest request, Bul
 
     public override long SizeExpected => Math.Clamp(BytesLeft, 1, limits.PageBytes);
 
-    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(
+        int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         ulong next = request.First + (ulong)_sent;
         IReadOnlyList<StoredBlock> blocks = await chain.Store.ReadAsync(
@@ -49,7 +50,7 @@ internal sealed class BlockPages(ServedChain chain, PayloadsRequest request, Bul
     }
 }
 
-/// <summary>A block by its hash with the blocks below it, on whatever fork it is.</summary>
+/// <summary>A block requested by hash and its ancestors, on any branch.</summary>
 internal sealed class AncestorPages(ServedChain chain, AncestorsRequest request, BulkOptions limits)
     : ResponsePages(Math.Min(request.BytesMax, limits.BytesMax))
 {
@@ -60,7 +61,8 @@ internal sealed class AncestorPages(ServedChain chain, AncestorsRequest request,
 
     public override long SizeExpected => Math.Clamp(BytesLeft, 1, limits.PageBytes);
 
-    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(
+        int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         StoredBlock? block = await chain.Store.GetAsync(_next, cancellationToken).ConfigureAwait(false);
         if (block is null || await IsRefusedAsync(block, cancellationToken).ConfigureAwait(false))
@@ -72,8 +74,10 @@ internal sealed class AncestorPages(ServedChain chain, AncestorsRequest request,
         return BlockPages.PageOf([block]);
     }
 
-    /// <summary>True for a block that nobody may have: its height has it as refused, or another block where signatures alone do
-    /// not count now.</summary>
+    /// <summary>
+    /// True if the block must not be served: it is marked as rejected, or it is non-canonical while a signature alone is not
+    /// sufficient.
+    /// </summary>
     private async ValueTask<bool> IsRefusedAsync(StoredBlock block, CancellationToken cancellationToken) =>
         await chain.Store.GetCanonicalAsync(block.Number, cancellationToken).ConfigureAwait(false) is { } entry
             && (entry.Hash == block.Hash ? entry.Rank == TrustRank.None : chain.IsOnlyLinked);

@@ -1,44 +1,55 @@
 namespace OpSync.Silo.Serving;
 
-/// <summary>Limits of what is served in bulk to other OpSync peers. The rates are those of <see cref="ServeOptions"/>: a block
-/// costs the same, whether it is asked for alone or in bulk.</summary>
+/// <summary>
+/// Limits for bulk responses to OpSync peers. The rates of <see cref="ServeOptions"/> apply: a block costs the same whether it is
+/// requested alone or in bulk.
+/// </summary>
 public sealed record BulkOptions
 {
-    /// <summary>Headers that cost as much as one block, 1 or more. On the wire, a header is a fiftieth of a usual block. But
-    /// that of a block which an older version stored is made from the block, which is as much work as serving it. With 32, such
-    /// headers at the full rate take about one core.</summary>
+    /// <summary>
+    /// Number of headers that cost as much as one block, 1 or more. On the wire, a header is 1/50 of a typical block. But for
+    /// blocks stored by an older version it must be derived from the block, which is as much work as serving the block. With 32,
+    /// such headers at the full rate use about one core.
+    /// </summary>
     public int HeadersPerBlock { get; init; } = 32;
 
-    /// <summary>Bytes of stored blocks that are read for the headers of one token, 1 or more; at least one block is read. The
-    /// default is the size of 32 usual blocks. If blocks are larger, a token buys fewer headers, because the work depends on the
-    /// bytes.</summary>
+    /// <summary>
+    /// Bytes of stored blocks read per token to derive headers, 1 or more; at least one block is read. The default is the size of
+    /// 32 typical blocks. With larger blocks a token yields fewer headers, because the work is proportional to the bytes.
+    /// </summary>
     public int HeaderBytesPerBlock { get; init; } = 1 << 20;
 
-    /// <summary>Trie nodes that cost as much as one block, 32 to 4,096. With the default they have about as many bytes as a usual
-    /// block.</summary>
+    /// <summary>
+    /// Number of trie nodes that cost as much as one block, 32 to 4,096. With the default, they are about the size of a typical
+    /// block.
+    /// </summary>
     public int NodesPerBlock { get; init; } = 256;
 
-    /// <summary>Headers in one answer, 1 to 1,024.</summary>
+    /// <summary>Maximum number of headers per response, 1 to 1,024.</summary>
     public int HeadersMax { get; init; } = 1_024;
 
-    /// <summary>Blocks in one answer, 1 to 1,024.</summary>
+    /// <summary>Maximum number of blocks per response, 1 to 1,024.</summary>
     public int BlocksMax { get; init; } = 1_024;
 
-    /// <summary>Bytes of blocks in one answer; at least one block is sent.</summary>
+    /// <summary>Maximum bytes of blocks per response; at least one block is sent.</summary>
     public int BytesMax { get; init; } = 8 << 20;
 
-    /// <summary>Blocks read from the store at once.</summary>
+    /// <summary>Maximum number of blocks per store read.</summary>
     public int PageBlocks { get; init; } = 16;
 
-    /// <summary>Bytes read from the store at once; at least one block is read. The default is what a peer accepts at first,
-    /// before it has read anything.</summary>
+    /// <summary>
+    /// Maximum bytes per store read; at least one block is read. The default is a stream's initial receive window.
+    /// </summary>
     public int PageBytes { get; init; } = 256 << 10;
 
-    /// <summary>Time to gather one answer. After that, the answer ends where it is, and the peer asks for the rest. This is well
-    /// below the 10 s that a peer waits.</summary>
+    /// <summary>
+    /// Time limit for producing one response. The response then ends early, and the peer requests the rest. This is well below
+    /// the peer's 10 s timeout.
+    /// </summary>
     public TimeSpan GatherMax { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The heights held are looked up again after this time, or after fifty times the duration of the last look-up,
-    /// whichever is longer.</summary>
+    /// <summary>
+    /// How long the stored height ranges are cached: this long, or 50 times the duration of the last lookup, whichever is longer.
+    /// </summary>
     public TimeSpan StatusAge { get; init; } = TimeSpan.FromSeconds(10);
 }

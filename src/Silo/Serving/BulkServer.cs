@@ -8,28 +8,29 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Answers what other OpSync peers ask, from the store (docs/protocols.md, "OpSync to OpSync").</summary>
+/// <summary>Serves the requests of OpSync peers from the store (docs/protocols.md, "OpSync to OpSync").</summary>
 /// <remarks>
 /// <code>
 /// request ──► tokens ──► page ──► end
 ///               ▲          │
 ///               └──────────┘
 /// </code>
-/// What a page holds is said by the <see cref="ResponsePages"/> of each question. A new question needs one of its own, and a line
-/// in <see cref="Handlers"/>.
+/// Each request type has an <see cref="ResponsePages"/> subclass that produces its pages. A new request type needs its own
+/// subclass and an entry in <see cref="Handlers"/>.
 ///
-/// Blocks wait for the peer's rate one by one, as single requests do. So a peer gets the same, whichever way it asks. Headers and
-/// states never wait. Their answer ends where the peer's tokens end, and says when to ask for the rest.
+/// Blocks wait for the peer's rate limit one by one, as single requests do, so a peer gets the same rate with either protocol.
+/// Header and state responses never wait: they end when the peer's tokens run out, and include a retry delay.
 /// </remarks>
 internal sealed class BulkServer(
-    ChainRegistry chains, ServeOptions options, ServeGate gate, FairShareQuota responseBudget, Action<int> served, Action<string> refused,
+    ChainRegistry chains, ServeOptions options, ServeGate gate,
+    FairShareQuota responseBudget, Action<int> served, Action<string> refused,
     TimeProvider time, CancellationToken stopping)
 {
     private readonly ConcurrentDictionary<ulong, StoredSpanCache> _spanCaches = new();
 
     private BulkOptions Bulk => options.Bulk;
 
-    /// <summary>The protocols of every chain, and what serves them.</summary>
+    /// <summary>Returns the protocols of every chain and their handlers.</summary>
     public IEnumerable<(string Protocol, ProtocolHandler Handler)> Handlers()
     {
         foreach (ServedChain chain in chains.Chains)
@@ -54,10 +55,10 @@ internal sealed class BulkServer(
         }
     }
 
-    /// <summary>What serves a question that is answered in pages.</summary>
-    /// <param name="requestSize">Bytes of the request, or of its beginning.</param>
-    /// <param name="read">Reads the request; null if it breaks a rule.</param>
-    /// <param name="restSize">Bytes that follow a beginning.</param>
+    /// <summary>Creates the handler for a request with a paged response.</summary>
+    /// <param name="requestSize">Size of the request, or of its fixed-size prefix.</param>
+    /// <param name="read">Parses the request; returns null if it is invalid.</param>
+    /// <param name="restSize">Returns the number of bytes that follow the prefix.</param>
     private ProtocolHandler Serve(int requestSize, Func<byte[], ResponsePages?> read, Func<byte[], int>? restSize = null) =>
         (inbound, token) => ServeAsync(
             inbound, requestSize, restSize,
@@ -119,7 +120,7 @@ internal sealed class BulkServer(
                 inbound, pages, granted, isFirst, cancellationToken).ConfigureAwait(false);
             isFirst &= !isSent;
 
-            // A look into the store costs a token, even if it finds nothing.
+            // A store lookup costs a token even if it finds nothing.
             gate.Refund(inbound.Peer, inbound.RemoteIp, granted - Math.Max(1, used));
         }
 
@@ -141,8 +142,9 @@ internal sealed class BulkServer(
         await WriteLastAsync(inbound.Stream, last, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Takes the tokens that are there now. If there are none, and the answer waits, waits for one, as a single request
-    /// would.</summary>
+    /// <summary>
+    /// Acquires the available tokens. If there are none and the response may wait, waits for one, as a single request would.
+    /// </summary>
     private async ValueTask<(int Granted, TimeSpan RetryAfter)> TakeTokensAsync(
         InboundStream inbound, int max, bool waits, CancellationToken cancellationToken)
     {
@@ -156,9 +158,8 @@ internal sealed class BulkServer(
         return (0, retryAfter);
     }
 
-    /// <summary>Reads a page and sends it, both within the bytes that all answers share.</summary>
-    /// <returns>The tokens that it used, whether anything was sent, and the reason why nothing can follow, if there is
-    /// one.</returns>
+    /// <summary>Reads and sends one page, within the memory budget shared by all responses.</summary>
+    /// <returns>The tokens used, whether anything was sent, and the reason that the response ends, if it does.</returns>
     private async ValueTask<(int Used, bool IsSent, BulkEnd? End)> SendPageAsync(
         InboundStream inbound, ResponsePages pages, int tokens, bool isFirst, CancellationToken cancellationToken)
     {
@@ -212,7 +213,7 @@ internal sealed class BulkServer(
         }
         catch (IOException)
         {
-            // The store failed, as the answer says.
+            // The store failed; the response already has the failure code.
         }
 
         await WriteLastAsync(inbound.Stream, response, cancellationToken).ConfigureAwait(false);

@@ -11,7 +11,7 @@ using OpSync.Silo.Peers;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>A node that serves a chain out of a file to execution clients, and can be found by discovery.</summary>
+/// <summary>A discoverable node that serves a chain from a file to execution clients.</summary>
 public sealed class ChainFileNode : IAsyncDisposable
 {
     private readonly Swarm _swarm;
@@ -22,15 +22,14 @@ public sealed class ChainFileNode : IAsyncDisposable
     private ChainFileNode(Swarm swarm, EthNode node, NodeKey key, DiscoveryService discovery) =>
         (_swarm, _node, _key, _discovery) = (swarm, node, key, discovery);
 
-    /// <summary>The URL that execution clients take.</summary>
+    /// <summary>The enode URL for execution clients.</summary>
     public string Enode => EnodeUrl.From(_discovery.Record)!.ToString();
 
     /// <summary>The node's record.</summary>
     public string Record => _discovery.Record.ToString();
 
-    /// <summary>Starts to listen, at the same TCP and UDP port.</summary>
-    /// <exception cref="IOException">The address cannot be bound, or the identity is of a kind that these clients do not
-    /// know.</exception>
+    /// <summary>Starts listening on the same TCP and UDP port.</summary>
+    /// <exception cref="IOException">The address cannot be bound, or the identity is not a secp256k1 key.</exception>
     public static async Task<ChainFileNode> StartAsync(
         EthChain chain, ChainFile blocks, PeerIdentity identity, IReadOnlyList<Multiaddr> listen, TimeProvider time, ILogger log,
         CancellationToken cancellationToken)
@@ -50,7 +49,7 @@ public sealed class ChainFileNode : IAsyncDisposable
         return new ChainFileNode(swarm, node, key, DiscoveryService.Start(key, entries, options, static _ => false, time, log));
     }
 
-    /// <summary>Says goodbye to all, and closes.</summary>
+    /// <summary>Disconnects all peers and shuts down.</summary>
     public async ValueTask DisposeAsync()
     {
         await _discovery.DisposeAsync().ConfigureAwait(false);

@@ -8,9 +8,11 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Headers from a height down: read as they are stored, or else each made from its block.</summary>
-/// <remarks>A token buys <see cref="BulkOptions.HeadersPerBlock"/> headers, or those for which
-/// <see cref="BulkOptions.HeaderBytesPerBlock"/> had to be read.</remarks>
+/// <summary>Headers in descending order, read from the store or derived from their blocks.</summary>
+/// <remarks>
+/// One token covers <see cref="BulkOptions.HeadersPerBlock"/> headers, or as many as can be derived from reading
+/// <see cref="BulkOptions.HeaderBytesPerBlock"/>.
+/// </remarks>
 internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, BulkOptions limits)
     : ResponsePages(request.BytesMax - (1 + LengthSize + BulkProtocols.EndSize))
 {
@@ -35,7 +37,8 @@ internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, Bul
     public override long SizeExpected =>
         Math.Min(limits.HeadersPerBlock, _count - _sent) * (long)(LengthSize + BlockHeaderView.SizeMax);
 
-    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(
+        int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         Memory<byte> page = buffers.Take((int)SizeExpected);
         int last = Math.Min(_count, _sent + limits.HeadersPerBlock), written = 0;
@@ -50,7 +53,7 @@ internal sealed class HeaderPages(ServedChain chain, HeadersRequest request, Bul
             }
             catch (IOException) when (written > 0)
             {
-                end = BulkEnd.Failed;   // what was read before is good
+                end = BulkEnd.Failed;   // the headers read so far are valid
                 break;
             }
 

@@ -4,8 +4,7 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>The memory of an answer, or of a page of it: paid for before anything is read into it, and until it has
-/// left.</summary>
+/// <summary>Memory for a response or one of its pages, reserved before reading and held until the data is sent.</summary>
 internal sealed class ResponseBufferLease : IDisposable
 {
     private readonly FairShareQuota _shares;
@@ -13,24 +12,24 @@ internal sealed class ResponseBufferLease : IDisposable
     private long _reserved;
     private long _used;
 
-    /// <param name="shares">What all answers on their way share.</param>
-    /// <param name="requester">Whose share it is of.</param>
+    /// <param name="shares">The budget shared by all in-flight responses.</param>
+    /// <param name="requester">The address whose share is used.</param>
     public ResponseBufferLease(FairShareQuota shares, IPAddress requester)
     {
         (_shares, _requester) = (shares, requester);
         Buffers = new BlockBufferScope(length => TryReserve(_used += length));
     }
 
-    /// <summary>Buffers that are paid for as they are taken.</summary>
+    /// <summary>Buffers that are reserved from the budget as they are allocated.</summary>
     public BlockBufferScope Buffers { get; }
 
-    /// <summary>Pays for so many bytes in all, unless that many are paid for already.</summary>
-    /// <returns>False if there is no room.</returns>
+    /// <summary>Grows the reservation to the given total, if it is smaller.</summary>
+    /// <returns>False if the budget is exhausted.</returns>
     public bool TryReserve(long bytes)
     {
         if (bytes <= _reserved) return true;
 
-        // Whoever has nothing yet gets at least one piece, however large. So what was paid is given back first.
+        // Release first: a requester that holds nothing is granted one reservation of any size.
         Release();
         if (!_shares.TryTake(_requester, bytes)) return false;
         _reserved = bytes;

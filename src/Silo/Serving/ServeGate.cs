@@ -3,22 +3,25 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Takes the tokens that serving costs: from the buckets of this silo and, in a cluster, from the peer's one bucket for
-/// all silos.</summary>
+/// <summary>
+/// Acquires the tokens for serving a request: from this silo's buckets and, in a cluster, from the peer's cluster-wide bucket.
+/// </summary>
 internal sealed class ServeGate(ServeThrottle throttle, ServeLeases? leases, TimeProvider time)
 {
     /// <summary>The buckets of this silo.</summary>
     public ServeThrottle Throttle => throttle;
 
-    /// <summary>Takes a token, and waits for it if the throttle says so.</summary>
-    /// <returns>Null if the token was taken. Otherwise the limit that refused it, at once.</returns>
+    /// <summary>Acquires a token, waiting if the throttle requires it.</summary>
+    /// <returns>Null on success; otherwise, without waiting, the limit that rejected the request.</returns>
     public async ValueTask<string?> WaitForTokenAsync(PeerId peer, IPAddress address, CancellationToken cancellationToken)
     {
         ServeAdmission own = throttle.Admit(peer, address);
         if (own.Refusal is not null) return own.Refusal;
         try
         {
-            ServeAdmission common = leases is null ? default : await leases.TakeAsync(peer, cancellationToken).ConfigureAwait(false);
+            ServeAdmission common = leases is null
+                ? default
+                : await leases.TakeAsync(peer, cancellationToken).ConfigureAwait(false);
             if (common.Refusal is not null)
             {
                 throttle.Refund(peer, address, 1);
@@ -35,9 +38,10 @@ internal sealed class ServeGate(ServeThrottle throttle, ServeLeases? leases, Tim
         }
     }
 
-    /// <summary>Takes tokens that are there now.</summary>
-    /// <returns>How many, 0 to <paramref name="max"/>; if none, when one will be there.</returns>
-    public async ValueTask<(int Taken, TimeSpan RetryAfter)> TakeUpToAsync(PeerId peer, IPAddress address, int max, CancellationToken cancellationToken)
+    /// <summary>Acquires tokens without waiting for a refill.</summary>
+    /// <returns>The number acquired, 0 to <paramref name="max"/>; if 0, the time until one is available.</returns>
+    public async ValueTask<(int Taken, TimeSpan RetryAfter)> TakeUpToAsync(
+        PeerId peer, IPAddress address, int max, CancellationToken cancellationToken)
     {
         int taken = throttle.TakeUpTo(peer, address, max, out TimeSpan retryAfter);
         if (taken == 0 || leases is null) return (taken, retryAfter);
@@ -46,7 +50,7 @@ internal sealed class ServeGate(ServeThrottle throttle, ServeLeases? leases, Tim
         return (common, retryAfter);
     }
 
-    /// <summary>Gives back tokens that were taken and not used.</summary>
+    /// <summary>Returns unused tokens.</summary>
     public void Refund(PeerId peer, IPAddress address, int count)
     {
         if (count == 0) return;

@@ -5,18 +5,20 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Takes tokens for a peer from its one bucket for the whole cluster. Thread-safe.</summary>
-/// <remarks>With one bucket, a peer gains nothing by connecting to several silos. A few tokens are taken ahead of time, to save
-/// calls. While the bucket cannot be reached, a small one of this silo stands in.</remarks>
+/// <summary>Acquires tokens from a peer's cluster-wide bucket. Thread-safe.</summary>
+/// <remarks>
+/// With a single bucket, a peer gains nothing by connecting to several silos. A few tokens are leased in advance to save calls.
+/// While the bucket is unreachable, a small local bucket is used instead.
+/// </remarks>
 internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, TimeProvider time, ILogger<ServeLeases> log)
 {
-    /// <summary>Longest wait for the cluster's answer.</summary>
+    /// <summary>Timeout for a call to the cluster.</summary>
     public static readonly TimeSpan CallWait = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Tokens taken ahead are valid for this long. They are no more than the rate gives in this time.</summary>
+    /// <summary>How long leased tokens remain valid. A lease is at most what the rate yields in this time.</summary>
     public static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Without the cluster, each silo grants a peer its rate and burst divided by this.</summary>
+    /// <summary>While the cluster is unavailable, each silo grants a peer its rate and burst divided by this.</summary>
     public const int LocalPart = 4;
 
     private readonly Lock _lock = new();
@@ -29,19 +31,21 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
 
     private int LeaseMax => Math.Max(1, (int)(options.PeerRate * LeaseTime.TotalSeconds));
 
-    /// <summary>Takes the token of one request. If none is held, leases some from the cluster, and keeps the rest.</summary>
+    /// <summary>Acquires the token for one request. If none is held, leases some from the cluster and keeps the rest.</summary>
     public async ValueTask<ServeAdmission> TakeAsync(PeerId peer, CancellationToken cancellationToken)
     {
         if (TakeHeld(peer, 1, out int ahead) == 1) return default;
-        if (await LeaseAsync(peer, ahead, options.ThrottleMax, cancellationToken).ConfigureAwait(false) is not { } lease) return TakeLocal(peer);
+        if (await LeaseAsync(peer, ahead, options.ThrottleMax, cancellationToken).ConfigureAwait(false) is not { } lease)
+            return TakeLocal(peer);
         if (lease.Granted == 0) return new ServeAdmission(nameof(options.PeerRate), TimeSpan.Zero);
         Refund(peer, lease.Granted - 1);
         return new ServeAdmission(null, lease.Wait);
     }
 
-    /// <summary>Takes tokens that are there now.</summary>
-    /// <returns>How many, 0 to <paramref name="max"/>; if none, when one will be there.</returns>
-    public async ValueTask<(int Taken, TimeSpan RetryAfter)> TakeUpToAsync(PeerId peer, int max, CancellationToken cancellationToken)
+    /// <summary>Acquires tokens without waiting for a refill.</summary>
+    /// <returns>The number acquired, 0 to <paramref name="max"/>; if 0, the time until one is available.</returns>
+    public async ValueTask<(int Taken, TimeSpan RetryAfter)> TakeUpToAsync(
+        PeerId peer, int max, CancellationToken cancellationToken)
     {
         int taken = TakeHeld(peer, max, out _);
         if (taken == max) return (taken, TimeSpan.Zero);
@@ -62,7 +66,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         return (taken, taken > 0 ? TimeSpan.Zero : lease.Wait);
     }
 
-    /// <summary>Keeps tokens that were taken and are not used yet, for as long as a lease is valid.</summary>
+    /// <summary>Keeps unused tokens for the duration of a lease.</summary>
     public void Refund(PeerId peer, int tokens)
     {
         lock (_lock)
@@ -73,18 +77,22 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         }
     }
 
-    /// <summary>Asks the cluster for tokens. Null if no answer came in time; what it grants later is lost to the peer.</summary>
-    private async ValueTask<ServeLease?> LeaseAsync(PeerId peer, int wanted, TimeSpan waitMax, CancellationToken cancellationToken)
+    /// <summary>
+    /// Requests tokens from the cluster. Returns null on failure or timeout; tokens granted later are lost to the peer.
+    /// </summary>
+    private async ValueTask<ServeLease?> LeaseAsync(
+        PeerId peer, int wanted, TimeSpan waitMax, CancellationToken cancellationToken)
     {
         string id = peer.ToString();
         try
         {
-            return await grains.GetServeRateLimit(id).Lease(new ServeLeaseRequest(id, wanted, waitMax, options.PeerRate, options.PeerBurst))
+            return await grains.GetServeRateLimit(id)
+                .Lease(new ServeLeaseRequest(id, wanted, waitMax, options.PeerRate, options.PeerBurst))
                 .WaitAsync(CallWait, time, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // Whatever keeps the cluster from answering, peers that ask for blocks must not wait for it.
+            // Peers must not wait for an unavailable cluster, whatever the cause.
             Log.LeaseFailed(log, e.Message);
             return null;
         }
@@ -110,10 +118,11 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         }
     }
 
-    /// <summary>Takes tokens that were leased before.</summary>
-    /// <param name="peer">The peer that asks.</param>
-    /// <param name="ahead">If none are left: how many to lease. One at first, and twice as many each time that a lease is used up
-    /// before it ends.</param>
+    /// <summary>Takes previously leased tokens.</summary>
+    /// <param name="peer">The requesting peer.</param>
+    /// <param name="ahead">
+    /// How many to lease if none are left. Starts at 1 and doubles whenever a lease is used up before it expires.
+    /// </param>
     private int TakeHeld(PeerId peer, int max, out int ahead)
     {
         lock (_lock)

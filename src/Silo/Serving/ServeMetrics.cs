@@ -14,21 +14,24 @@ internal sealed class ServeMetrics : IDisposable
     public ServeMetrics(Func<IEnumerable<(string Limit, long Used, long Max)>> measure)
     {
         _responses = _meter.CreateCounter<long>("opsync.serve.answers", "{answer}", "Answers sent, by result code.");
-        _refusals = _meter.CreateCounter<long>("opsync.serve.limit.refusals", "{refusal}", "Requests refused or ended at a limit, by limit.");
+        _refusals = _meter.CreateCounter<long>(
+            "opsync.serve.limit.refusals", "{refusal}", "Requests refused or ended at a limit, by limit.");
         _meter.CreateObservableGauge(
-            "opsync.serve.limit.used", () => measure().Select(static m => Labelled(m.Used, m.Limit)), null, "Present use, by limit.");
+            "opsync.serve.limit.used", () => measure().Select(static m => Labelled(m.Used, m.Limit)),
+            null, "Present use, by limit.");
         _meter.CreateObservableGauge(
-            "opsync.serve.limit.max", () => measure().Select(static m => Labelled(m.Max, m.Limit)), null, "Configured value, by limit.");
+            "opsync.serve.limit.max", () => measure().Select(static m => Labelled(m.Max, m.Limit)),
+            null, "Configured value, by limit.");
     }
 
-    /// <summary>An answer was sent.</summary>
+    /// <summary>Records a response.</summary>
     public void Responded(ResultCode code) => _responses.Add(1, new KeyValuePair<string, object?>("code", code));
 
-    /// <summary>A request met a limit.</summary>
+    /// <summary>Records a request that hit a limit.</summary>
     public void Refused(string limit) => _refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 
-    /// <summary>Ends the observation.</summary>
     public void Dispose() => _meter.Dispose();
 
-    private static Measurement<long> Labelled(long value, string limit) => new(value, new KeyValuePair<string, object?>("limit", limit));
+    private static Measurement<long> Labelled(long value, string limit) =>
+        new(value, new KeyValuePair<string, object?>("limit", limit));
 }

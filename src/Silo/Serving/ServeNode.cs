@@ -25,13 +25,13 @@ public sealed class ServeNode : IAsyncDisposable
         Gossip = gossip;
     }
 
-    /// <summary>The gossip of this node, if it takes part in any.</summary>
+    /// <summary>This node's gossip instance, or null if it does not gossip.</summary>
     public Gossipsub? Gossip { get; }
 
     /// <summary>Full addresses, peer id included.</summary>
     public IReadOnlyList<Multiaddr> Addresses => _swarm.ListenAddresses;
 
-    /// <summary>The URL that execution clients take; null if they are not served.</summary>
+    /// <summary>The enode URL for execution clients; null if they are not served.</summary>
     public string? Enode => _clients?.UrlAt(_swarm);
 
     /// <summary>Blocks sent so far.</summary>
@@ -40,8 +40,10 @@ public sealed class ServeNode : IAsyncDisposable
     /// <summary>Requests answered with an error code so far.</summary>
     public long Refused => _protocol.Refused;
 
-    /// <summary>Starts to listen and serve. Without <paramref name="inBulk"/>, it serves payload_by_number alone, as an op-node
-    /// did. With <paramref name="gossip"/>, it also takes part in gossip.</summary>
+    /// <summary>
+    /// Starts listening and serving. Without <paramref name="inBulk"/>, serves only payload_by_number, as op-node did. With
+    /// <paramref name="gossip"/>, also joins gossip.
+    /// </summary>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static async Task<ServeNode> StartAsync(
         ChainRegistry chains, PeerIdentity identity, IReadOnlyList<Multiaddr> listen, ServeOptions serve, SwarmOptions options,

@@ -9,9 +9,11 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Serves payload_by_number from the store, which holds each block in the bytes that go on the wire.</summary>
-/// <remarks>The cheapest refusal comes first: bucket, request, bounds, index, bytes. The result codes and deadlines are those of
-/// op-node (p2p/sync.go, <c>handleSyncRequest</c>).</remarks>
+/// <summary>Serves payload_by_number from the store, which holds each block in its wire format.</summary>
+/// <remarks>
+/// The cheapest checks come first: rate limit, request, bounds, index, memory. Result codes and deadlines match op-node
+/// (p2p/sync.go, <c>handleSyncRequest</c>).
+/// </remarks>
 internal sealed class ServeProtocol(
     ChainRegistry chains, IOptions<ServeOptions> options, TimeProvider time, ServeLeases? leases = null,
     OnDemandBlockFetcher? missing = null) : IDisposable
@@ -36,7 +38,7 @@ internal sealed class ServeProtocol(
         foreach ((string protocol, ProtocolHandler handler) in Handlers(inBulk)) swarm.Handle(protocol, handler);
     }
 
-    /// <summary>Every protocol of every chain, and what serves it.</summary>
+    /// <summary>Returns all protocols of every chain and their handlers.</summary>
     internal IEnumerable<(string Protocol, ProtocolHandler Handler)> Handlers(bool inBulk = true)
     {
         foreach (ServedChain chain in chains.Chains)
@@ -45,14 +47,16 @@ internal sealed class ServeProtocol(
         }
 
         if (!inBulk) yield break;
-        BulkServer bulk = new(chains, options.Value, _gate, _responseBudget, blocks => Interlocked.Add(ref _served, blocks), limit => _metrics?.Refused(limit), time, _stopping.Token);
+        BulkServer bulk = new(
+            chains, options.Value, _gate, _responseBudget, blocks => Interlocked.Add(ref _served, blocks),
+            limit => _metrics?.Refused(limit), time, _stopping.Token);
         foreach ((string, ProtocolHandler) handler in bulk.Handlers()) yield return handler;
     }
 
-    /// <summary>Bytes of answers on their way.</summary>
+    /// <summary>Bytes of in-flight responses.</summary>
     internal long ResponseBytes => _responseBudget.Used;
 
-    /// <summary>Ends the work that belongs to no single request, and the observation of the limits.</summary>
+    /// <summary>Cancels background work and disposes the metrics.</summary>
     public void Dispose()
     {
         _stopping.Cancel();
@@ -74,7 +78,8 @@ internal sealed class ServeProtocol(
         {
             ResultCode code = ResultCode.Unknown;
             ReadOnlyMemory<byte> wire = default;
-            if (await _gate.WaitForTokenAsync(inbound.Peer, inbound.RemoteIp, cancellationToken).ConfigureAwait(false) is { } limit)
+            if (await _gate.WaitForTokenAsync(inbound.Peer, inbound.RemoteIp, cancellationToken)
+                .ConfigureAwait(false) is { } limit)
             {
                 _metrics?.Refused(limit);
             }
@@ -89,7 +94,7 @@ internal sealed class ServeProtocol(
                 }
             }
 
-            // A slow reader holds its answer in memory. So all answers on their way share one bound.
+            // A slow reader holds its response in memory, so all in-flight responses share one budget.
             if (!lease.TryReserve(wire.Length))
             {
                 (code, wire) = (ResultCode.Unknown, default);
@@ -104,8 +109,10 @@ internal sealed class ServeProtocol(
         }
     }
 
-    /// <summary>Reads the height that is asked for. The token is already spent: a request that never comes whole costs as much as
-    /// a good one. Like op-node, this does not look at bytes after the first 8; the swarm bounds and drops them.</summary>
+    /// <summary>
+    /// Reads the requested height. The token is already spent, so an incomplete request costs as much as a valid one. Like
+    /// op-node, this ignores bytes after the first 8; the swarm limits and discards them.
+    /// </summary>
     private async ValueTask<ulong> ReadNumberAsync(Libp2pStream stream, CancellationToken cancellationToken)
     {
         using Deadline deadline = new(options.Value.ReadTimeout, time, cancellationToken);
@@ -143,8 +150,9 @@ internal sealed class ServeProtocol(
         await stream.CloseWriteAsync(deadline.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Checks the bounds of op-node's server, then reads the canonical block. A block that only a caller vouches for is
-    /// not served.</summary>
+    /// <summary>
+    /// Applies op-node's bounds checks, then reads the canonical block. Blocks with only caller trust rank are not served.
+    /// </summary>
     private async ValueTask<(ResultCode Code, ReadOnlyMemory<byte> Wire)> LookUpAsync(
         ServedChain chain, ulong number, BlockBufferScope buffer, CancellationToken cancellationToken)
     {

@@ -5,30 +5,31 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>The rate limits of the serve protocol. It decides at once, and never waits.</summary>
+/// <summary>The rate limiter of the serve protocol. Decides immediately and never blocks.</summary>
 /// <remarks>
 /// A request needs a token from each of four buckets:
 /// <code>
 /// its peer ──► its host ──► its subnet ──► all peers
 /// </code>
-/// A peer has one bucket, however many connections it has. New identities cost nothing, but new addresses do. So all peers of one
-/// host or subnet share a larger bucket. If the common bucket is short, a subnet that already waits makes room for the others.
+/// A peer has one bucket, however many connections it has. New identities are free but new addresses are not, so all peers of a
+/// host or subnet share a larger bucket. When the global bucket runs low, a subnet that already has a waiting request yields to
+/// the others.
 ///
-/// No lock is held while a request waits. So the throttling of one peer cannot delay another, as it did in op-node's own server.
+/// No lock is held while a request waits, so throttling one peer cannot delay another, as it did in op-node's server.
 /// </remarks>
 internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
     private readonly Dictionary<PeerId, int> _open = [];            // bounded by the streams that are open
-    private readonly Dictionary<IPAddress, int> _waitingBySubnet = [];   // bounded by what waits
+    private readonly Dictionary<IPAddress, int> _waitingBySubnet = [];   // bounded by the waiting requests
     private Tables _tables = new(options, TimeSpan.Zero);
     private int _waiting;
 
     /// <summary>Requests waiting for a token.</summary>
     public int Waiting => Volatile.Read(ref _waiting);
 
-    /// <summary>Peers whose buckets are remembered.</summary>
+    /// <summary>Number of peers that have a bucket.</summary>
     public int Peers
     {
         get
@@ -37,7 +38,9 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Begins a request. False if the peer has as many as it may. If true, end it with <see cref="Leave"/>.</summary>
+    /// <summary>
+    /// Starts a request. Returns false if the peer is at its concurrency limit. If true, call <see cref="Leave"/> afterward.
+    /// </summary>
     public bool TryEnter(PeerId peer)
     {
         lock (_lock)
@@ -58,7 +61,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Decides about a request. If the granted wait is not zero, end it with <see cref="WaitEnded"/>.</summary>
+    /// <summary>Admits or rejects a request. If the granted wait is not zero, call <see cref="WaitEnded"/> afterward.</summary>
     public ServeAdmission Admit(PeerId peer, IPAddress address)
     {
         lock (_lock)
@@ -67,7 +70,8 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
             Span<TimeSpan> waits = stackalloc TimeSpan[4];
             TimeSpan now = time.GetElapsedTime(_start);
             TokenBucket[] buckets = Buckets(peer, address, now);
-            ReadOnlySpan<string> limits = [nameof(options.PeerRate), nameof(options.HostFactor), nameof(options.SubnetFactor), nameof(options.TotalRate)];
+            ReadOnlySpan<string> limits =
+                [nameof(options.PeerRate), nameof(options.HostFactor), nameof(options.SubnetFactor), nameof(options.TotalRate)];
             TimeSpan wait = TimeSpan.Zero;
             for (int i = 0; i < buckets.Length; i++)
             {
@@ -86,12 +90,12 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Takes tokens that are there now. This is for answers that never wait, and end where the tokens end.</summary>
-    /// <param name="peer">The peer that asks.</param>
-    /// <param name="address">The address that it asks from.</param>
+    /// <summary>Acquires tokens without waiting, for responses that end when the tokens run out.</summary>
+    /// <param name="peer">The requesting peer.</param>
+    /// <param name="address">The peer's address.</param>
     /// <param name="max">Tokens wanted, 1 or more.</param>
-    /// <param name="retryAfter">If none are there: when one will be.</param>
-    /// <returns>Tokens taken, 0 to <paramref name="max"/>.</returns>
+    /// <param name="retryAfter">If none are available, the time until one is.</param>
+    /// <returns>Tokens acquired, 0 to <paramref name="max"/>.</returns>
     public int TakeUpTo(PeerId peer, IPAddress address, int max, out TimeSpan retryAfter)
     {
         lock (_lock)
@@ -105,7 +109,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Gives back tokens that were taken and not used.</summary>
+    /// <summary>Returns unused tokens.</summary>
     public void Refund(PeerId peer, IPAddress address, int count)
     {
         if (count == 0) return;
@@ -140,14 +144,14 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
 
     private static (double, int, double, int) RatesOf(ServeOptions o) => (o.PeerRate, o.PeerBurst, o.TotalRate, o.TotalBurst);
 
-    /// <summary>Refuses a request without cost: the buckets before the one that refused get their token back.</summary>
+    /// <summary>Rejects a request at no cost: tokens already taken from the earlier buckets are refunded.</summary>
     private static ServeAdmission Refuse(TokenBucket[] buckets, int taken, string limit, TimeSpan now)
     {
         for (int i = 0; i < taken; i++) buckets[i].Refund(1, now);
         return new ServeAdmission(limit, TimeSpan.Zero);
     }
 
-    /// <summary>All buckets at one setting of the rates. With another setting everybody begins with full ones.</summary>
+    /// <summary>All buckets for one set of rates. When the rates change, all buckets start full again.</summary>
     private sealed class Tables(ServeOptions options, TimeSpan now)
     {
         public (double, int, double, int) Rates { get; } = RatesOf(options);

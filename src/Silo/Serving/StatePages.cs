@@ -9,14 +9,14 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Trie nodes and code by their hashes. A page has what one token buys.</summary>
+/// <summary>Trie nodes and code, requested by hash. Each page costs one token.</summary>
 internal sealed class StatePages(StateTries tries, StateItemsRequest request, BulkOptions limits)
     : ResponsePages(Math.Min(request.BytesMax, limits.BytesMax))
 {
-    /// <summary>Code counts as many nodes: it may be that much longer.</summary>
+    /// <summary>A code item counts as this many nodes, because it can be that much larger.</summary>
     private const int CodeWeight = 32;
 
-    /// <summary>Most bytes of a node, and of the same share of code.</summary>
+    /// <summary>Maximum bytes per node, or per equivalent share of a code item.</summary>
     private const int NodeBytesMax = StateItemsReply.ItemSizeMax / CodeWeight;
 
     private int _sent;
@@ -27,7 +27,8 @@ internal sealed class StatePages(StateTries tries, StateItemsRequest request, Bu
 
     public override long SizeExpected => (long)limits.NodesPerBlock * NodeBytesMax;
 
-    public override async ValueTask<ResponsePage> ReadAsync(int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
+    public override async ValueTask<ResponsePage> ReadAsync(
+        int tokens, BlockBufferScope buffers, CancellationToken cancellationToken)
     {
         List<Hash32> keys = [];
         int weight = 0;

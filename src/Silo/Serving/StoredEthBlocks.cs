@@ -10,27 +10,31 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>Gives execution clients the blocks of a store, as headers and bodies. Only what is canonical, and signed at
-/// least.</summary>
+/// <summary>
+/// Serves stored blocks to execution clients as headers and bodies. Serves only canonical blocks whose trust rank is at least
+/// signed.
+/// </summary>
 internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, CancellationToken stopping) : IEthBlocks, IDisposable
 {
-    /// <summary>The newest block is looked up this often, as long as anybody asks for it.</summary>
+    /// <summary>Interval for refreshing the latest block, as long as it is being queried.</summary>
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Times a reorganisation may break an answer, before it ends where it broke.</summary>
+    /// <summary>
+    /// Maximum attempts to read a response that reorgs interrupt. After that, the response is truncated at the break.
+    /// </summary>
     private const int TriesMax = 3;
 
-    /// <summary>Bytes of blocks that are read together. An answer has at most 2 MiB.</summary>
+    /// <summary>Bytes of blocks per store read. A response is at most 2 MiB.</summary>
     private const long PageBytes = 1 << 20;
 
-    // Each answer that is made keeps a core busy. More of them wait. Headers do not wait for bodies, which take far longer.
+    // Building a response occupies a core, so further requests wait. Headers have separate slots because bodies take far longer.
     private readonly SemaphoreSlim _headerSlots = new(Environment.ProcessorCount);
     private readonly SemaphoreSlim _bodySlots = new(Environment.ProcessorCount);
     private ServedBlockRange[] _held = [GenesisOf(chain.Spec)];   // one entry, replaced as a whole
     private long _refreshedAt = long.MinValue;
     private bool _isRefreshing;
 
-    /// <summary>True once a block is known that is not genesis. On public chains nobody keeps a peer that has none.</summary>
+    /// <summary>True once a block above genesis is known. On public chains, clients drop peers that have none.</summary>
     public bool HasBlocks => Served.Last > chain.Spec.Genesis.Number;
 
     public ServedBlockRange Served
@@ -65,13 +69,14 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         }
     }
 
-    public async ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder response, CancellationToken cancellationToken)
+    public async ValueTask ReadBodiesAsync(
+        ReadOnlyMemory<Hash32> hashes, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         await _bodySlots.WaitAsync(cancellationToken).ConfigureAwait(false);
         using BlockBufferScope buffers = new();
         try
         {
-            // Clients that are far behind ask upwards: then the next ones are read together.
+            // Clients that are far behind request in ascending order, so read ahead.
             bool isAscending = true;
             Queue<StoredBlock> next = [];
             for (int i = 0; i < hashes.Length && !response.IsFull; i++)
@@ -82,7 +87,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
                 if (block is null || !TryAddBody(block, response)) return;
                 int left = hashes.Length - i - 1;
                 if (!isAscending || next.Count > 0 || left == 0) continue;
-                buffers.Dispose();   // the former page is used up
+                buffers.Dispose();   // the previous page is used up
                 foreach (StoredBlock above in await chain.Store.ReadAsync(
                     new BlockRange(block.Number + 1, block.Number + (ulong)left), TrustRank.Signed, left, PageBytes, buffers,
                     cancellationToken).ConfigureAwait(false))
@@ -122,7 +127,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         return isAdded;
     }
 
-    /// <summary>The block with a hash, if readers may have it.</summary>
+    /// <summary>Returns the block with this hash if it is canonical and at least signed.</summary>
     private async ValueTask<StoredBlock?> FindAsync(Hash32 hash, CancellationToken cancellationToken)
     {
         if (await chain.Store.GetAsync(hash, cancellationToken).ConfigureAwait(false) is not { } block) return null;
@@ -130,9 +135,12 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         return entry is { Rank: >= TrustRank.Signed } canonical && canonical.Hash == hash ? block : null;
     }
 
-    /// <summary>Adds headers with others between them. They do not name each other, so each is looked up again at the end: if all
-    /// are still canonical, they are of one chain.</summary>
-    private async ValueTask AddSpacedAsync(HeadersQuery query, ulong first, EthResponseBuilder response, CancellationToken cancellationToken)
+    /// <summary>
+    /// Adds non-consecutive headers. They are not linked by parent hash, so each is checked again at the end: if all are still
+    /// canonical, they are on one chain.
+    /// </summary>
+    private async ValueTask AddSpacedAsync(
+        HeadersQuery query, ulong first, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         List<StoredHeader> found = [];
         for (int tries = 0, same = -1; tries < TriesMax && same < found.Count; tries++)
@@ -158,8 +166,11 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         Add(found, query, response);
     }
 
-    /// <summary>Adds neighbours. They are read from the top down, and are of one chain, since each names the one below.</summary>
-    private async ValueTask AddRunAsync(HeadersQuery query, ulong first, EthResponseBuilder response, CancellationToken cancellationToken)
+    /// <summary>
+    /// Adds consecutive headers. They are read in descending order and checked by parent hash, so they are on one chain.
+    /// </summary>
+    private async ValueTask AddRunAsync(
+        HeadersQuery query, ulong first, EthResponseBuilder response, CancellationToken cancellationToken)
     {
         List<StoredHeader> run = [];
         for (int tries = 0; tries < TriesMax; tries++)
@@ -175,7 +186,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
 
         if (!query.IsDownwards)
         {
-            // Upwards nothing counts but what hangs on the first one.
+            // An ascending response must start at the first requested block.
             if (run.Count == 0 || run[^1].Id.Number != first) return;
             run.Reverse();
         }
@@ -183,7 +194,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         Add(run, query, response);
     }
 
-    /// <summary>Adds headers, unless the block that they should begin with has left the chain meanwhile.</summary>
+    /// <summary>Adds headers, unless the requested start block has been reorged out in the meantime.</summary>
     private static void Add(List<StoredHeader> headers, HeadersQuery query, EthResponseBuilder response)
     {
         if (query.StartHash is { } start && (headers.Count == 0 || headers[0].Id.Hash != start)) return;
@@ -191,8 +202,8 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
             if (!response.TryAdd(header.Rlp)) return;
     }
 
-    /// <summary>Reads headers down from a height, up to the first that is not held.</summary>
-    /// <returns>False if the chain was reorganised meanwhile.</returns>
+    /// <summary>Reads headers in descending order until one is missing.</summary>
+    /// <returns>False if a reorg occurred during the read.</returns>
     private async ValueTask<bool> TryReadRunAsync(
         ulong top, int count, List<StoredHeader> run, CancellationToken cancellationToken)
     {
@@ -211,8 +222,10 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         return true;
     }
 
-    /// <summary>Some headers from a height down; at least one, if the block is there. Blocks that an older version stored have no
-    /// header beside them, and it is made.</summary>
+    /// <summary>
+    /// Reads headers in descending order; at least one if the block is stored. For blocks that an older version stored without a
+    /// header, the header is derived.
+    /// </summary>
     private async ValueTask<IReadOnlyList<StoredHeader>> ReadDownAsync(
         ulong from, int countMax, CancellationToken cancellationToken)
     {
@@ -226,7 +239,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         return written == 0 ? [] : [new StoredHeader(block.Id, block.ParentHash, header[..written])];
     }
 
-    /// <summary>Looks up what is held: the run of blocks that ends with the newest one.</summary>
+    /// <summary>Refreshes the served range: the contiguous run that ends at the latest block.</summary>
     private async Task RefreshAsync()
     {
         try
@@ -240,7 +253,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         }
         catch (Exception e) when (e is IOException or DbException or OperationCanceledException or ObjectDisposedException)
         {
-            // What was held a moment ago will do until the store answers. Others log that it does not.
+            // Keep the previous range until the store responds. The failure is logged elsewhere.
         }
         finally
         {
@@ -249,7 +262,7 @@ internal sealed class StoredEthBlocks(ServedChain chain, TimeProvider time, Canc
         }
     }
 
-    /// <summary>The lowest block below a head without a gap.</summary>
+    /// <summary>Returns the lowest block of the contiguous run that ends at the head.</summary>
     private async ValueTask<ulong> FindFirstAsync(ulong head)
     {
         IReadOnlyList<BlockRun> runs = await chain.Store.GetIslandsAsync(

@@ -3,13 +3,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Serving;
 
-/// <summary>The runs of heights that a store holds. They are looked up only now and then, since a chain may have many.</summary>
-/// <remarks>One walk serves all who ask. If one of them hangs up, only its own wait ends.</remarks>
-/// <param name="store">The store to walk.</param>
-/// <param name="age">How long the result of a walk is valid, at least.</param>
+/// <summary>
+/// Caches the contiguous runs of stored heights. A chain may have many runs, so they are refreshed only occasionally.
+/// </summary>
+/// <remarks>Concurrent callers share one scan. Canceling a caller ends only its own wait.</remarks>
+/// <param name="store">The store to scan.</param>
+/// <param name="age">Minimum time for which a result is cached.</param>
 internal sealed class StoredSpanCache(IBlockStore store, TimeSpan age, TimeProvider time, CancellationToken stopping)
 {
-    /// <summary>The result of a walk is valid for at least this many times the duration of the walk.</summary>
+    /// <summary>A result is cached for at least this multiple of the scan's duration.</summary>
     private const int CostShare = 50;
 
     private readonly Lock _lock = new();
@@ -17,14 +19,15 @@ internal sealed class StoredSpanCache(IBlockStore store, TimeSpan age, TimeProvi
     private long _takenAt;
     private TimeSpan _validFor;
 
-    /// <summary>What the store holds, or held a short while ago.</summary>
-    /// <exception cref="IOException">The store failed; the next call tries again.</exception>
+    /// <summary>Returns the stored runs, which may be slightly stale.</summary>
+    /// <exception cref="IOException">The store failed; the next call retries.</exception>
     public Task<AvailableSpan[]> GetAsync(CancellationToken cancellationToken)
     {
         lock (_lock)
         {
-            bool isUsable = _walk is { } walk && (!walk.IsCompleted || (walk.IsCompletedSuccessfully && time.GetElapsedTime(_takenAt) < _validFor));
-            if (!isUsable) _walk = WalkAsync();   // returns at once: stores read on threads of their own
+            bool isUsable = _walk is { } walk
+                && (!walk.IsCompleted || (walk.IsCompletedSuccessfully && time.GetElapsedTime(_takenAt) < _validFor));
+            if (!isUsable) _walk = WalkAsync();   // returns immediately: stores read on their own threads
             return _walk!.WaitAsync(cancellationToken);
         }
     }
@@ -32,8 +35,10 @@ internal sealed class StoredSpanCache(IBlockStore store, TimeSpan age, TimeProvi
     private async Task<AvailableSpan[]> WalkAsync()
     {
         long started = time.GetTimestamp();
-        IReadOnlyList<BlockRun> islands = await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.Signed, stopping).ConfigureAwait(false);
-        AvailableSpan[] spans = [.. islands.TakeLast(StatusReply.SpansMax).Select(i => new AvailableSpan(i.Range.First, i.Range.Last))];
+        IReadOnlyList<BlockRun> islands =
+            await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.Signed, stopping).ConfigureAwait(false);
+        AvailableSpan[] spans =
+            [.. islands.TakeLast(StatusReply.SpansMax).Select(i => new AvailableSpan(i.Range.First, i.Range.Last))];
         lock (_lock)
         {
             _takenAt = time.GetTimestamp();

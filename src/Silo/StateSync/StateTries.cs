@@ -4,9 +4,12 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Silo.StateSync;
 
-/// <summary>The states of one chain. Their store is opened when it is first used, and made when the first root is
-/// wanted.</summary>
-/// <param name="open">Opens the store, or makes it if it is told to; null if there is none. Whoever gave this closes it.</param>
+/// <summary>
+/// The state tries of one chain. The store is opened on first use and created when the first root is requested.
+/// </summary>
+/// <param name="open">
+/// Opens the store, creating it if the flag is set; returns null if it does not exist. The caller closes the store.
+/// </param>
 public sealed class StateTries(Func<bool, CancellationToken, Task<ITrieStore?>> open)
 {
     private readonly SemaphoreSlim _gate = new(1);
@@ -22,8 +25,8 @@ public sealed class StateTries(Func<bool, CancellationToken, Task<ITrieStore?>> 
             ? await database.OpenTrieAsync(chain, TrieLinks.Below, cancellationToken).ConfigureAwait(false)
             : null);
 
-    /// <summary>Opens the store, or gives the one that is open.</summary>
-    /// <param name="create">True to make it if there is none.</param>
+    /// <summary>Returns the store, opening it if necessary.</summary>
+    /// <param name="create">True to create the store if it does not exist.</param>
     public async ValueTask<ITrieStore?> FindAsync(bool create, CancellationToken cancellationToken)
     {
         if (_store is { } known) return known;

@@ -4,12 +4,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Storing;
 
-/// <summary>Blocks of a file that were stored beside those of their heights.</summary>
+/// <summary>Handles blocks imported from a file that were stored as non-canonical.</summary>
 public static class ImportedBlocks
 {
-    /// <summary>Lets them take over, as the blocks of a range with an anchor do.</summary>
-    /// <param name="first">The lowest of them.</param>
-    /// <returns>False if others count as much or more.</returns>
+    /// <summary>Makes the imported blocks canonical, by the same rules as an anchored range.</summary>
+    /// <param name="first">The lowest imported height.</param>
+    /// <returns>False if conflicting blocks have an equal or higher trust rank.</returns>
     public static async Task<bool> SettleAsync(IBlockStore store, Anchor anchor, ulong first) =>
-        (await ReorgExecutor.MakeCanonicalAsync(store, anchor, first)).Kind is SetCanonicalOutcome.Done or SetCanonicalOutcome.Same;
+        (await ReorgExecutor.MakeCanonicalAsync(store, anchor, first)).Kind is SetCanonicalOutcome.Done
+            or SetCanonicalOutcome.Same;
 }

@@ -7,7 +7,7 @@ using OpSync.Silo.Chains;
 
 namespace OpSync.Silo.Storing;
 
-/// <summary>Has the stores of this silo's chains looked after every minute, and remembers how they are.</summary>
+/// <summary>Runs store maintenance for each of this silo's chains every minute, and caches the reports.</summary>
 internal sealed class StoreMonitor(ChainRegistry chains, IGrainFactory grains, TimeProvider time, ILogger<StoreMonitor> log)
     : BackgroundService
 {
@@ -18,7 +18,7 @@ internal sealed class StoreMonitor(ChainRegistry chains, IGrainFactory grains, T
     /// <summary>The last report of each chain.</summary>
     public IReadOnlyDictionary<ulong, StoreReport> Reports => _reports;
 
-    /// <summary>A store that is slow or broken is no reason to leave the others alone.</summary>
+    /// <summary>Runs one loop per chain, so that a slow or broken store does not delay the others.</summary>
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(chains.ChainIds.Select(
         chain => Loop.RunPeriodicAsync(
             Period, time, stop => CheckAsync(chain, stop), e => Log.DeliveryFailed(log, nameof(IPrunerGrain), 1, e),

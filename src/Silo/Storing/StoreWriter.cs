@@ -16,24 +16,27 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Storing;
 
-/// <summary>The silo's one store writer: commits proven blocks in groups and acknowledges what is durable.</summary>
+/// <summary>The silo's store writer. Group-commits verified blocks and acknowledges them once they are durable.</summary>
 /// <remarks>
 /// <code>
-/// proven block ──► queue ──► group ──► commit ──► acknowledgement to its range
-///                                        └─ if the store is full or broken: the ranges are told, and it is tried again
+/// verified block ──► queue ──► group ──► commit ──► acknowledgement to its range
+///                                           └─ if the store is full or broken: notify the ranges and retry
 /// </code>
-/// A block stays in memory, counted in the byte budget, until its commit succeeds. So a full disk stalls ranges and loses
-/// nothing. Each chain has lanes of its own, so a store that is slow or broken holds up no other. Blocks that somebody waits for,
-/// such as the newest ones, have one more: a disk that has no room for ranges takes them for a while.
-/// The windows of ranges bound their blocks. Nothing bounds those that are gossiped or posted, so here one of several chains may
-/// hold only a part of the budget with them.
+/// A block stays in memory, counted in the memory budget, until its commit succeeds, so a full disk stalls ranges without losing
+/// data. Each chain has its own lanes, so a slow or broken store does not block the others. Blocks that a caller waits for, such
+/// as tip blocks, use a separate lane, because a disk that is too full for ranges still accepts them for a while.
+///
+/// Range windows limit the blocks of ranges. Gossiped and posted blocks have no such limit, so with several chains this class
+/// caps each chain's share of the budget for them.
 /// </remarks>
 internal sealed class StoreWriter(
     ChainRegistry chains, IGrainFactory grains, IOptions<StoreWriterOptions> options, IByteBudget budget,
     StoreWriterStats stats, TimeProvider time, ILogger<StoreWriter> log) : BackgroundService, IStoreQueue
 {
-    /// <summary>Blocks that no range asked for hold an eighth of the budget at most, in all chains but one together: half of
-    /// what their ranges leave to that one.</summary>
+    /// <summary>
+    /// Unsolicited blocks use at most 1/8 of the budget, summed over all chains but one. That is half of what their ranges leave
+    /// to the remaining chain.
+    /// </summary>
     private const int UnsolicitedPart = 8;
 
     private static readonly ActivitySource Spans = new("OpSync.Silo");
@@ -56,7 +59,7 @@ internal sealed class StoreWriter(
             if (!_queued.TryGetValue(key, out TrustRank known)) continue;
             if (known < job.Item.Rank && !_queued.TryUpdate(key, job.Item.Rank, known)) continue;
 
-            // A second copy is stored too if somebody waits for its result: it may bring the signature.
+            // Store a duplicate too if a caller waits for its result, because it may add the signature.
             if (job.Done is not null) break;
 
             // Another range promoted the same block a moment ago. This copy is dropped, and the higher rank counts.
@@ -74,15 +77,17 @@ internal sealed class StoreWriter(
         || UnsolicitedOf(job.ChainId) < ChainMemoryQuota.Compute(
             budget.Capacity / UnsolicitedPart, [.. chains.ChainIds.Where(id => id != job.ChainId).Select(UnsolicitedOf)]);
 
-    private long UnsolicitedOf(ulong chainId) => _lanes[(chainId, true)].UnsolicitedBytes + _lanes[(chainId, false)].UnsolicitedBytes;
+    private long UnsolicitedOf(ulong chainId) =>
+        _lanes[(chainId, true)].UnsolicitedBytes + _lanes[(chainId, false)].UnsolicitedBytes;
 
     public bool IsQueued(ulong chainId, Hash32 hash) => _queued.ContainsKey((chainId, hash));
 
-    /// <summary>Stops taking blocks and waits until everything taken is durable.</summary>
+    /// <summary>Stops accepting blocks and waits until all accepted blocks are durable.</summary>
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         foreach (Lane lane in _lanes.Values) lane.Queue.Writer.TryComplete();
-        if (ExecuteTask is { } running) await running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (ExecuteTask is { } running)
+            await running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -133,7 +138,7 @@ internal sealed class StoreWriter(
 
             if (group.Count >= limits.GroupBlocksWanted || bytes >= limits.GroupBytesMax) return;
 
-            // A gossiped block comes alone, and its chain's head waits for it.
+            // Do not linger: gossiped blocks arrive one at a time, and the chain head waits for them.
             if (lane.IsUrgent) return;
             TimeSpan waited = time.GetElapsedTime(first);
             bool coming = group.Count > before;
@@ -151,7 +156,8 @@ internal sealed class StoreWriter(
         }
         catch (Exception e) when (e is not OperationCanceledException || !stoppingToken.IsCancellationRequested)
         {
-            // The store refuses this group as such. Drop it: its ranges repeat their promotions, find nothing, and fetch again.
+            // The store rejects this particular group, so drop it. Its ranges repeat their promotions, find nothing, and fetch
+            // again.
             Log.BlockHandlingFailed(log, e);
             foreach (StoreJob job in jobs)
             {
@@ -165,7 +171,8 @@ internal sealed class StoreWriter(
     private async Task CommitAsync(Lane lane, StoreJob[] jobs, CancellationToken stoppingToken)
     {
         ulong chainId = lane.ChainId;
-        using Activity? span = Spans.StartActivity("store.commit")?.SetTag("opsync.chain", (long)chainId).SetTag("opsync.blocks", jobs.Length);
+        using Activity? span =
+            Spans.StartActivity("store.commit")?.SetTag("opsync.chain", (long)chainId).SetTag("opsync.blocks", jobs.Length);
         AppendItem[] items = Array.ConvertAll(
             jobs, j => Ranked(chainId, j.Item with { Block = Lane.WithHeader(chains.Get(chainId), j.Item.Block) }));
         IReadOnlyList<AppendResult> results = await AppendAsync(lane, jobs, items, stoppingToken).ConfigureAwait(false);
@@ -189,10 +196,11 @@ internal sealed class StoreWriter(
         if (!lane.IsUrgent && !lane.Stalled.IsEmpty) NotifyStalled(lane, [], null);
     }
 
-    /// <summary>Appends until the store has taken all blocks. If one is promoted with a higher rank meanwhile, it is appended
-    /// again with that rank.</summary>
-    /// <exception cref="IOException">The store is neither full nor away, and refuses just these blocks again and
-    /// again.</exception>
+    /// <summary>
+    /// Appends the blocks, retrying until the store accepts them. A block that is promoted to a higher rank in the meantime is
+    /// appended again with that rank.
+    /// </summary>
+    /// <exception cref="IOException">The store is neither full nor unavailable, but repeatedly rejects these blocks.</exception>
     private async Task<IReadOnlyList<AppendResult>> AppendAsync(
         Lane lane, StoreJob[] jobs, AppendItem[] items, CancellationToken stoppingToken)
     {
@@ -255,8 +263,10 @@ internal sealed class StoreWriter(
         }
     }
 
-    /// <summary>Tells the ranges that wait for a store how it is. Nobody waits for their answers: a grain may be on a silo that
-    /// has just died.</summary>
+    /// <summary>
+    /// Notifies the waiting ranges of the store's status. Does not await them, because a grain may be on a silo that has just
+    /// died.
+    /// </summary>
     private void NotifyStalled(Lane lane, StoreJob[] jobs, string? problem)
     {
         foreach (StoreJob job in jobs)
@@ -264,7 +274,7 @@ internal sealed class StoreWriter(
             if (job.Range is { } waiting) lane.Stalled.TryAdd(waiting, true);
         }
 
-        // In order, or a range would hear last that the store is full. What changes meanwhile is told the next time.
+        // Notify in order, or a range could receive a stale "store is full" last. Changes in the meantime are sent next time.
         if (!lane.Notifying.IsCompleted && lane.IsNotifyingFailure == problem is not null) return;
         (lane.IsNotifyingFailure, lane.Notifying) = (problem is not null, NotifyRangesAsync(lane, lane.Notifying, problem));
     }
@@ -288,7 +298,7 @@ internal sealed class StoreWriter(
         }
     }
 
-    /// <summary>A queue of a chain, with what the one task that commits its blocks remembers.</summary>
+    /// <summary>One queue of a chain, with the state of the task that commits its blocks.</summary>
     private sealed record Lane(ulong ChainId, int QueueMax, bool IsUrgent)
     {
         private long _unsolicitedBytes;
@@ -296,18 +306,18 @@ internal sealed class StoreWriter(
         public Channel<StoreJob> Queue { get; } = Channel.CreateBounded<StoreJob>(
             new BoundedChannelOptions(QueueMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
 
-        /// <summary>Ranges that were told that the store takes no blocks.</summary>
+        /// <summary>Ranges that were notified that the store is not accepting blocks.</summary>
         public ConcurrentDictionary<RangeKey, bool> Stalled { get; } = new();
 
-        /// <summary>Tells them.</summary>
+        /// <summary>The notification in progress.</summary>
         public Task Notifying { get; set; } = Task.CompletedTask;
 
         public bool IsNotifyingFailure { get; set; }
 
-        /// <summary>Why the store takes no blocks; null while it does.</summary>
+        /// <summary>Why the store is not accepting blocks; null while it is.</summary>
         public string? Problem { get; set; }
 
-        /// <summary>Bytes of the blocks in the queue or in a commit that no range asked for.</summary>
+        /// <summary>Bytes of queued or committing blocks that no range requested.</summary>
         public long UnsolicitedBytes => Volatile.Read(ref _unsolicitedBytes);
 
         public bool TryAdd(StoreJob job)
@@ -322,8 +332,9 @@ internal sealed class StoreWriter(
 
         private static long UnsolicitedOf(StoreJob job) => job.Range is null ? job.Item.Block.Wire.Length : 0;
 
-        /// <summary>A block with its header, which peers ask for first. Blocks that were gossiped or posted come
-        /// without.</summary>
+        /// <summary>
+        /// Returns the block with its header, which peers request first. Gossiped and posted blocks arrive without one.
+        /// </summary>
         public static StoredBlock WithHeader(ServedChain chain, StoredBlock block)
         {
             if (block.Header is not null) return block;

@@ -1,12 +1,12 @@
 namespace OpSync.Silo.Storing;
 
-/// <summary>How the silo's one store writer groups its commits.</summary>
+/// <summary>Group commit settings of the silo's store writer.</summary>
 public sealed record StoreWriterOptions
 {
-    /// <summary>Most blocks that wait for a commit. If the queue is full, a promotion is answered "busy".</summary>
+    /// <summary>Maximum number of blocks waiting for a commit. If the queue is full, a promotion returns "busy".</summary>
     public int QueueMax { get; init; } = 4_096;
 
-    /// <summary>Most blocks in one commit.</summary>
+    /// <summary>Maximum number of blocks per commit.</summary>
     public int GroupBlocksMax { get; init; } = 256;
 
     /// <summary>A group with this many wire bytes takes no more blocks.</summary>
@@ -22,10 +22,12 @@ public sealed record StoreWriterOptions
     /// <summary>Longest wait of a group after its first block, even if blocks keep coming.</summary>
     public TimeSpan LingerMax { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Pause before a store that is full or broken is tried again.</summary>
+    /// <summary>Delay before retrying a store that is full or broken.</summary>
     public TimeSpan RetryAfter { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>A store that is neither full nor away is given the same blocks so often. Then they are dropped, and fetched again
-    /// later.</summary>
+    /// <summary>
+    /// Maximum attempts for a group if the store is neither full nor unavailable. The blocks are then dropped and fetched again
+    /// later.
+    /// </summary>
     public int TriesMax { get; init; } = 30;
 }

@@ -1,6 +1,6 @@
 namespace OpSync.Silo.Storing;
 
-/// <summary>What the silo's store writer has done. Written by the writer, read by anyone.</summary>
+/// <summary>Statistics of the silo's store writer. Written only by the writer; safe to read from any thread.</summary>
 public sealed class StoreWriterStats
 {
     private readonly Lock _lock = new();
@@ -11,7 +11,7 @@ public sealed class StoreWriterStats
     /// <summary>Blocks made durable so far.</summary>
     public long Blocks { get; private set; }
 
-    /// <summary>Wall clock of the first commit's end.</summary>
+    /// <summary>Wall-clock time at which the first commit completed.</summary>
     public DateTimeOffset? FirstCommitAt { get; private set; }
 
     internal void Add(int blocks, DateTimeOffset now)

@@ -6,10 +6,11 @@ namespace OpSync.Storage.GrainStorage;
 
 public static class PostgresGrainStorageExtensions
 {
-    /// <summary>Adds Orleans' ADO.NET provider, and <see cref="PostgresGrainStorage"/> over it.</summary>
-    /// <param name="name">By which grains find the storage.</param>
-    /// <param name="database">Where the states are; its connections are used.</param>
-    public static IServiceCollection AddPostgresGrainStorage(this IServiceCollection services, string name, PostgresDatabase database)
+    /// <summary>Registers the Orleans ADO.NET provider, wrapped in <see cref="PostgresGrainStorage"/>.</summary>
+    /// <param name="name">The storage name that grains refer to.</param>
+    /// <param name="database">The database that holds the state and provides the connections.</param>
+    public static IServiceCollection AddPostgresGrainStorage(
+        this IServiceCollection services, string name, PostgresDatabase database)
     {
         string provider = name + "-adonet";
         services.AddAdoNetGrainStorage(provider, options =>

@@ -17,7 +17,8 @@ public sealed class StateGrainStorage(IStateStore store) : IGrainStorage
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
         StateChange change = await store.WriteAsync(
-            Key(stateName, grainId), Version(grainState.ETag), StateSerializer.Encode(grainState.State), CancellationToken.None).ConfigureAwait(false);
+            Key(stateName, grainId), Version(grainState.ETag), StateSerializer.Encode(grainState.State), CancellationToken.None)
+            .ConfigureAwait(false);
         if (!change.Done) throw Conflict("write", stateName, grainId, change, grainState.ETag);
         grainState.ETag = Text(change.Version);
         grainState.RecordExists = true;
@@ -33,7 +34,8 @@ public sealed class StateGrainStorage(IStateStore store) : IGrainStorage
         grainState.RecordExists = false;
     }
 
-    private static StateKey Key(string stateName, GrainId grainId) => new(grainId.Type.ToString()!, grainId.Key.ToString()!, stateName);
+    private static StateKey Key(string stateName, GrainId grainId) =>
+        new(grainId.Type.ToString()!, grainId.Key.ToString()!, stateName);
 
     private static long? Version(string? etag) => etag is null ? null : long.Parse(etag, CultureInfo.InvariantCulture);
 
@@ -41,5 +43,7 @@ public sealed class StateGrainStorage(IStateStore store) : IGrainStorage
 
     private static InconsistentStateException Conflict(
         string action, string stateName, GrainId grainId, StateChange change, string? etag) =>
-        new($"Could not {action} state '{stateName}' of {grainId}: it changed since it was read.", Text(change.Version) ?? "none", etag ?? "none");
+        new(
+            $"Could not {action} state '{stateName}' of {grainId}: it changed since it was read.",
+            Text(change.Version) ?? "none", etag ?? "none");
 }

@@ -2,24 +2,27 @@ using System.Globalization;
 
 namespace OpSync.Storage.GrainStorage;
 
-/// <summary>Keeps reminders in an <see cref="IStateStore"/>, for a silo that is alone in its process.</summary>
+/// <summary>Stores the reminders of a standalone silo in an <see cref="IStateStore"/>.</summary>
 public sealed class StateReminderTable(IStateStore store) : IReminderTable
 {
     public async Task<ReminderTableData> ReadRows(GrainId grainId)
     {
         StateKey key = Key(grainId, "");
-        return new ReminderTableData((await store.ReadRemindersAsync(key.GrainType, key.GrainKey, CancellationToken.None).ConfigureAwait(false)).Select(Entry));
+        return new ReminderTableData((await store.ReadRemindersAsync(key.GrainType, key.GrainKey, CancellationToken.None)
+            .ConfigureAwait(false)).Select(Entry));
     }
 
     public async Task<ReminderTableData> ReadRows(uint begin, uint end) =>
-        new((await store.ReadRemindersAsync(CancellationToken.None).ConfigureAwait(false)).Select(Entry).Where(e => IsBetween(e.GrainId.GetUniformHashCode(), begin, end)));
+        new((await store.ReadRemindersAsync(CancellationToken.None).ConfigureAwait(false))
+            .Select(Entry).Where(e => IsBetween(e.GrainId.GetUniformHashCode(), begin, end)));
 
     public async Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
         (await ReadRows(grainId).ConfigureAwait(false)).Reminders.FirstOrDefault(e => e.ReminderName == reminderName);
 
     public async Task<string?> UpsertRow(ReminderEntry entry)
     {
-        StoredReminder row = new(Key(entry.GrainId, entry.ReminderName), new DateTimeOffset(entry.StartAt, TimeSpan.Zero), entry.Period);
+        StoredReminder row = new(
+            Key(entry.GrainId, entry.ReminderName), new DateTimeOffset(entry.StartAt, TimeSpan.Zero), entry.Period);
         await store.WriteReminderAsync(row, CancellationToken.None).ConfigureAwait(false);
         return Tag(row);
     }
@@ -45,9 +48,11 @@ public sealed class StateReminderTable(IStateStore store) : IReminderTable
         ETag = Tag(row),
     };
 
-    /// <summary>A row is the same as long as it says the same.</summary>
-    private static string Tag(StoredReminder row) => string.Create(CultureInfo.InvariantCulture, $"{row.Start.UtcTicks}/{row.Period.Ticks}");
+    /// <summary>Derives the ETag from the row's content.</summary>
+    private static string Tag(StoredReminder row) =>
+        string.Create(CultureInfo.InvariantCulture, $"{row.Start.UtcTicks}/{row.Period.Ticks}");
 
-    /// <summary>Whether a hash lies in (begin, end] of the ring. Where both are equal, that is all of it.</summary>
-    private static bool IsBetween(uint hash, uint begin, uint end) => begin < end ? hash > begin && hash <= end : hash > begin || hash <= end;
+    /// <summary>True if a hash is in (begin, end] on the ring. Equal bounds cover the whole ring.</summary>
+    private static bool IsBetween(uint hash, uint begin, uint end) =>
+        begin < end ? hash > begin && hash <= end : hash > begin || hash <= end;
 }

@@ -3,19 +3,21 @@ using Orleans.Storage;
 
 namespace OpSync.Storage.GrainStorage;
 
-/// <summary>The bytes of a grain's state, the same in every database.</summary>
-/// <remarks>Every state is a class with the properties <c>int Version</c> and <c>byte[] Json</c>; grains write and read the JSON
-/// themselves, so that no other serializer decides what lies on the disk. The stored bytes are the version in four
-/// bytes, little-endian, then the JSON.</remarks>
+/// <summary>Serializes grain state, in the same format for every database.</summary>
+/// <remarks>
+/// Every state is a class with the properties <c>int Version</c> and <c>byte[] Json</c>. Grains serialize the JSON themselves, so
+/// that no other serializer determines the stored format. The stored bytes are the version (4 bytes, little-endian) followed by
+/// the JSON.
+/// </remarks>
 public sealed class StateSerializer : IGrainStorageSerializer
 {
     private const int HeaderLength = sizeof(int);
 
-    /// <summary>Serves all threads.</summary>
+    /// <summary>The shared, thread-safe instance.</summary>
     public static StateSerializer Instance { get; } = new();
 
-    /// <summary>The bytes to store.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">They are more than <see cref="IStateStore.PayloadMax"/>.</exception>
+    /// <summary>Serializes a state.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The result exceeds <see cref="IStateStore.PayloadMax"/>.</exception>
     public static byte[] Encode<T>(T state)
     {
         byte[] json = Shape<T>.GetJson(state) ?? [];
@@ -26,8 +28,8 @@ public sealed class StateSerializer : IGrainStorageSerializer
         return payload;
     }
 
-    /// <summary>The state of stored bytes.</summary>
-    /// <exception cref="IOException">They are no state.</exception>
+    /// <summary>Deserializes a state.</summary>
+    /// <exception cref="IOException">The bytes are not a valid state.</exception>
     public static T Decode<T>(ReadOnlySpan<byte> payload)
     {
         if (payload.Length < HeaderLength) throw new IOException($"A stored state has only {payload.Length} bytes.");
@@ -37,7 +39,7 @@ public sealed class StateSerializer : IGrainStorageSerializer
         return state;
     }
 
-    /// <summary>A state that was never written.</summary>
+    /// <summary>Creates an empty state.</summary>
     public static T Create<T>() => Shape<T>.Create();
 
     public BinaryData Serialize<T>(T? input) => new(Encode(input ?? throw new ArgumentNullException(nameof(input))));
@@ -47,7 +49,8 @@ public sealed class StateSerializer : IGrainStorageSerializer
     /// <summary>The two properties of a state class, looked up once.</summary>
     private static class Shape<T>
     {
-        public static readonly Func<T> Create = typeof(T) is { IsClass: true, IsAbstract: false } type && type.GetConstructor([]) is not null
+        public static readonly Func<T> Create = typeof(T) is { IsClass: true, IsAbstract: false } type
+            && type.GetConstructor([]) is not null
             ? Activator.CreateInstance<T>
             : throw new NotSupportedException($"State {typeof(T)} is not a class with a public constructor without parameters.");
 
@@ -59,6 +62,7 @@ public sealed class StateSerializer : IGrainStorageSerializer
         private static TDelegate Accessor<TDelegate>(string name, Type type, bool write) where TDelegate : Delegate =>
             typeof(T).GetProperty(name, type) is { CanRead: true, CanWrite: true } property
                 ? (write ? property.SetMethod! : property.GetMethod!).CreateDelegate<TDelegate>()
-                : throw new NotSupportedException($"State {typeof(T)} has no property '{name}' of type {type} that can be read and written.");
+                : throw new NotSupportedException(
+                    $"State {typeof(T)} has no property '{name}' of type {type} that can be read and written.");
     }
 }

@@ -1,9 +1,9 @@
 namespace OpSync.Storage.Payloads;
 
-/// <summary>Payloads that are read together. Those that lie one behind the other in a file take one system call.</summary>
+/// <summary>Batches payload reads. Payloads that are adjacent in a file are read with one system call.</summary>
 internal sealed class PayloadBatch(PayloadFiles files)
 {
-    /// <summary>What lies between two payloads is the beginning of the second one's record. A larger gap is not read.</summary>
+    /// <summary>Maximum gap that is read through. The gap between adjacent payloads is the second record's prefix.</summary>
     private const int GapMax = 4_096;
 
     private readonly List<Memory<byte>> _targets = [];
@@ -11,8 +11,10 @@ internal sealed class PayloadBatch(PayloadFiles files)
     private int _file;
     private long _offset, _end;
 
-    /// <summary>Adds a payload. Its bytes are there after <see cref="Read"/>, which this calls for those before if they lie
-    /// elsewhere.</summary>
+    /// <summary>
+    /// Adds a payload. Its bytes are available after <see cref="Read"/>, which is called here for the earlier payloads if they
+    /// are not adjacent.
+    /// </summary>
     public void Add(PayloadLocation location, Memory<byte> target)
     {
         long gap = location.Offset - _end;
@@ -23,8 +25,8 @@ internal sealed class PayloadBatch(PayloadFiles files)
         _end = location.Offset + location.Length;
     }
 
-    /// <summary>Reads all that was added.</summary>
-    /// <exception cref="PayloadGoneException">A file was deleted, or is shorter: the index knows newer places.</exception>
+    /// <summary>Reads all added payloads.</summary>
+    /// <exception cref="PayloadGoneException">A file was deleted or is too short; the index has newer locations.</exception>
     public void Read()
     {
         if (_targets.Count > 0) files.Read(_file, _offset, _targets);

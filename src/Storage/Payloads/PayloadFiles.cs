@@ -3,14 +3,14 @@ using Microsoft.Win32.SafeHandles;
 
 namespace OpSync.Storage.Payloads;
 
-/// <summary>The files that hold the payloads of one chain, <c>payloads/N.blocks</c>: for reading, by any thread.</summary>
+/// <summary>Read access to the payload files of one chain, <c>payloads/N.blocks</c>. Thread-safe.</summary>
 internal sealed class PayloadFiles(string directory) : IDisposable
 {
     public const string DirectoryName = "payloads";
 
     private const string Extension = ".blocks";
 
-    /// <summary>Files that stay open. Whoever reads a chain in order needs few.</summary>
+    /// <summary>Maximum number of open files. Sequential readers need only a few.</summary>
     private const int OpenMax = 64;
 
     private readonly Lock _lock = new();
@@ -31,8 +31,8 @@ internal sealed class PayloadFiles(string directory) : IDisposable
                 Path.GetFileNameWithoutExtension(p), NumberStyles.None, CultureInfo.InvariantCulture, out int file) ? file : 0)
             .Where(static f => f > 0).Order()];
 
-    /// <summary>Fills some buffers, one after the other, from an offset on. Takes away the ones that are full.</summary>
-    /// <exception cref="PayloadGoneException">The file was deleted, or is shorter: the index knows a newer place.</exception>
+    /// <summary>Fills the buffers in order, starting at an offset, and removes each from the list once it is full.</summary>
+    /// <exception cref="PayloadGoneException">The file was deleted or is too short; the index has a newer location.</exception>
     public void Read(int file, long offset, List<Memory<byte>> targets)
     {
         try

@@ -5,22 +5,25 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Payloads;
 
-/// <summary>One block in a payload file: a head of fixed length, then signature, header and wire bytes. It says everything that
-/// the index needs, so that the index can be a few commits behind.</summary>
+/// <summary>
+/// One block in a payload file: a fixed-length head, then signature, header and wire bytes. A record contains everything that the
+/// index needs, so the index may lag by a few commits.
+/// </summary>
 /// <remarks>
 /// <code>
 /// 0 "OPB1"   4 wire length   8 header length   12 signature length   13 rank   14 last of its group   15 zero
 /// 16 number  24 timestamp    32 hash           64 parent             96 checksum of all the rest
 /// </code>
-/// Numbers are little-endian. The checksum (XXH3) is seeded with the record's place: what lies elsewhere is not valid there.
+/// Numbers are little-endian. The checksum (XXH3) covers the record's location, so a record is not valid at any other location.
 /// </remarks>
 internal static class PayloadRecord
 {
     /// <summary>Bytes before the signature.</summary>
     public const int HeadSize = 104;
 
-    /// <summary>Most bytes of an accepted header, and of wire bytes. Far above both: they bound what a damaged length can
-    /// claim.</summary>
+    /// <summary>
+    /// Maximum header size and wire size. Both are far above real sizes, and only limit the effect of a corrupt length.
+    /// </summary>
     public const int HeaderMax = 1 << 16, WireMax = 1 << 30;
 
     private const uint Magic = 0x3142_504f;
@@ -50,7 +53,7 @@ internal static class PayloadRecord
         BinaryPrimitives.WriteUInt64LittleEndian(target[ChecksumAt..], Checksum(target, block.Wire.Span, file, offset, hash));
     }
 
-    /// <summary>Lengths of a record whose head is whole; false for anything else.</summary>
+    /// <summary>Reads the lengths from a record's head. Returns false if the head is invalid.</summary>
     public static bool TryReadHead(ReadOnlySpan<byte> head, out int prefix, out int wire)
     {
         (prefix, wire) = (0, BinaryPrimitives.ReadInt32LittleEndian(head[4..]));
@@ -65,7 +68,7 @@ internal static class PayloadRecord
         return true;
     }
 
-    /// <summary>The block of a whole record; null if its checksum is wrong.</summary>
+    /// <summary>Parses a complete record. Returns null if its checksum is wrong.</summary>
     public static PayloadEntry? Read(ReadOnlyMemory<byte> record, int prefix, int file, long offset, XxHash3 hash)
     {
         ReadOnlySpan<byte> head = record.Span[..prefix];

@@ -5,8 +5,10 @@ namespace OpSync.Storage.Payloads;
 /// <summary>Reads the records of a payload file in order.</summary>
 internal static class PayloadScan
 {
-    /// <summary>Whole records from an offset on, each with the offset behind it. Ends at the first that is not whole.</summary>
-    /// <param name="filesId">Number of the index to which the files belong; see <see cref="PayloadWriter"/>.</param>
+    /// <summary>
+    /// Enumerates the records from an offset, each with its end offset. Stops at the first incomplete or corrupt record.
+    /// </summary>
+    /// <param name="filesId">ID of the index that the files belong to; see <see cref="PayloadWriter"/>.</param>
     public static IEnumerable<(PayloadEntry Entry, long End)> Read(string path, int file, long offset, long filesId)
     {
         using FileStream stream = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 1 << 16);

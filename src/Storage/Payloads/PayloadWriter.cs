@@ -6,28 +6,35 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Payloads;
 
-/// <summary>Appends groups of blocks to the newest payload file. Lives on the writer thread.</summary>
-/// <remarks>A group is synced before the index names it, and the index is not synced at all: after a power cut
-/// <see cref="ReadFrom"/> tells what it lacks.</remarks>
-/// <param name="files">Where they are.</param>
+/// <summary>Appends groups of blocks to the latest payload file. Used only on the writer thread.</summary>
+/// <remarks>
+/// A group is synced before the index references it, and the index commit is not synced. After a power loss,
+/// <see cref="ReadFrom"/> returns the groups that the index is missing.
+/// </remarks>
+/// <param name="files">The payload files.</param>
 /// <param name="options">Limits.</param>
-/// <param name="filesId">A number that the index has drawn for itself. Records are valid with it alone: what an index that was
-/// deleted has left behind is not taken for blocks of the next one, which may be of another chain.</param>
+/// <param name="filesId">
+/// A random ID of the index. Records are valid only with this ID, so files left by a deleted index are not mistaken for blocks of
+/// its successor, which may belong to another chain.
+/// </param>
 internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, long filesId) : IDisposable
 {
-    /// <summary>Buffers of one system call. Linux takes 1,024.</summary>
+    /// <summary>Maximum number of buffers per system call. Linux allows 1,024.</summary>
     private const int BuffersMax = 512;
 
-    /// <summary>Blocks of a group that may use most of the reserve: the newest ones of a chain come one by one, and nodes wait
-    /// for
-    /// them.</summary>
+    /// <summary>
+    /// Groups of up to this many blocks may use most of the reserve, because tip blocks arrive one at a time and nodes wait for
+    /// them.
+    /// </summary>
     private const int TipBlocksMax = 4;
 
-    /// <summary>How much of the reserve they leave, and how much a move leaves. What they leave is enough to move a file of which
-    /// half is wanted: so a prune can give space back on a full disk.</summary>
+    /// <summary>
+    /// Divisors for the part of the reserve that tip blocks and compaction must leave free. Tip blocks leave enough to compact a
+    /// half-live file, so a prune can free space on a full disk.
+    /// </summary>
     public const int TipShare = 3, MoveShare = 16;
 
-    /// <summary>What was written last stays in memory: nodes and peers ask for it soon.</summary>
+    /// <summary>Bytes of recent writes that stay in the page cache, because nodes and peers request them soon.</summary>
     private const long CachedBytes = 64 << 20;
 
     private readonly long _fileBytes = DiskFull.FileLength(Path.GetDirectoryName(files.Directory)!, options.PayloadFileBytes);
@@ -35,16 +42,18 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
     private readonly List<(StoredBlock Block, TrustRank Rank)> _group = [];
     private SafeFileHandle? _handle;
     private long _pending, _cachedFrom;
-    private long _committed;   // the end of what the index has taken
+    private long _committed;   // end offset committed to the index
 
-    /// <summary>The file that grows; 0 before the first.</summary>
+    /// <summary>The file being appended to; 0 before the first.</summary>
     public int File { get; private set; }
 
     /// <summary>Its length.</summary>
     public long End { get; private set; }
 
-    /// <summary>Adds a block to the group, and says where it will lie. Its bytes must not change until <see cref="Write"/> or
-    /// <see cref="Drop"/>.</summary>
+    /// <summary>
+    /// Adds a block to the group and returns its future location. Its bytes must not change until <see cref="Write"/> or
+    /// <see cref="Drop"/>.
+    /// </summary>
     public PayloadLocation Add(StoredBlock block, TrustRank rank)
     {
         if (_group.Count == 0 && (File == 0 || End >= _fileBytes)) Begin();
@@ -55,16 +64,17 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         return location;
     }
 
-    /// <summary>Bytes that a move may write.</summary>
+    /// <summary>Bytes that compaction may write.</summary>
     public long MoveBytesAvailable => AvailableBytes(MoveShare) ?? long.MaxValue;
 
-    /// <summary>True if there is hardly any room for the blocks of ranges.</summary>
-    public bool IsFull => AvailableBytes(1) < (options.PayloadBytesMax > 0 ? options.PayloadBytesMax / 20 : DiskFull.AvailableBytesMin(Root));
+    /// <summary>True if almost no space is left for the blocks of ranges.</summary>
+    public bool IsFull =>
+        AvailableBytes(1) < (options.PayloadBytesMax > 0 ? options.PayloadBytesMax / 20 : DiskFull.AvailableBytesMin(Root));
 
     private string Root => Path.GetDirectoryName(files.Directory)!;
 
-    /// <summary>Makes the group durable. It counts once <see cref="Commit"/> was called.</summary>
-    /// <param name="isMove">True for blocks that leave another file, which is then deleted.</param>
+    /// <summary>Makes the group durable. It is committed once <see cref="Commit"/> is called.</summary>
+    /// <param name="isMove">True for blocks moved out of another file, which is then deleted.</param>
     /// <exception cref="StoreFullException">The disk is full; nothing was written.</exception>
     public void Write(bool isMove = false)
     {
@@ -106,7 +116,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         }
         catch (IOException e) when (e is not StoreFullException)
         {
-            // Nothing behind the end may look like a record later.
+            // Truncate, so that no bytes past the end can later be read as a record.
             if (_handle is { } handle) RandomAccess.SetLength(handle, End);
             if (DiskFull.Is(e, files.Directory)) throw DiskFull.At(files.PathOf(File), e.Message, e);
             throw;
@@ -117,32 +127,38 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         }
     }
 
-    /// <summary>The index has taken what was written.</summary>
+    /// <summary>Marks the written data as committed to the index.</summary>
     public void Commit() => _committed = End;
 
-    /// <summary>Forgets the group. What the index did not take is written over by the next one. Until then it stays: a commit
-    /// that failed at its very end may come to light after a crash.</summary>
+    /// <summary>
+    /// Discards the group. Uncommitted data stays in the file until the next group overwrites it, because a commit that failed at
+    /// its last step may still become visible after a crash.
+    /// </summary>
     public void Drop()
     {
         ClearGroup();
         End = _committed;
     }
 
-    /// <summary>Goes on in a new file, which is there when this returns.</summary>
+    /// <summary>Starts a new file, which exists when this returns.</summary>
     public void StartNewFile()
     {
         Begin();
         _handle = Open();
     }
 
-    /// <summary>What was appended behind a place of the index, group by group. Then the writer goes on behind the last whole one:
-    /// a group that a crash cut short is cut off.</summary>
-    /// <param name="file">The newest file that the index names; 0 if it names none.</param>
-    /// <param name="end">How far the index knows it.</param>
-    /// <exception cref="DataDirectoryException">That file is missing or shorter: to go on would write over others.</exception>
+    /// <summary>
+    /// Enumerates the groups appended after the indexed position. The writer then continues after the last complete group; a
+    /// group left incomplete by a crash is truncated.
+    /// </summary>
+    /// <param name="file">The latest file in the index; 0 if there is none.</param>
+    /// <param name="end">The indexed length of that file.</param>
+    /// <exception cref="DataDirectoryException">
+    /// That file is missing or too short, so continuing would overwrite indexed locations.
+    /// </exception>
     public IEnumerable<IReadOnlyList<PayloadEntry>> ReadFrom(int file, long end)
     {
-        // The index may name a file that was never made, since there was no room for it.
+        // The index may reference a file that was never created because the disk was full.
         if (file > 0 && new FileInfo(files.PathOf(file)) is var latest && (latest.Exists ? latest.Length : 0) < end)
         {
             throw new DataDirectoryException(DataDirectoryReason.Damaged,
@@ -157,7 +173,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
             long completeEnd = next == file ? end : 0;
             if (new FileInfo(files.PathOf(next)).Length > completeEnd)
             {
-                // A process that was killed may not have synced it, and the index is to name it.
+                // A killed process may not have synced this data, and the index is about to reference it.
                 options.BeforeStep?.Invoke(DiskStep.Flush, next);
                 DiskSync.Flush(files.PathOf(next));
             }
@@ -188,7 +204,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
 
     public void Dispose() => _handle?.Dispose();
 
-    /// <summary>Bytes that are free but for a part of the reserve; null if the disk cannot be asked.</summary>
+    /// <summary>Returns the free bytes minus a fraction of the reserve, or null if unknown.</summary>
     private long? AvailableBytes(int part)
     {
         if (options.PayloadBytesMax == 0) return DiskFull.AvailableBytes(Root, options.ReserveBytes, part);
@@ -219,7 +235,7 @@ internal sealed class PayloadWriter(PayloadFiles files, StorageOptions options, 
         try
         {
             options.BeforeStep?.Invoke(DiskStep.FlushNames, File);
-            DirectorySync.Flush(files.Directory);   // also if it was there: whoever made it may not have come so far
+            DirectorySync.Flush(files.Directory);   // even if the file existed: its creator may have crashed before this step
             return handle;
         }
         catch

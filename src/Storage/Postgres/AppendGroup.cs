@@ -3,9 +3,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>One group of an append: what goes to the database as sets, and what its answers mean for each item in order.</summary>
-/// <remarks>A group may name a height or a block several times; sets may not. So the first item of a height claims it, the copies of a
-/// block are one, and the outcome of each item is worked out here as if they had come one by one.</remarks>
+/// <summary>
+/// One append group: builds the sets that are sent to the database, and derives each item's result from the response.
+/// </summary>
+/// <remarks>
+/// A group may repeat a height or a block, but the sets may not. The first item at each height claims it, duplicate blocks are
+/// merged, and each item's result is computed as if the items had been appended one by one.
+/// </remarks>
 internal sealed class AppendGroup
 {
     private readonly IReadOnlyList<AppendItem> _items;
@@ -20,15 +24,16 @@ internal sealed class AppendGroup
             StoredBlock block = item.Block;
             claims.TryAdd(block.Number, item);
             if (!blocks.TryGetValue(block.Id, out StoredBlock? known)) blocks.Add(block.Id, block);
-            else if (known.Signature is null && block.Signature is not null) blocks[block.Id] = known with { Signature = block.Signature };
+            else if (known.Signature is null && block.Signature is not null)
+                blocks[block.Id] = known with { Signature = block.Signature };
         }
 
-        // Ascending heights: every writer takes its locks in the same order, so that no two wait for each other.
+        // Ascending heights: all writers lock in the same order, which prevents deadlocks.
         Claims = [.. claims.Values.Select(i => new Claim(i.Block, i.Rank))];
         Blocks = [.. blocks.Values.OrderBy(b => b.Number)];
     }
 
-    /// <summary>A height and who is to be canonical there.</summary>
+    /// <summary>The block that is to become canonical at its height.</summary>
     public readonly record struct Claim(StoredBlock Block, TrustRank Rank);
 
     /// <summary>The first item of each height, ascending.</summary>
@@ -40,16 +45,17 @@ internal sealed class AppendGroup
     /// <summary>Lowest and highest height.</summary>
     public (ulong First, ulong Last) Span => (Claims[0].Block.Number, Claims[^1].Block.Number);
 
-    /// <summary>Heights of the group and those beside them.</summary>
+    /// <summary>The group's heights and their neighbors.</summary>
     public IReadOnlyList<long> Heights =>
     [
         .. Claims.Select(static c => c.Block.Number).SelectMany<ulong, ulong>(static n => n == 0 ? [0, 1] : [n - 1, n, n + 1])
             .Where(static n => n <= long.MaxValue).Distinct().Select(static n => (long)n),
     ];
 
-    /// <summary>What became of each item, and which heights change hands or rank by that.</summary>
-    /// <param name="existing">The rows that were there before, of the group's heights and of those beside them. The group's other
-    /// heights are claimed by now.</param>
+    /// <summary>Computes each item's result, and the heights whose canonical block or rank changes.</summary>
+    /// <param name="existing">
+    /// The existing rows at the group's heights and their neighbors. The group's other heights have already been claimed.
+    /// </param>
     /// <param name="inserted">Blocks that were not stored before.</param>
     public (AppendResult[] Results, List<Claim> Changes) Resolve(
         IReadOnlyDictionary<ulong, CanonicalRow> existing, HashSet<BlockId> inserted)
@@ -59,7 +65,7 @@ internal sealed class AppendGroup
         Dictionary<ulong, Claim> changes = [];
         AppendResult[] results = new AppendResult[_items.Count];
 
-        // From the bottom up: what a block hangs on is decided before it.
+        // Ascending, so that a block's parent is decided before the block.
         foreach (int i in Enumerable.Range(0, results.Length).OrderBy(i => _items[i].Block.Number))
         {
             (StoredBlock block, TrustRank rank) = _items[i];

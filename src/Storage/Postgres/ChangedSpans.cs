@@ -1,14 +1,16 @@
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Heights that have to be looked at again, in a part of a chain and outside of it.</summary>
+/// <summary>Changed heights that must be reread, split into those inside and outside a range.</summary>
 internal sealed class ChangedSpans
 {
     private readonly List<BlockRange> _outside = [];
     private readonly Stack<BlockRange> _inside = [];   // the lowest on top
 
-    /// <param name="changes">Ascending by their first height; they may overlap.</param>
-    /// <param name="part">The part of the chain that is looked at.</param>
-    /// <param name="gapMax">Spans that are no farther apart become one: a few rows more cost less than another statement.</param>
+    /// <param name="changes">The changed spans, ordered by first height. They may overlap.</param>
+    /// <param name="part">The range being read.</param>
+    /// <param name="gapMax">
+    /// Spans at most this far apart are merged, because a few extra rows cost less than another statement.
+    /// </param>
     public ChangedSpans(IEnumerable<BlockRange> changes, BlockRange part, ulong gapMax = 64)
     {
         List<BlockRange> spans = [];
@@ -29,10 +31,10 @@ internal sealed class ChangedSpans
         }
     }
 
-    /// <summary>What was not taken, in the part and outside of it.</summary>
+    /// <summary>The spans not taken yet, inside and outside the range.</summary>
     public IReadOnlyList<BlockRange> Remaining => [.. _inside, .. _outside];
 
-    /// <summary>Whether no more heights than this are left in the part.</summary>
+    /// <summary>True if at most this many heights remain in the range.</summary>
     public bool IsWithin(ulong heights)
     {
         foreach (BlockRange span in _inside)
@@ -44,9 +46,9 @@ internal sealed class ChangedSpans
         return true;
     }
 
-    /// <summary>Takes the lowest heights of the part; none when nothing is left.</summary>
-    /// <param name="heights">At most so many.</param>
-    /// <param name="spans">In at most so many spans.</param>
+    /// <summary>Removes and returns the lowest remaining heights in the range; empty if none remain.</summary>
+    /// <param name="heights">Maximum number of heights.</param>
+    /// <param name="spans">Maximum number of spans.</param>
     public List<BlockRange> Take(ulong heights, int spans)
     {
         List<BlockRange> taken = [];

@@ -1,6 +1,6 @@
 namespace OpSync.Storage.Postgres;
 
-/// <summary>A database was refused; nothing in it was changed. The message says what to do.</summary>
+/// <summary>A database was rejected without being modified. The message explains the fix.</summary>
 public sealed class DatabaseRefusedException(DatabaseRefusal reason, string message, Exception? inner = null)
     : IOException(message, inner)
 {

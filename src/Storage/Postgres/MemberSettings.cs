@@ -1,11 +1,13 @@
 namespace OpSync.Storage.Postgres;
 
-/// <summary>What all members of a cluster must have in common besides the version. Each silo writes it beside its name as it
-/// joins.</summary>
-/// <param name="HasTls">They talk over TLS.</param>
-/// <param name="IsFast">A silent silo counts as dead sooner. Null for a gateway, which takes nobody for dead.</param>
+/// <summary>
+/// Settings that must match on all cluster members, in addition to the version. Each silo writes them to its membership row when
+/// it joins.
+/// </summary>
+/// <param name="HasTls">True if members communicate over TLS.</param>
+/// <param name="IsFast">True if fast failover is on. Null for a gateway, which does no failure detection.</param>
 public sealed record MemberSettings(bool HasTls, bool? IsFast)
 {
-    /// <summary>As the database keeps it.</summary>
+    /// <summary>Returns the format stored in the database.</summary>
     public override string ToString() => $"{(HasTls ? "tls" : "plain")} {(IsFast == true ? "fast" : "usual")}";
 }

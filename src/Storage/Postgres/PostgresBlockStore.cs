@@ -5,15 +5,20 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Blocks of one chain in PostgreSQL. Opened through <see cref="PostgresDatabase"/>, whose connections it uses.</summary>
-/// <remarks>Thread-safe. This process writes one group at a time; other processes may write to the same chain beside it. A group whose
-/// connection breaks is stored again from its start: blocks that were committed the first time then count as stored before.</remarks>
+/// <summary>
+/// The blocks of one chain in PostgreSQL. Opened through <see cref="PostgresDatabase"/>, whose connections it uses.
+/// </summary>
+/// <remarks>
+/// Thread-safe. This process writes one group at a time; other processes may write to the same chain concurrently. If the
+/// connection breaks, the group is retried from the start, and blocks that the first attempt committed are reported as already
+/// stored.
+/// </remarks>
 public sealed class PostgresBlockStore : PostgresStore, IBlockStore
 {
-    /// <summary>Heights touched by one commit of a long-running change, so that appends get their turn between.</summary>
+    /// <summary>Heights per commit of a long-running change, so that appends can run in between.</summary>
     private const int PageLength = 1_024;
 
-    /// <summary>Pages that may vanish under one append before it fails.</summary>
+    /// <summary>Maximum attempts for an append whose partitions are dropped concurrently.</summary>
     private const int PartitionTries = 8;
 
     /// <summary>What <see cref="Read"/> reads of a row <c>b</c> of <c>opsync_blocks</c>.</summary>
@@ -46,7 +51,9 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
     /// <exception cref="ArgumentException">An item is malformed, or has rank <see cref="TrustRank.None"/>, or there are more than
     /// 4,096.</exception>
     /// <exception cref="StoreFullException">The server's disk is full; nothing of the group was stored.</exception>
-    /// <exception cref="StoreUnavailableException">The server cannot be reached; the group may have been stored or not.</exception>
+    /// <exception cref="StoreUnavailableException">
+    /// The server cannot be reached; the group may have been stored or not.
+    /// </exception>
     public async ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
         IReadOnlyList<AppendItem> items, CancellationToken cancellationToken)
     {
@@ -54,12 +61,13 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         if (items.Count == 0) return [];
         AppendGroup group = new(items);
         long started = Stopwatch.GetTimestamp();
-        AppendResult[] results = await WriteAsync(connection => AppendAsync(connection, group), cancellationToken).ConfigureAwait(false);
+        AppendResult[] results = await WriteAsync(connection => AppendAsync(connection, group), cancellationToken)
+            .ConfigureAwait(false);
         StorageMetrics.CommitDuration.Record(Stopwatch.GetElapsedTime(started).TotalSeconds);
         return results;
     }
 
-    /// <remarks>Blocks that have the rank already are passed by, run by run.</remarks>
+    /// <remarks>Skips runs that already have the rank.</remarks>
     public async ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken)
     {
         if (anchor.Number > StoreRules.NumberMax || first > anchor.Number) return;
@@ -133,8 +141,10 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return found is [var entry] ? entry : null;
     }
 
-    /// <remarks>It is nearly always in the highest page, which is looked at first: on a database that was just migrated, the runs of
-    /// the whole chain take a while.</remarks>
+    /// <remarks>
+    /// Checks the highest partition first, which nearly always has the head. Computing the runs of the whole chain is slow on a
+    /// freshly migrated database.
+    /// </remarks>
     public async ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken)
     {
         if (await ReadAsync(_partitions.HighestAsync, cancellationToken).ConfigureAwait(false) is not { } page) return null;
@@ -155,7 +165,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         if (!StoreRules.TryClip(range, out range)) return [];
         ulong last = range.Last - range.First < (ulong)countMax ? range.Last : range.First + (ulong)countMax - 1;
 
-        // The index says how long each block is, so no more of them are read than are wanted.
+        // The index has each block's length, so only the blocks that fit are read.
         List<StoredBlock> blocks = await ListAsync($"""
             WITH page AS MATERIALIZED (
               SELECT number, hash, row_number() OVER w AS nth, sum(length) OVER w AS bytes FROM opsync_canonical
@@ -165,7 +175,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
             ORDER BY b.number
             """, Read, cancellationToken, _chain, (long)range.First, (long)last, (short)rankMin, bytesMax).ConfigureAwait(false);
 
-        // A block that was stored twice in two framings may be longer than the index says.
+        // A block that was stored twice with different framings may be longer than its indexed length.
         long bytes = 0;
         int count = 0;
         foreach (StoredBlock block in blocks)
@@ -231,21 +241,26 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return await ReadAsync(c => _partitions.FindCutAsync(c, bytes), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <remarks>Pages that lie below the height as a whole are dropped, which gives their disk space back at once; what others hold on
-    /// to, and the rest, is deleted a thousand heights at a time.</remarks>
+    /// <remarks>
+    /// Partitions entirely below the height are dropped, which frees their disk space immediately. Partitions that other sessions
+    /// have locked, and the remaining rows, are deleted about 1,000 heights at a time.
+    /// </remarks>
     public async ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken)
     {
         long end = (long)Math.Min(number, StoreRules.NumberMax), deleted = 0;
         IReadOnlyList<long> partitions = await ReadAsync(c => _partitions.ListAsync(c), cancellationToken).ConfigureAwait(false);
         foreach (long page in partitions.Where(p => _partitions.LastOf(p) < end))
         {
-            deleted += await WriteAsync(connection => _partitions.TryDropAsync(connection, page), cancellationToken).ConfigureAwait(false) ?? 0;
+            deleted += await WriteAsync(connection => _partitions.TryDropAsync(connection, page), cancellationToken)
+                .ConfigureAwait(false)
+                ?? 0;
         }
         bool more = true;
         while (more)
         {
             (long count, more) = await WriteAsync(
-                connection => PostgresBlockWriter.DeleteBelowAsync(connection, _chain, end, PageLength), cancellationToken).ConfigureAwait(false);
+                connection => PostgresBlockWriter.DeleteBelowAsync(connection, _chain, end, PageLength), cancellationToken)
+                .ConfigureAwait(false);
             deleted += count;
         }
 
@@ -258,10 +273,12 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         return deleted;
     }
 
-    internal static async Task<PostgresBlockStore> OpenAsync(PostgresDatabase database, ChainIdentity chain, CancellationToken cancellationToken)
+    internal static async Task<PostgresBlockStore> OpenAsync(
+        PostgresDatabase database, ChainIdentity chain, CancellationToken cancellationToken)
     {
         PostgresPartitions partitions = await database.RunAsync(
-            database.StateGate, connection => PostgresPartitions.BindAsync(connection, chain, database.PageLength), cancellationToken).ConfigureAwait(false);
+            database.StateGate, connection => PostgresPartitions.BindAsync(connection, chain, database.PageLength),
+            cancellationToken).ConfigureAwait(false);
         return new PostgresBlockStore(database, chain, partitions);
     }
 
@@ -281,7 +298,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
         }
     }
 
-    /// <summary>The runs of a part of the chain, ascending and clipped to it.</summary>
+    /// <summary>Returns the runs in a range, ascending and clipped to it.</summary>
     private async Task<IReadOnlyList<StoredRun>> GetRunsAsync(BlockRange part, CancellationToken cancellationToken)
     {
         for (bool canStore = true; ;)
@@ -289,7 +306,7 @@ public sealed class PostgresBlockStore : PostgresStore, IBlockStore
             IReadOnlyList<StoredRun>? runs = await ReadAsync(
                 c => _runs.GetAsync(c, part, readAllChanges: !canStore), cancellationToken).ConfigureAwait(false);
             if (runs is not null) return runs;
-            // One piece at a time, and one caller: the others find it done.
+            // One batch and one caller at a time; the other callers then find the work done.
             canStore = await RunAsync(_runsGate, c => _runs.StoreAsync(c, part), cancellationToken).ConfigureAwait(false);
         }
     }

@@ -5,28 +5,31 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>The changing statements of the block tables. Every one of them takes the rows of <c>opsync_canonical</c> first,
-/// heights in ascending order, and then the chain, so any number of processes may write to one chain.</summary>
+/// <summary>
+/// The write statements for the block tables. Each first locks rows of <c>opsync_canonical</c> in ascending order and then the
+/// chain, so any number of processes can write to one chain.
+/// </summary>
 internal static class PostgresBlockWriter
 {
-    /// <summary>Rows that are read at a time where another branch takes over: nearly always more than there are.</summary>
+    /// <summary>Rows read at a time during a reorg; nearly always enough for all of them.</summary>
     private const int RowsMax = 1_024;
 
     private const string SelectRows = "SELECT number, hash, parent, rank FROM opsync_canonical WHERE chain_id = $1";
 
-    /// <summary>Waits until nobody else decides which blocks of the chain are canonical. What is read after it stays so until the
-    /// transaction ends.</summary>
+    /// <summary>
+    /// Acquires the chain lock, which serializes changes to the canonical chain. Rows read after it remain valid until the
+    /// transaction ends.
+    /// </summary>
     private const string LockChain = "SELECT opsync_lock_chain($1)";
 
     private const string BlockColumns = "chain_id, number, timestamp, hash, parent, signature, header, wire";
 
-    /// <summary>Stores a group in one transaction. What it returns is durable.</summary>
+    /// <summary>Stores a group in one transaction. The results are durable.</summary>
     public static async Task<AppendResult[]> AppendAsync(NpgsqlConnection connection, long chain, AppendGroup group)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
 
-        // Once in the life of a session, and empty again after every transaction. The blocks arrive there before anybody has to
-        // wait.
+        // Created once per session and emptied after every transaction. Blocks are copied there before any lock is taken.
         await connection.ExecuteAsync("""
             CREATE TEMPORARY TABLE IF NOT EXISTS opsync_incoming (LIKE opsync_blocks INCLUDING STORAGE) ON COMMIT DELETE ROWS
             """).ConfigureAwait(false);
@@ -37,7 +40,7 @@ internal static class PostgresBlockWriter
         HashSet<BlockId> inserted;
         await using (NpgsqlBatch batch = new(connection))
         {
-            // The update that never happens locks the rows that are there, and leaves nothing behind.
+            // The no-op update locks existing rows without writing new row versions.
             batch.Add("""
                 INSERT INTO opsync_canonical AS c (chain_id, number, rank, length, hash, parent)
                 SELECT $1, n.* FROM unnest($2, $3, $4, $5, $6) AS n (number, rank, length, hash, parent) ORDER BY n.number
@@ -89,8 +92,10 @@ internal static class PostgresBlockWriter
         return results;
     }
 
-    /// <summary>Raises the rank of up to <paramref name="countMax"/> linked blocks from <paramref name="from"/> downwards.</summary>
-    /// <returns>Where to go on: the next block's number and hash; null when the links or the span end.</returns>
+    /// <summary>
+    /// Raises the rank of up to <paramref name="countMax"/> linked blocks, from <paramref name="from"/> downward.
+    /// </summary>
+    /// <returns>The next block to continue from; null at the end of the linked blocks or the span.</returns>
     public static async Task<BlockId?> RaiseRankAsync(
         NpgsqlConnection connection, long chain, BlockId from, TrustRank rank, ulong first, int countMax)
     {
@@ -138,9 +143,12 @@ internal static class PostgresBlockWriter
         return lowered.Count;
     }
 
-    /// <summary>Deletes the lowest heights below <paramref name="number"/>, at most <paramref name="countMax"/>, with all their blocks.</summary>
+    /// <summary>
+    /// Deletes the lowest heights below <paramref name="number"/>, at most <paramref name="countMax"/>, with all their blocks.
+    /// </summary>
     /// <returns>Blocks deleted, and whether more remain.</returns>
-    public static async Task<(long Deleted, bool More)> DeleteBelowAsync(NpgsqlConnection connection, long chain, long number, int countMax)
+    public static async Task<(long Deleted, bool More)> DeleteBelowAsync(
+        NpgsqlConnection connection, long chain, long number, int countMax)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         List<long> heights = await connection.ListAsync("""
@@ -175,7 +183,7 @@ internal static class PostgresBlockWriter
     private static (ulong Number, CanonicalRow Row) Row(NpgsqlDataReader row) =>
         (row.UInt64(0), new CanonicalRow(row.Hash(1), row.Hash(2), (TrustRank)row.GetInt16(3)));
 
-    /// <summary>Copies blocks beside the table.</summary>
+    /// <summary>Copies blocks into the temporary staging table.</summary>
     private static async Task CopyAsync(NpgsqlConnection connection, long chain, IReadOnlyList<StoredBlock> blocks)
     {
         await using NpgsqlBinaryImporter copy = await connection.BeginBinaryImportAsync(

@@ -3,38 +3,39 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>What the errors of PostgreSQL mean for a store.</summary>
+/// <summary>Classifies PostgreSQL errors for the stores.</summary>
 internal static class PostgresFaults
 {
-    /// <summary>idle_in_transaction_session_timeout: this process froze, and the server let go of its transaction.</summary>
+    /// <summary>idle_in_transaction_session_timeout: this process froze, and the server aborted its transaction.</summary>
     private const string IdleInTransactionTimeout = "25P03";
 
-    /// <summary>What to make of a server that takes no changes, for people.</summary>
+    /// <summary>Advice for the operator when the server is read-only.</summary>
     public const string ReadOnlyAdvice =
         "It is a standby, or was set read-only. OpSync goes on by itself when its address leads to a server that takes changes.";
 
-    /// <summary>Whether the same call may succeed a moment later. Every call here may be repeated: writes are idempotent or carry the
-    /// version they expect.</summary>
+    /// <summary>
+    /// True for a transient error. Every call is safe to retry: writes are idempotent or carry an expected version.
+    /// </summary>
     public static bool IsTransient(NpgsqlException e) => !IsFull(e) && (e.IsTransient || e is PostgresException
     {
         SqlState: PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown or PostgresErrorCodes.CannotConnectNow
             or PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransactionTimeout
     });
 
-    /// <summary>The session leads to a server that takes no changes, such as a standby.</summary>
+    /// <summary>True if the session is connected to a read-only server, such as a standby.</summary>
     public static bool IsReadOnly(NpgsqlException e) =>
         e is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
 
-    /// <summary>The page of a block was dropped since this process last saw it.</summary>
+    /// <summary>True if a block's partition was dropped after this process cached it.</summary>
     public static bool IsPartitionMissing(NpgsqlException e) =>
         e is PostgresException { SqlState: PostgresErrorCodes.CheckViolation or PostgresErrorCodes.UndefinedTable };
 
-    /// <summary>Somebody else holds on to what was to be locked.</summary>
+    /// <summary>True if a lock could not be acquired because another session holds it.</summary>
     public static bool IsLockRefused(NpgsqlException e) =>
         e is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected };
 
-    /// <summary>The exception that a store's caller sees.</summary>
-    /// <param name="server">Which server, for people.</param>
+    /// <summary>Converts a driver error to the exception that a store's caller sees.</summary>
+    /// <param name="server">Human-readable server address.</param>
     public static IOException Translate(NpgsqlException e, string server)
     {
         if (IsFull(e))
@@ -60,7 +61,7 @@ internal static class PostgresFaults
             : new IOException($"{server} refused: {Text(e)}.", e);
     }
 
-    /// <summary>The server gives answers and takes no changes: it is a standby, or its disk is full.</summary>
+    /// <summary>True if the server responds but rejects writes: it is a standby, or its disk is full.</summary>
     public static bool IsUnwritable(NpgsqlException e) =>
         IsFull(e) || IsReadOnly(e);
 

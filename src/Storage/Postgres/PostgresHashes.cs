@@ -4,20 +4,24 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Finds blocks of one chain by their hash: <c>opsync_hashes</c> says in which part, which is four pages.</summary>
-/// <remarks>Pages from before that table are searched themselves, and each search takes up one of them.</remarks>
+/// <summary>
+/// Finds the blocks of one chain by hash. <c>opsync_hashes</c> maps a hash to a part, which is a group of 4 partitions.
+/// </summary>
+/// <remarks>Partitions that predate that table are searched directly, and each search indexes one of them.</remarks>
 internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
 {
-    /// <summary>Pages of a part, and bytes of a hash, in <c>opsync_hashes</c>.</summary>
+    /// <summary>Partitions per part, and hash prefix length in bytes, in <c>opsync_hashes</c>.</summary>
     private const int PartLength = 4, PrefixLength = 7;
 
-    /// <summary>Pages searched by one statement.</summary>
+    /// <summary>Partitions searched per statement.</summary>
     private const int PagesMax = 32;
 
     private volatile bool _isFullyIndexed;
     private int _isIndexing;
 
-    /// <summary>The block with a hash, or null. The newest parts come first, since that is where most are.</summary>
+    /// <summary>
+    /// Returns the block with a hash, or null. Searches the newest parts first, because most lookups are for recent blocks.
+    /// </summary>
     public async Task<StoredBlock?> FindAsync(NpgsqlConnection connection, Hash32 hash)
     {
         byte[] prefix = hash.Bytes[..PrefixLength].ToArray();
@@ -42,7 +46,7 @@ internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
         return found;
     }
 
-    /// <summary>Deletes the hashes of the lowest part, if all its pages were dropped.</summary>
+    /// <summary>Deletes the hashes of the lowest part, if all its partitions were dropped.</summary>
     /// <returns>False if they were not.</returns>
     public async Task<bool> PruneAsync(NpgsqlConnection connection) => 0 < await connection.ExecuteAsync($"""
         DELETE FROM opsync_hashes WHERE chain_id = $1 AND part = (
@@ -50,7 +54,7 @@ internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
           AND part NOT IN (SELECT page / {PartLength} FROM opsync_pages WHERE chain_id = $1)
         """, chain).ConfigureAwait(false);
 
-    /// <summary>The block with a hash, if it lies in these pages. Each has an index of its own by hash.</summary>
+    /// <summary>Returns the block with a hash if it is in these partitions. Each partition has its own hash index.</summary>
     private async Task<StoredBlock?> FindAsync(NpgsqlConnection connection, long firstPage, long lastPage, Hash32 hash)
     {
         List<StoredBlock> found = await connection.ListAsync($"""
@@ -62,8 +66,8 @@ internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
         return found.FirstOrDefault();
     }
 
-    /// <summary>The next part below another that may have the block.</summary>
-    /// <remarks>A limit in the inner query makes the server ask part after part and stop at the first.</remarks>
+    /// <summary>Returns the next lower part that may contain the block.</summary>
+    /// <remarks>The limit in the inner query makes the server check the parts one by one and stop at the first match.</remarks>
     private async Task<long?> NextAsync(NpgsqlConnection connection, long below, byte[] prefix) =>
         await connection.ScalarAsync($"""
             SELECT p.part FROM (
@@ -72,7 +76,9 @@ internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
             WHERE p.part < $2 ORDER BY p.part DESC LIMIT 1
             """, chain, below, prefix).ConfigureAwait(false) as long?;
 
-    /// <summary>Writes down the hashes of a page from before the table, unless this process or another one is about it.</summary>
+    /// <summary>
+    /// Indexes the hashes of a partition that predates the table, unless this or another process is already doing so.
+    /// </summary>
     private async Task IndexPartitionAsync(NpgsqlConnection connection, long page)
     {
         if (Interlocked.Exchange(ref _isIndexing, 1) == 1) return;
@@ -93,7 +99,7 @@ internal sealed class PostgresHashes(long chain, PostgresPartitions partitions)
         }
         catch (PostgresException e) when (PostgresFaults.IsUnwritable(e))
         {
-            // The page is searched itself until the server takes changes again.
+            // The partition is searched directly until the server is writable again.
         }
         finally
         {

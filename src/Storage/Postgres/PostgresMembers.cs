@@ -2,22 +2,27 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>The members of a cluster as Orleans keeps them in the database, for a process that is about to join.</summary>
+/// <summary>Reads the Orleans membership table for a process that is about to join the cluster.</summary>
 public static class PostgresMembers
 {
-    /// <summary>What the silos of this version understand of each other. The query text 'InsertMembershipKey' writes it for each that joins:
-    /// a migration that changes it there must change it here.</summary>
+    /// <summary>
+    /// Version of the contract between silos. The stored query 'InsertMembershipKey' writes it for each joining silo, so a
+    /// migration that changes it there must also change it here.
+    /// </summary>
     public const int Contract = 1;
 
-    /// <summary>A silo that died without a word counts as living for this long: older versions give a sign of life every 30 s
-    /// only.</summary>
+    /// <summary>
+    /// How long after its last heartbeat a silo is considered alive. Older versions send a heartbeat only every 30 s.
+    /// </summary>
     private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(90);
 
-    /// <summary>Refuses to join living silos that would not understand this process, or take it for dead.</summary>
-    /// <param name="options">The database. It may have an older schema, or none: it is not changed.</param>
-    /// <param name="clusterId">Id of the cluster.</param>
-    /// <param name="self">Name of this silo: its former life may have had other settings. Null for a gateway.</param>
-    /// <exception cref="DatabaseRefusedException">Names them, and says what to do.</exception>
+    /// <summary>
+    /// Throws if the cluster has live silos that could not communicate with this process, or would declare it dead.
+    /// </summary>
+    /// <param name="options">The database. It may have an older schema or none, and is not modified.</param>
+    /// <param name="clusterId">ID of the cluster.</param>
+    /// <param name="self">Name of this silo, whose previous run may have had other settings. Null for a gateway.</param>
+    /// <exception cref="DatabaseRefusedException">Lists the incompatible silos and explains the fix.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public static async Task CheckAsync(
         PostgresOptions options, string clusterId, string? self, CancellationToken cancellationToken)
@@ -25,7 +30,8 @@ public static class PostgresMembers
         IReadOnlyList<Member> others = await PostgresDatabase.QueryAsync(
             options, connection => ReadLiveAsync(connection, clusterId), cancellationToken).ConfigureAwait(false);
         Refuse(others.Where(static o => o.Contract != Contract), DatabaseRefusal.OtherContract, names =>
-            $"Cluster '{clusterId}' has silos that this version of OpSync (contract {Contract}) cannot work with: {names}. Stop all silos and gateways, "
+            $"Cluster '{clusterId}' has silos that this version of OpSync (contract {Contract}) cannot work with: "
+            + $"{names}. Stop all silos and gateways, "
             + "run 'opsync migrate', then start the new ones.");
         if (options.Manner is not { } own) return;
         others = [.. others.Where(o => o.Name != self)];
@@ -63,13 +69,14 @@ public static class PostgresMembers
             FROM orleansmembershiptable m
             WHERE deploymentid = $1 AND status BETWEEN 2 AND 5 AND iamalivetime > now() - $2 ORDER BY siloname
             """,
-            static r => new Member(r.GetString(0), r.GetInt32(1), r.GetInt32(2), r.GetString(3).Split(' ')), clusterId, HeartbeatTimeout)
+            static r => new Member(r.GetString(0), r.GetInt32(1), r.GetInt32(2), r.GetString(3).Split(' ')),
+            clusterId, HeartbeatTimeout)
             .ConfigureAwait(false);
     }
 
     private sealed record Member(string Name, int Contract, int Age, string[] Settings)
     {
-        /// <summary>Null for a silo that did not say.</summary>
+        /// <summary>Returns null for a silo that did not record the setting.</summary>
         public bool? Has(string what, string orElse) => Settings.Contains(what) ? true : Settings.Contains(orElse) ? false : null;
     }
 }

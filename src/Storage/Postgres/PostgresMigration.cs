@@ -13,7 +13,7 @@ public sealed record PostgresMigration(int Number, string Name, string Sql)
 
     public static IReadOnlyList<PostgresMigration> All => Known.Value;
 
-    /// <summary>SHA-256 of the text, which tells whether an applied migration is still the same one.</summary>
+    /// <summary>SHA-256 of the SQL, used to detect a changed migration.</summary>
     public byte[] Checksum => SHA256.HashData(Encoding.UTF8.GetBytes(Sql));
 
     private static List<PostgresMigration> Load()
@@ -21,10 +21,12 @@ public sealed record PostgresMigration(int Number, string Name, string Sql)
         const string prefix = "migration/";
         Assembly assembly = typeof(PostgresMigration).Assembly;
         List<PostgresMigration> found = [];
-        foreach (string resource in assembly.GetManifestResourceNames().Where(n => n.StartsWith(prefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal))
+        foreach (string resource in assembly.GetManifestResourceNames()
+            .Where(n => n.StartsWith(prefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal))
         {
             using StreamReader reader = new(assembly.GetManifestResourceStream(resource)!);
-            found.Add(new PostgresMigration(found.Count + 1, resource[prefix.Length..], reader.ReadToEnd().ReplaceLineEndings("\n")));
+            found.Add(
+                new PostgresMigration(found.Count + 1, resource[prefix.Length..], reader.ReadToEnd().ReplaceLineEndings("\n")));
         }
         return found;
     }

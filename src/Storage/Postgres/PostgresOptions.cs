@@ -2,33 +2,45 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Where PostgreSQL is, and the limits of the stores over it.</summary>
+/// <summary>PostgreSQL connection settings and store limits.</summary>
 public sealed record PostgresOptions
 {
-    /// <summary>Connection string as Npgsql reads it. What it says of pool size and timeouts goes before the values here. Its
-    /// <c>Search Path</c> names the schema; one schema belongs to one deployment.</summary>
+    /// <summary>
+    /// Npgsql connection string. Its pool size and timeouts override the values here. Its <c>Search Path</c> selects the schema;
+    /// each deployment needs its own schema.
+    /// </summary>
     public required string ConnectionString { get; init; }
 
-    /// <summary>Whether an older schema is brought up to date when the database is opened. Off where <c>opsync migrate</c> does that
-    /// with rights that the service lacks.</summary>
+    /// <summary>
+    /// Whether an older schema is migrated when the database is opened. Turn this off if <c>opsync migrate</c> runs with
+    /// privileges that the service lacks.
+    /// </summary>
     public bool MigrateAtStart { get; init; } = true;
 
-    /// <summary>Connections of this process, 4 to 200. PostgreSQL grants 100 in all by default; a few readers keep it busy.</summary>
+    /// <summary>
+    /// Maximum connections of this process, 4 to 200. PostgreSQL allows 100 in total by default, and a few readers keep it busy.
+    /// </summary>
     public int ConnectionsMax { get; init; } = 16;
 
-    /// <summary>Time one command may take, 1 s to 10 min, before the connection is given up: long for a group of 8 MiB on a slow disk,
-    /// short enough that a frozen server is noticed.</summary>
+    /// <summary>
+    /// Command timeout, 1 s to 10 min, after which the connection is dropped. Long enough for an 8 MiB group on a slow disk, and
+    /// short enough to detect a frozen server.
+    /// </summary>
     public TimeSpan CommandTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Time for which a call that met a passing fault is repeated before it fails, up to 60 s. A restart of the server takes a
-    /// second or two; what takes longer is for the caller to show.</summary>
+    /// <summary>
+    /// How long a call is retried after a transient fault, up to 60 s. A server restart takes 1 to 2 s; longer outages are left
+    /// to the caller to report.
+    /// </summary>
     public TimeSpan RetryTime { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Heights of one page of a chain that is new to the database: one partition, the unit that pruning drops. 65,536 blocks
-    /// of two seconds are a day and a half, about 2 GB. A chain keeps the value it began with.</summary>
+    /// <summary>
+    /// Heights per partition for a newly added chain. A partition is the unit that pruning drops. 65,536 blocks at 2 s are 1.5
+    /// days, about 2 GB. A chain keeps its initial value.
+    /// </summary>
     public long PageLength { get; init; } = 65_536;
 
-    /// <summary>How this process talks with the other members of its cluster; null where it has none.</summary>
+    /// <summary>Settings that must match the other cluster members; null outside a cluster.</summary>
     public MemberSettings? Manner { get; init; }
 
     /// <summary>Throws if a value is out of its range.</summary>
@@ -41,15 +53,17 @@ public sealed record PostgresOptions
         Require(PageLength is >= 1 and <= 1L << 32, nameof(PageLength));
     }
 
-    /// <summary>Looks at the connection string without connecting.</summary>
-    /// <exception cref="DatabaseRefusedException">It cannot be used. The message repeats nothing of it.</exception>
+    /// <summary>Validates the connection string without connecting.</summary>
+    /// <exception cref="DatabaseRefusedException">It is invalid. The message includes no part of it.</exception>
     public void CheckConnectionString() => Parse();
 
-    /// <summary>Names no part of the connection string, which may hold a password.</summary>
+    /// <summary>Omits the connection string, which may contain a password.</summary>
     public override string ToString() => $"PostgreSQL with {ConnectionsMax} connections";
 
-    /// <summary>The connection string with the values that suit this program where it gives none: for a client that keeps a
-    /// pool of its own. It may hold a password.</summary>
+    /// <summary>
+    /// Returns the connection string with OpSync's defaults filled in, for a client that has its own pool. It may contain a
+    /// password.
+    /// </summary>
     public string CompleteConnectionString()
     {
         NpgsqlConnectionStringBuilder text = Complete();
@@ -69,11 +83,11 @@ public sealed record PostgresOptions
         if (!IsGiven(text, "Write Buffer Size")) text.WriteBufferSize = 1 << 16;
         text.ApplicationName ??= "opsync";
 
-        // The driver would look for a Kerberos library, which images lack, and complain at each start.
+        // The driver would try to load a Kerberos library, which the container images lack, and print an error at each start.
         if (!IsGiven(text, "GSS Encryption Mode") && Environment.GetEnvironmentVariable("PGGSSENCMODE") is null)
             text.GssEncryptionMode = GssEncryptionMode.Disable;
 
-        // The driver's default is the first server that answers. After a failover, that may be the standby.
+        // By default the driver uses the first server that responds, which may be the standby after a failover.
         if (hasSeveralHosts)
         {
             if (!IsGiven(text, "Target Session Attributes") && Environment.GetEnvironmentVariable("PGTARGETSESSIONATTRS") is null)
@@ -98,23 +112,30 @@ public sealed record PostgresOptions
         }
         return !string.IsNullOrEmpty(text.Host)
             ? text
-            : throw new DatabaseRefusedException(DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string names no host. " + Example);
+            : throw new DatabaseRefusedException(
+                DatabaseRefusal.BadConnectionString, "The PostgreSQL connection string names no host. " + Example);
     }
 
-    /// <summary>Time for which a connection of such a client is used: after a failover, it may lead to a server that is left
-    /// behind.</summary>
+    /// <summary>
+    /// Connection lifetime for a client with its own pool. After a failover, an old connection may still lead to the previous
+    /// primary.
+    /// </summary>
     private const int LifetimeSeconds = 60;
 
-    /// <summary>Time that one of several servers has to take a connection. The driver asks them in order: a machine without power
-    /// holds up each call for so long that meets it first.</summary>
+    /// <summary>
+    /// Connect timeout per host if there are several. The driver tries them in order, so a powered-off host delays each call that
+    /// tries it first by this long.
+    /// </summary>
     private const int HostTimeoutSeconds = 2;
 
-    /// <summary>Time for which the driver takes one of several servers for what it was, a dead one too. If the primary moves
-    /// sooner,
-    /// <see cref="StandbySessionEvictor"/> has all of them asked anew.</summary>
+    /// <summary>
+    /// How long the driver caches each host's status, including "down". If the primary changes sooner,
+    /// <see cref="StandbySessionEvictor"/> clears that cache.
+    /// </summary>
     private const int HostRecheckSeconds = 60;
 
-    private const string Example = "Write it like 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass'.";
+    private const string Example =
+        "Write it like 'Host=db.example;Database=opsync;Username=opsync;Passfile=/run/secrets/pgpass'.";
 
     /// <summary>Whether the operator chose a value. The builder "contains" every keyword it knows; its keys are those with a
     /// value.</summary>

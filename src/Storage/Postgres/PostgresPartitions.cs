@@ -5,12 +5,16 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>The partitions of one chain: made when their first block arrives, dropped when all their heights are pruned.</summary>
-/// <remarks>New tables are made beside the others and then attached, which waits for nobody's reads or writes. Dropping does wait, at most
-/// <see cref="DropLockTimeout"/>.</remarks>
+/// <summary>
+/// The partitions of one chain. A partition is created when its first block arrives, and dropped when all its heights are pruned.
+/// </summary>
+/// <remarks>
+/// New tables are created separately and then attached, which does not wait for reads or writes. Dropping does wait, for at most
+/// <see cref="DropLockTimeout"/>.
+/// </remarks>
 internal sealed class PostgresPartitions
 {
-    /// <summary>How long a drop waits for those who use the chain's tables; everybody new waits behind it.</summary>
+    /// <summary>How long a drop waits for other sessions that use the chain's tables. New queries queue behind it.</summary>
     private static readonly TimeSpan DropLockTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<long, bool> _known = new();
@@ -24,23 +28,23 @@ internal sealed class PostgresPartitions
         Length = length;
     }
 
-    /// <summary>Heights of a page.</summary>
+    /// <summary>Heights per partition.</summary>
     public long Length { get; }
 
     private string Canonical => $"opsync_canonical_{_chain}";
 
     private string Blocks => $"opsync_blocks_{_chain}";
 
-    /// <summary>Binds the schema to a chain and makes its tables, or checks that it is bound to this one.</summary>
-    /// <exception cref="DatabaseRefusedException">It is bound to another genesis.</exception>
+    /// <summary>Binds the schema to a chain and creates its tables, or verifies the existing binding.</summary>
+    /// <exception cref="DatabaseRefusedException">The chain ID is bound to another genesis.</exception>
     public static async Task<PostgresPartitions> BindAsync(NpgsqlConnection connection, ChainIdentity chain, long length)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         bool isNew = false;
-        // A chain that is known is only read: the server may be a standby.
+        // Do not write for a known chain, because the server may be a standby.
         if (await FindAsync(connection, chain).ConfigureAwait(false) is not { } bound)
         {
-            // A second process waits here until the first has made the tables.
+            // A second process waits here until the first has created the tables.
             isNew = 1 == await connection.ExecuteAsync("""
                 INSERT INTO opsync_chains (chain_id, genesis_hash, page_length) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING
                 """, unchecked((long)chain.ChainId), chain.GenesisHash.ToArray(), length).ConfigureAwait(false);
@@ -51,7 +55,8 @@ internal sealed class PostgresPartitions
         if (genesis != chain.GenesisHash)
         {
             throw new DatabaseRefusedException(DatabaseRefusal.OtherChain,
-                $"Database {connection.Database} has {new ChainIdentity(chain.ChainId, genesis)}, not {chain}. Use another database or schema.");
+                $"Database {connection.Database} has {new ChainIdentity(chain.ChainId, genesis)}, not {chain}. "
+                    + $"Use another database or schema.");
         }
         PostgresPartitions partitions = new(chain, length);
         if (isNew)
@@ -67,7 +72,7 @@ internal sealed class PostgresPartitions
         return partitions;
     }
 
-    /// <summary>Makes the pages of these heights where they do not exist yet.</summary>
+    /// <summary>Creates any missing partitions for these heights.</summary>
     public async Task EnsureAsync(NpgsqlConnection connection, IEnumerable<ulong> numbers)
     {
         foreach (long partition in numbers.Select(n => (long)n / Length).Distinct())
@@ -78,44 +83,46 @@ internal sealed class PostgresPartitions
         }
     }
 
-    /// <summary>Looks again which pages exist: another process has dropped one.</summary>
+    /// <summary>Clears the cache of existing partitions, after another process has dropped one.</summary>
     public void InvalidateCache() => _known.Clear();
 
-    /// <summary>The pages that exist, in descending order.</summary>
-    /// <param name="condition">Which of them, in SQL.</param>
+    /// <summary>Returns the existing partitions in descending order.</summary>
+    /// <param name="condition">A SQL filter.</param>
     public Task<List<long>> ListAsync(NpgsqlConnection connection, string condition = "true") => connection.ListAsync(
         $"SELECT page FROM opsync_pages WHERE chain_id = $1 AND {condition} ORDER BY page DESC",
         static r => r.GetInt64(0), _chainKey);
 
-    /// <summary>Bytes that the canonical blocks of all pages have. The server looks only at the rows of pages whose size nobody
-    /// has written down yet.</summary>
+    /// <summary>
+    /// Returns the total size of the canonical blocks. The server scans only partitions whose size is not recorded yet.
+    /// </summary>
     public async Task<long> SizeAsync(NpgsqlConnection connection) => (long)(await connection.ScalarAsync("""
         SELECT coalesce(sum(coalesce(bytes, opsync_page_bytes(chain_id, page))), 0)::bigint FROM opsync_pages WHERE chain_id = $1
         """, _chainKey).ConfigureAwait(false))!;
 
-    /// <summary>Writes down how many bytes the blocks of these spans have now.</summary>
+    /// <summary>Updates the recorded sizes of the partitions that these spans touch.</summary>
     public void UpdateSizes(NpgsqlBatch batch, IEnumerable<BlockRange> spans)
     {
         HashSet<long> changed = [];
         foreach (BlockRange span in spans)
-            for (long partition = (long)span.First / Length; partition <= (long)span.Last / Length; partition++) changed.Add(partition);
+            for (long partition = (long)span.First / Length; partition <= (long)span.Last / Length; partition++)
+                changed.Add(partition);
 
-        // Who drops a page holds its row and waits for the tables, which the caller has read: so do not wait for the row. A
-        // trigger puts the sum in place of the 0.
+        // A session that drops a partition holds its row and waits for tables that the caller has read, so waiting for the row
+        // would deadlock. A trigger replaces the 0 with the sum.
         batch.Add("""
             UPDATE opsync_pages SET bytes = 0 WHERE chain_id = $1 AND page IN (
               SELECT page FROM opsync_pages WHERE chain_id = $1 AND page = ANY ($2) FOR NO KEY UPDATE SKIP LOCKED)
             """, _chainKey, changed.ToArray());
     }
 
-    /// <summary>Counts the highest page whose size an older version has written down.</summary>
+    /// <summary>Recomputes the size of the highest partition whose size an older version recorded.</summary>
     /// <returns>False if there is none.</returns>
     public async Task<bool> CountAsync(NpgsqlConnection connection) => 0 < await connection.ExecuteAsync("""
         UPDATE opsync_pages SET bytes = 0 WHERE chain_id = $1 AND page = (
           SELECT page FROM opsync_pages WHERE chain_id = $1 AND NOT counted ORDER BY page DESC LIMIT 1)
         """, _chainKey).ConfigureAwait(false);
 
-    /// <summary>The lowest height from which on the canonical blocks have at most so many bytes; 0 if all have no more.</summary>
+    /// <summary>Returns the lowest height from which the canonical blocks fit in the given size; 0 if all of them fit.</summary>
     public async Task<ulong> FindCutAsync(NpgsqlConnection connection, long bytes)
     {
         List<(long Page, long Above)> split = await connection.ListAsync("""
@@ -133,18 +140,18 @@ internal sealed class PostgresPartitions
         return last is long gone ? (ulong)gone + 1 : (ulong)FirstOf(partition);
     }
 
-    /// <summary>The highest page that exists, or null.</summary>
+    /// <summary>Returns the highest existing partition, or null.</summary>
     public async Task<long?> HighestAsync(NpgsqlConnection connection) => await connection.ScalarAsync(
         "SELECT max(page) FROM opsync_pages WHERE chain_id = $1", _chainKey).ConfigureAwait(false) as long?;
 
-    /// <summary>Lowest height of a page.</summary>
+    /// <summary>Lowest height of a partition.</summary>
     public long FirstOf(long partition) => partition * Length;
 
-    /// <summary>Highest height of a page.</summary>
+    /// <summary>Highest height of a partition.</summary>
     public long LastOf(long partition) => partition < long.MaxValue / Length ? ((partition + 1) * Length) - 1 : long.MaxValue;
 
-    /// <summary>Drops a page with everything in it.</summary>
-    /// <returns>Blocks deleted; null if others hold on to the tables.</returns>
+    /// <summary>Drops a partition and its contents.</summary>
+    /// <returns>The number of blocks deleted; null if other sessions hold locks on the tables.</returns>
     public async Task<long?> TryDropAsync(NpgsqlConnection connection, long partition)
     {
         (string canonical, string blocks) = ($"{Canonical}_{partition}", $"{Blocks}_{partition}");
@@ -183,7 +190,7 @@ internal sealed class PostgresPartitions
     {
         (string canonical, string blocks) = ($"{Canonical}_{partition}", $"{Blocks}_{partition}");
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
-        // The row is the lock: a second writer waits for it, and then finds the page made.
+        // The row acts as a lock: a second writer waits for it and then finds the partition created.
         int inserted = await connection.ExecuteAsync(
             "INSERT INTO opsync_pages (chain_id, page) VALUES ($1, $2) ON CONFLICT DO NOTHING", _chainKey, partition)
             .ConfigureAwait(false);

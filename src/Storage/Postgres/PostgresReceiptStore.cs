@@ -4,8 +4,8 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Receipts of one chain in PostgreSQL. Belongs to the store of the blocks, whose connections it uses.</summary>
-/// <remarks>Thread-safe; other processes may write to the same chain beside it.</remarks>
+/// <summary>The receipts of one chain in PostgreSQL. Owned by the block store, whose connections it uses.</summary>
+/// <remarks>Thread-safe; other processes may write to the same chain concurrently.</remarks>
 public sealed class PostgresReceiptStore : PostgresStore, IReceiptStore
 {
     private readonly long _chain;
@@ -18,7 +18,7 @@ public sealed class PostgresReceiptStore : PostgresStore, IReceiptStore
         ArgumentOutOfRangeException.ThrowIfGreaterThan(items.Count, StoreRules.CountMax);
         if (items.Count == 0) return;
 
-        // In one order, and the sections first, so that two processes never wait for each other.
+        // Lock in a fixed order, sections first, so that two processes cannot deadlock.
         (StoredReceipts Item, byte[] Packed)[] rows =
             [.. items.OrderBy(static i => i.Block.Number).Select(static i => (i, ReceiptPacking.Pack(i.List.Span)))];
         await WriteAsync(

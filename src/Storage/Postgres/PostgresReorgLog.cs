@@ -3,16 +3,16 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>The table <c>opsync_reorganisations</c>: what readers had and have no more.</summary>
+/// <summary>The reorg log, stored in the table <c>opsync_reorganisations</c>.</summary>
 internal static class PostgresReorgLog
 {
-    /// <summary>Writes a change with the transaction that makes it.</summary>
+    /// <summary>Records a reorg in the transaction that performs it.</summary>
     public static async Task RecordAsync(NpgsqlConnection connection, long chain, StoredReorg? change)
     {
         if (change is not { } c) return;
 
-        // One at a time: whoever reads on from a sequence must not miss one that is committed later. The lock ends with the
-        // transaction.
+        // Serialize inserts, so that a reader resuming from a sequence number cannot miss a lower one that commits later. The
+        // lock is released with the transaction.
         await connection.ExecuteAsync("""
             WITH turn AS MATERIALIZED (SELECT pg_advisory_xact_lock(hashtextextended('opsync_reorganisations', $1)))
             INSERT INTO opsync_reorganisations (chain_id, first, parent, left_number, left_hash, taken_number, taken_hash)
@@ -26,7 +26,7 @@ internal static class PostgresReorgLog
             """, chain, StoredReorg.KeptMax).ConfigureAwait(false);
     }
 
-    /// <summary>Changes after one that is known, in their order.</summary>
+    /// <summary>Returns the reorgs after a sequence number, in order.</summary>
     public static Task<List<StoredReorg>> ReadAsync(NpgsqlConnection connection, long chain, long after) =>
         connection.ListAsync("""
             SELECT sequence, first, parent, left_number, left_hash, taken_number, taken_hash

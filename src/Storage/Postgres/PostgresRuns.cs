@@ -4,26 +4,26 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>The runs of one chain, remembered in <c>opsync_runs</c>, so that nobody walks its rows.</summary>
+/// <summary>Maintains a chain's contiguous runs in <c>opsync_runs</c>, so that queries need not scan its rows.</summary>
 /// <remarks>
-/// Triggers note in <c>opsync_changes</c> where blocks were changed, whichever version of OpSync did it. A look takes the runs as
-/// they are remembered and reads the rows of noted heights only. When those have become many, the runs are brought up to date and
-/// exactly the notes that were seen are deleted: all of it in one snapshot, so a change that was not seen keeps its note.
+/// Triggers record changed heights in <c>opsync_changes</c>, whichever version of OpSync made the change. A query reads the
+/// stored runs and rescans only the changed heights. When there are many, the runs are updated and exactly the change records
+/// that were read are deleted. This happens in one snapshot, so a concurrent change keeps its record.
 /// </remarks>
 internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
 {
-    /// <summary>Changed heights that a look may read, and notes of them: less than a millisecond.</summary>
+    /// <summary>Maximum changed heights and change records that a query rescans inline. That takes less than 1 ms.</summary>
     private const int InlineHeightsMax = 256, InlineChangesMax = 512;
 
-    /// <summary>Heights that one transaction brings up to date, in a fraction of a second.</summary>
+    /// <summary>Maximum heights updated per transaction. That takes a fraction of a second.</summary>
     private const int BatchHeightsMax = 65_536;
 
     /// <summary>Spans that are read by one batch.</summary>
     private const int SpansMax = 64;
 
-    /// <summary>The runs of a part of the chain, ascending and clipped to it.</summary>
-    /// <param name="readAllChanges">Whether to read whatever has changed, since it cannot be stored.</param>
-    /// <returns>Null if so much has changed that <see cref="StoreAsync"/> is to be called first.</returns>
+    /// <summary>Returns the runs in a range, ascending and clipped to it.</summary>
+    /// <param name="readAllChanges">True to rescan all changes, because the runs cannot be stored.</param>
+    /// <returns>Null if so much has changed that <see cref="StoreAsync"/> must be called first.</returns>
     public async Task<IReadOnlyList<StoredRun>?> GetAsync(NpgsqlConnection connection, BlockRange part, bool readAllChanges)
     {
         await using NpgsqlTransaction transaction =
@@ -39,8 +39,8 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         return runs.Clip(part, known.Ends);
     }
 
-    /// <summary>Brings the runs of a part of the chain up to date, or of its lowest heights if much has changed.</summary>
-    /// <returns>False if the server takes no changes: it is a standby, or its disk is full.</returns>
+    /// <summary>Updates the stored runs of a range, or only of its lowest heights if much has changed.</summary>
+    /// <returns>False if the server is not writable: it is a standby, or its disk is full.</returns>
     public async Task<bool> StoreAsync(NpgsqlConnection connection, BlockRange part)
     {
         try
@@ -67,7 +67,7 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         }
     }
 
-    /// <summary>What is remembered of a part and of one height on either side.</summary>
+    /// <summary>Reads the stored runs and change records of a range, extended by one height on each side.</summary>
     private async Task<Remembered> ReadAsync(NpgsqlConnection connection, BlockRange part)
     {
         BlockRange window = WindowOf(part);
@@ -105,8 +105,8 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         await using NpgsqlBatch batch = new(connection);
         foreach (BlockRange window in windows)
         {
-            // A row leaves the server where a run starts, with the end of the run before it; so does the last one. Blocks are
-            // counted height by height only where some height has several.
+            // The query returns the first row of each run, with the end of the previous run, and the last row. Blocks are counted
+            // per height only if some height has several.
             batch.Add("""
                 SELECT number, hash, parent, rank, blocks, before, before_hash, starts, ends FROM (
                   SELECT number, hash, parent, rank, blocks, lag(number) OVER w AS before, lag(hash) OVER w AS before_hash,
@@ -165,7 +165,7 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
         long[] gone = [.. known.Select(r => (long)r.Range.First).Except(runs.Select(r => (long)r.Range.First))];
         await using NpgsqlBatch batch = new(connection);
 
-        // If a crash takes this back, it takes back all of it, and the notes are there again.
+        // If a crash loses this transaction, it loses all of it, and the change records remain.
         batch.Add("SET LOCAL synchronous_commit = off");
         batch.Add("UPDATE opsync_chains SET runs_version = runs_version + 1 WHERE chain_id = $1", chain);
         batch.Add("DELETE FROM opsync_runs WHERE chain_id = $1 AND first = ANY ($2)", chain, gone);
@@ -179,7 +179,7 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
             changed.Select(r => (short)r.Rank).ToArray(), changed.Select(r => r.Blocks).ToArray(),
             changed.Select(r => r.LastHash.ToArray()).ToArray(), changed.Select(r => r.FirstParent.ToArray()).ToArray());
 
-        // The snapshot shows the notes that were read, and no others.
+        // The snapshot contains exactly the change records that were read.
         batch.Add(
             "DELETE FROM opsync_changes WHERE chain_id = $1 AND last >= $2 AND first <= $3", chain, (long)part.First,
             (long)part.Last);
@@ -194,8 +194,9 @@ internal sealed class PostgresRuns(long chain, PostgresPartitions partitions)
     private static BlockRange WindowOf(BlockRange span) =>
         new(span.First == 0 ? 0 : span.First - 1, Math.Min(span.Last + 1, long.MaxValue));
 
-    /// <param name="ChangeCount">How many notes of changes there are.</param>
-    /// <param name="Ends">The rows at both ends of the part, where there are any.</param>
+    /// <param name="ChangeCount">Number of change records.</param>
+    /// <param name="Ends">The rows at both ends of the range, if they exist.</param>
     private readonly record struct Remembered(
-        List<StoredRun> Runs, ChangedSpans Changes, int ChangeCount, IReadOnlyDictionary<ulong, (Hash32 Hash, Hash32 Parent)> Ends);
+        List<StoredRun> Runs, ChangedSpans Changes, int ChangeCount,
+        IReadOnlyDictionary<ulong, (Hash32 Hash, Hash32 Parent)> Ends);
 }

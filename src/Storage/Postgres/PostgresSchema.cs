@@ -2,13 +2,13 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Brings a database to the schema of this version, or says why not. Forward only.</summary>
+/// <summary>Applies and checks schema migrations. Forward only.</summary>
 internal static class PostgresSchema
 {
     /// <summary>The migration after which all rows of a chain are read once.</summary>
     private const int RunsMigration = 7;
 
-    /// <summary>Longest wait for another process that migrates, and for one step.</summary>
+    /// <summary>Timeout for one step, and for waiting on another process's migration.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>Applies what is missing, in one transaction, one process at a time.</summary>
@@ -17,7 +17,8 @@ internal static class PostgresSchema
     public static async Task<IReadOnlyList<PostgresMigration>> MigrateAsync(
         NpgsqlConnection connection, IReadOnlyList<PostgresMigration> known, CancellationToken cancellationToken)
     {
-        await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
+        await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync(cancellationToken)
+            .ConfigureAwait(false);
         await RunAsync(connection, """
             SELECT pg_advisory_xact_lock(hashtextextended('opsync migrations ' || coalesce(current_schema(), ''), 0));
             CREATE TABLE IF NOT EXISTS opsync_migrations (
@@ -37,8 +38,10 @@ internal static class PostgresSchema
         return missing;
     }
 
-    /// <summary>How many migrations a database has, and about how many blocks the missing ones read.</summary>
-    /// <exception cref="DatabaseRefusedException">This version cannot use it.</exception>
+    /// <summary>
+    /// Returns the number of applied migrations, and the approximate number of blocks that the pending ones must read.
+    /// </summary>
+    /// <exception cref="DatabaseRefusedException">This version cannot use the database.</exception>
     public static async Task<(int Applied, long Blocks)> InspectAsync(
         NpgsqlConnection connection, IReadOnlyList<PostgresMigration> known, CancellationToken cancellationToken)
     {
@@ -51,8 +54,8 @@ internal static class PostgresSchema
         return (applied, (long)blocks!);
     }
 
-    /// <summary>Refuses a database that does not have exactly the schema of this version.</summary>
-    /// <exception cref="DatabaseRefusedException">It has another.</exception>
+    /// <summary>Throws unless the database has exactly this version's schema.</summary>
+    /// <exception cref="DatabaseRefusedException">The schema differs.</exception>
     public static async Task CheckAsync(
         NpgsqlConnection connection, IReadOnlyList<PostgresMigration> known, CancellationToken cancellationToken)
     {
@@ -72,7 +75,8 @@ internal static class PostgresSchema
     private static async Task<int> CountMatchingAsync(
         NpgsqlConnection connection, IReadOnlyList<PostgresMigration> known, CancellationToken cancellationToken)
     {
-        await using NpgsqlCommand select = new("SELECT number, name, checksum FROM opsync_migrations ORDER BY number", connection);
+        await using NpgsqlCommand select = new(
+            "SELECT number, name, checksum FROM opsync_migrations ORDER BY number", connection);
         await using NpgsqlDataReader reader = await select.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         int applied = 0;
         while (await reader.ReadAsync(cancellationToken).ConfigureAwait(false))

@@ -2,15 +2,19 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Keeps other deployments out of a schema, as the lock of a data directory does: <c>opsync up</c> has it alone, and
-/// silos share it. Among silos, the membership decides who holds a grain.</summary>
-/// <remarks>A lock of a session of its own: it goes with the process, and with the server. When the server comes back the lock is taken
-/// again, and if somebody else has it by then, <see cref="Lost"/> completes.</remarks>
+/// <summary>
+/// Locks a schema against other deployments, like the lock of a data directory. <c>opsync up</c> holds it exclusively, and silos
+/// share it. Among silos, cluster membership determines which one hosts a grain.
+/// </summary>
+/// <remarks>
+/// This is an advisory lock on a dedicated session, so it is released when the process or the server stops. It is reacquired when
+/// the server returns. If another process holds it by then, <see cref="Lost"/> completes.
+/// </remarks>
 public sealed class PostgresSchemaLock : IAsyncDisposable
 {
     private const string Key = "hashtextextended('opsync sole use ' || current_schema(), 0)";
 
-    /// <summary>How long a predecessor that was just killed may take to vanish.</summary>
+    /// <summary>How long to wait for the lock of a just-killed predecessor to be released.</summary>
     private static readonly TimeSpan TakeTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan TakePeriod = TimeSpan.FromMilliseconds(200), WatchPeriod = TimeSpan.FromSeconds(2);
@@ -27,12 +31,12 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
     private PostgresSchemaLock(PostgresDatabase database, TimeProvider time, bool isShared) =>
         (_database, _time, _lock) = (database, time, isShared ? "pg_try_advisory_lock_shared" : "pg_try_advisory_lock");
 
-    /// <summary>Completes when another process has the schema: this one must end.</summary>
+    /// <summary>Completes when another process has acquired the lock. This process must then exit.</summary>
     public Task Lost => _lost.Task;
 
-    /// <summary>Takes the schema for this process.</summary>
-    /// <param name="isShared">True for a silo, which lets other silos in.</param>
-    /// <exception cref="DatabaseRefusedException">Another process uses it.</exception>
+    /// <summary>Acquires the schema lock.</summary>
+    /// <param name="isShared">True for a silo, which shares the lock with other silos.</param>
+    /// <exception cref="DatabaseRefusedException">Another process holds the lock.</exception>
     /// <exception cref="StoreUnavailableException">The server cannot be reached.</exception>
     public static async Task<PostgresSchemaLock> TakeAsync(
         PostgresDatabase database, TimeProvider? time, CancellationToken cancellationToken, bool isShared = false)
@@ -56,7 +60,7 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         return use;
     }
 
-    /// <summary>True if a process has a schema for itself alone. False also where that cannot be asked.</summary>
+    /// <summary>True if a process holds the lock exclusively. Also false if the query fails.</summary>
     public static async Task<bool> IsTakenAsync(PostgresOptions options, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -68,11 +72,11 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            return false;   // whoever opens the database says why
+            return false;   // opening the database reports the cause
         }
     }
 
-    /// <summary>Lets others in.</summary>
+    /// <summary>Releases the lock.</summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -99,19 +103,21 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         }
         catch (Exception) when (!stop.IsCancellationRequested)
         {
-            // The server is away; it has forgotten the lock, and nobody can take it before it is back.
+            // The server is unavailable. The lock is gone, but no other process can acquire it until the server returns.
             await CloseAsync().ConfigureAwait(false);
         }
     }
 
-    /// <returns>Whether this process has the lock now. Null if the server is a standby: a lock there keeps nobody out.</returns>
+    /// <returns>
+    /// Whether this process now holds the lock. Null if the server is a standby, where a lock excludes no writer.
+    /// </returns>
     private async Task<bool?> TryTakeAsync(CancellationToken cancellationToken)
     {
         NpgsqlConnection connection = await _database.Source.OpenConnectionAsync(cancellationToken).ConfigureAwait(false);
         bool? taken = null;
         try
         {
-            // Should this machine vanish without a word, the server finds out within half a minute.
+            // With these keepalives, the server detects the loss of this machine within 30 s.
             await using NpgsqlCommand command = new($"""
                 SELECT CASE WHEN NOT pg_is_in_recovery()
                     THEN {_lock}({Key}) END,
@@ -134,13 +140,13 @@ public sealed class PostgresSchemaLock : IAsyncDisposable
         _connection = null;
         try
         {
-            // Back in the pool the session would keep its lock.
+            // A session would keep its lock after returning to the pool.
             await using NpgsqlCommand release = new("SELECT pg_advisory_unlock_all()", connection);
             if (connection.State == System.Data.ConnectionState.Open) await release.ExecuteNonQueryAsync().ConfigureAwait(false);
         }
         catch (NpgsqlException)
         {
-            // It went with its session.
+            // The lock was released with its session.
         }
         await connection.DisposeAsync().ConfigureAwait(false);
     }

@@ -29,7 +29,7 @@ internal static class PostgresSql
         return await reader.ListAsync(read).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the rows of one statement of a batch, and goes on to the next.</summary>
+    /// <summary>Reads the rows of one statement of a batch, then advances to the next statement.</summary>
     public static async Task<List<T>> ListAsync<T>(this NpgsqlDataReader reader, Func<NpgsqlDataReader, T> read)
     {
         List<T> rows = [];
@@ -58,6 +58,6 @@ internal static class PostgresSql
 
     public static Hash32 Hash(this NpgsqlDataReader row, int column) => new(row.Bytes(column));
 
-    /// <summary>A block by its number and hash, which lie in two neighbouring columns.</summary>
+    /// <summary>Reads a block's number and hash from two adjacent columns.</summary>
     public static BlockId Block(this NpgsqlDataReader row, int column) => new(row.UInt64(column), row.Hash(column + 1));
 }

@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>A store of one chain, on the connections of a database. Its writes take turns.</summary>
+/// <summary>Base class for a chain's PostgreSQL stores. Uses the database's connections and serializes writes.</summary>
 public abstract class PostgresStore : IAsyncDisposable
 {
     private readonly PostgresDatabase _database;
@@ -11,7 +11,7 @@ public abstract class PostgresStore : IAsyncDisposable
 
     private protected PostgresStore(PostgresDatabase database) => _database = database;
 
-    /// <summary>Refuses calls from now on. The connections belong to the database.</summary>
+    /// <summary>Rejects further calls. The database owns the connections.</summary>
     public ValueTask DisposeAsync()
     {
         _disposed = true;

@@ -6,10 +6,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>State tries of one chain in PostgreSQL. Opened through <see cref="PostgresDatabase"/>, whose connections it
-/// uses.</summary>
-/// <remarks>Thread-safe. All processes that change the tries of a chain take turns. A call whose connection breaks is made again
-/// from its start, and what it had committed then counts as stored before.</remarks>
+/// <summary>
+/// The state tries of one chain in PostgreSQL. Opened through <see cref="PostgresDatabase"/>, whose connections it uses.
+/// </summary>
+/// <remarks>
+/// Thread-safe. Writes to a chain's tries are serialized across processes. If the connection breaks, the call is retried from the
+/// start, and anything that it had committed counts as already stored.
+/// </remarks>
 public sealed class PostgresTrieStore : PostgresStore, ITrieStore
 {
     private readonly PostgresTrieWriter _writer;
@@ -61,7 +64,7 @@ public sealed class PostgresTrieStore : PostgresStore, ITrieStore
     public ValueTask<IReadOnlyList<StateRoot>> GetRootsAsync(CancellationToken cancellationToken) =>
         ReadRootsAsync(isComplete: true, cancellationToken);
 
-    /// <remarks>Looks at every item once, two thousand in a commit.</remarks>
+    /// <remarks>Visits every item once, about 2,000 per commit.</remarks>
     public async ValueTask<long> PruneAsync(
         IReadOnlyList<Hash32> roots, Action<double> progress, CancellationToken cancellationToken)
     {

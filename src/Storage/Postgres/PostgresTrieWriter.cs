@@ -6,20 +6,22 @@ using OpSync.Sync.StateSync;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>The changing statements of the trie tables of one chain. Every one of them locks the chain's row of
-/// <c>opsync_tries</c> first, and looks at the other tables only then: what it finds there holds until it commits.</summary>
+/// <summary>
+/// The write statements for one chain's trie tables. Each locks the chain's row in <c>opsync_tries</c> before reading the other
+/// tables, so what it reads remains valid until it commits.
+/// </summary>
 internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, IReadOnlyList<Hash32>> childrenOf)
 {
     private readonly string _items = TableOf(unchecked((ulong)chain));
 
-    /// <summary>Makes the tables of a chain where they are missing. The schema is bound to the chain by then.</summary>
-    /// <returns>Whether they were.</returns>
+    /// <summary>Creates a chain's tables if they are missing. The schema must already be bound to the chain.</summary>
+    /// <returns>True if they were created.</returns>
     public static async Task<bool> CreateTablesAsync(NpgsqlConnection connection, ChainIdentity chain)
     {
         long key = unchecked((long)chain.ChainId);
         string items = TableOf(chain.ChainId);
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
-        // A second process waits here until the first has made the table.
+        // A second process waits here until the first has created the table.
         int inserted = await connection.ExecuteAsync(
             "INSERT INTO opsync_tries (chain_id, last_id) VALUES ($1, 0) ON CONFLICT DO NOTHING", key).ConfigureAwait(false);
         bool isNew = inserted == 1;
@@ -34,8 +36,8 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         return isNew;
     }
 
-    /// <summary>Stores what is not there yet, in one transaction.</summary>
-    /// <returns>Items that were not.</returns>
+    /// <summary>Stores the items that are not stored yet, in one transaction.</summary>
+    /// <returns>The number of new items.</returns>
     public async Task<int> AppendAsync(NpgsqlConnection connection, IReadOnlyList<TrieItem> items)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
@@ -92,14 +94,15 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         return true;
     }
 
-    /// <summary>Forgets roots, and begins a sweep unless one is under way that knows the roots that are left.</summary>
+    /// <summary>Removes roots and starts a sweep, unless one is already running for the same remaining roots.</summary>
     public async Task<bool> BeginSweepAsync(NpgsqlConnection connection, byte[][] forget)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
         (long lastId, long? next) = await LockAsync(connection).ConfigureAwait(false);
         int forgotten = await connection.ExecuteAsync(
             "DELETE FROM opsync_trie_roots WHERE chain_id = $1 AND root = ANY ($2)", chain, forget).ConfigureAwait(false);
-        bool begins = (next is null || forgotten > 0) && !await HasRootsAsync(connection, isComplete: false).ConfigureAwait(false);
+        bool begins = (next is null || forgotten > 0)
+            && !await HasRootsAsync(connection, isComplete: false).ConfigureAwait(false);
         if (begins)
         {
             await SetSweepAsync(connection, null).ConfigureAwait(false);
@@ -113,8 +116,8 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
         return begins;
     }
 
-    /// <summary>Looks at the next items of a sweep.</summary>
-    /// <returns>Items deleted, and the highest id that is left to look at; 0 at the end.</returns>
+    /// <summary>Processes the next items of a sweep.</summary>
+    /// <returns>The number of items deleted, and the highest ID still to visit; 0 at the end.</returns>
     public async Task<(int Deleted, long Left)> SweepAsync(NpgsqlConnection connection)
     {
         await using NpgsqlTransaction transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
@@ -160,8 +163,9 @@ internal sealed class PostgresTrieWriter(long chain, Func<ReadOnlyMemory<byte>, 
     private Task NeedAsync(NpgsqlConnection connection, long[] prefixes) => connection.ExecuteAsync(
         "INSERT INTO opsync_trie_needed (chain_id, prefix) SELECT $1, unnest($2) ON CONFLICT DO NOTHING", chain, prefixes);
 
-    /// <summary>Notes the place of a sweep. Null ends it, and forgets what it found out: roots have changed, or it is
-    /// done.</summary>
+    /// <summary>
+    /// Stores the sweep position. Null ends the sweep and discards its marks, because it is complete or the roots have changed.
+    /// </summary>
     private async Task SetSweepAsync(NpgsqlConnection connection, long? next)
     {
         string position = next is { } id ? id.ToString(CultureInfo.InvariantCulture) : "NULL";

@@ -2,26 +2,26 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Runs of a chain, and what becomes of them when a part of the chain was looked at again.</summary>
+/// <summary>A chain's runs, with the logic for merging in a rescanned window.</summary>
 /// <remarks>
 /// <code>
 /// known    [10 .......... 50]          [70 ... 90]
 /// window                 [49 .. 71]                    heights 50 to 70 have changed
-/// present                [49]  [60 ... 71]             what the rows say now
+/// present                [49]  [60 ... 71]             the current rows
 /// after    [10 .......... 49]  [60 ......... 90]
 /// </code>
-/// A window has one unchanged height on either side of what has changed. So where it cuts a known run, the blocks on both sides
-/// of the cut link as before, and the row inside the window names the hash outside.
+/// A window includes one unchanged height on each side of the change. Where it cuts a known run, the blocks on both sides of the
+/// cut therefore still link, and the row inside the window provides the hash at the boundary.
 /// </remarks>
-/// <param name="runs">Ascending; no two share a height.</param>
+/// <param name="runs">Ascending and non-overlapping.</param>
 internal sealed class RunMap(List<StoredRun> runs)
 {
-    /// <summary>Ascending; no two share a height.</summary>
+    /// <summary>The runs, ascending and non-overlapping.</summary>
     public IReadOnlyList<StoredRun> Runs => runs;
 
-    /// <summary>Puts the present runs of a window in the place of the known ones.</summary>
-    /// <param name="window">Whatever lies below and above it has not changed, or will be looked at again.</param>
-    /// <param name="present">Its runs, ascending.</param>
+    /// <summary>Replaces the known runs in a window with the current ones.</summary>
+    /// <param name="window">Heights outside it are unchanged, or will be rescanned.</param>
+    /// <param name="present">The window's runs, ascending.</param>
     public void Replace(BlockRange window, IReadOnlyList<StoredRun> present)
     {
         int start = runs.FindIndex(r => r.Range.Last >= window.First);
@@ -55,15 +55,15 @@ internal sealed class RunMap(List<StoredRun> runs)
         }
     }
 
-    /// <summary>The runs of a part of the chain, cut at its ends.</summary>
-    /// <param name="ends">Hash and parent hash of the blocks at both ends, where there are any.</param>
+    /// <summary>Returns the runs in a range, clipped to it.</summary>
+    /// <param name="ends">Hash and parent hash of the blocks at both ends, if they exist.</param>
     public List<StoredRun> Clip(BlockRange part, IReadOnlyDictionary<ulong, (Hash32 Hash, Hash32 Parent)> ends)
     {
         List<StoredRun> clipped = [];
         foreach (StoredRun run in runs.Where(r => r.Range.Overlaps(part)))
         {
             (Hash32 lastHash, Hash32 firstParent) = (run.LastHash, run.FirstParent);
-            // A page that was dropped a moment ago has no rows, whatever a snapshot should see.
+            // A partition that was just dropped has no rows, even in an older snapshot.
             if (run.Range.Contains(part.First))
             {
                 if (!ends.TryGetValue(part.First, out (Hash32 Hash, Hash32 Parent) first)) continue;

@@ -2,13 +2,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage.Postgres;
 
-/// <summary>Consecutive heights whose canonical blocks link and have one rank, with equally many blocks at each.</summary>
+/// <summary>
+/// Consecutive heights whose canonical blocks are linked and share a rank, with the same number of blocks at each height.
+/// </summary>
 /// <param name="Blocks">Blocks stored at each height, canonical or not.</param>
 /// <param name="LastHash">Hash of the highest block.</param>
 /// <param name="FirstParent">Parent hash of the lowest block.</param>
 internal readonly record struct StoredRun(BlockRange Range, TrustRank Rank, int Blocks, Hash32 LastHash, Hash32 FirstParent)
 {
-    /// <summary>Whether a run continues this one upwards: it is next to it and links to it.</summary>
+    /// <summary>True if another run starts directly above this one and links to it.</summary>
     public bool LinksTo(StoredRun next) => Range.Last + 1 == next.Range.First && LastHash == next.FirstParent;
 
     /// <summary>Maximal linked spans of runs that have a rank, ascending.</summary>

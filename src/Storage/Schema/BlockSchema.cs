@@ -2,28 +2,30 @@ namespace OpSync.Storage.Schema;
 
 /// <summary>Tables of blocks.db.</summary>
 /// <remarks>
-/// <para>The index of the payload files. The layout makes every commit write few pages, in whatever order heights arrive:</para>
+/// <para>The index of the payload files. The layout keeps the pages written per commit low, in whatever order heights
+/// arrive:</para>
 /// <list type="bullet">
-/// <item><c>blocks</c> is keyed by an id that only grows and is never given twice, so a row always lands at the right edge, where
-/// SQLite need not rebalance. It says where the wire bytes lie. Before version 3 they lay in the row itself, in
-/// <c>wire</c>; such rows have <c>file</c> 0 until <see cref="Sqlite.PayloadCompactor"/> has moved their bytes.</item>
-/// <item><c>canonical</c> is the index by height. It repeats hash and parent hash, so that links are followed in it alone.</item>
-/// <item><c>runs</c> sums it up; see <see cref="Sqlite.RunTable"/>.</item>
-/// <item><c>files</c> has the payload files: how much of each is indexed, how many bytes of blocks it still holds, and since
-/// version 5 how many it ever had.</item>
-/// <item><c>side</c> names the few blocks that are stored but not canonical. A stored height always has a canonical row, so
-/// a height without one needs no search for duplicates.</item>
-/// <item><c>hash_index</c> leads from the first 8 bytes of a hash to ids, in levels as those of <see cref="TrieSchema"/>. Before
-/// version 3 it had a run for each 16,384 blocks; what is left of that lies in <c>old_hashes</c>.</item>
-/// <item><c>headers</c> has the header of a block by its id, since version 2. Peers ask for headers first, and one made from its
-/// block costs as much as the block.</item>
-/// <item><c>reorganisations</c> has the latest changes of what readers have, since version 4; see
+/// <item><c>blocks</c> is keyed by an increasing ID that is never reused, so rows are appended at the right edge of the B-tree,
+/// where SQLite need not rebalance. It holds the location of the wire bytes. Before version 3 they were stored inline, in
+/// <c>wire</c>; such rows have <c>file</c> 0 until <see cref="Sqlite.PayloadCompactor"/> moves their bytes.</item>
+/// <item><c>canonical</c> is the index by height. It duplicates hash and parent hash, so that links can be followed without a
+/// join.</item>
+/// <item><c>runs</c> summarizes it; see <see cref="Sqlite.RunTable"/>.</item>
+/// <item><c>files</c> lists the payload files: the indexed length, the live bytes and, since version 5, the total bytes
+/// written.</item>
+/// <item><c>side</c> lists the few stored blocks that are not canonical. A stored height always has a canonical row, so a height
+/// without one needs no duplicate check.</item>
+/// <item><c>hash_index</c> maps the first 8 bytes of a hash to IDs, in levels as in <see cref="TrieSchema"/>. Before version 3 it
+/// had one run per 16,384 blocks; entries not yet migrated are in <c>old_hashes</c>.</item>
+/// <item><c>headers</c> holds block headers by ID, since version 2. Peers request headers first, and deriving one costs as much
+/// as serving the block.</item>
+/// <item><c>reorganisations</c> holds the most recent reorgs, since version 4; see
 /// <see cref="OpSync.Sync.Storing.StoredReorg"/>.</item>
 /// </list>
 /// </remarks>
 internal static class BlockSchema
 {
-    /// <summary>The version that sums up the index. For an older one, all of it is read once.</summary>
+    /// <summary>The first version with the <c>runs</c> table. Migrating from an older one reads the whole index once.</summary>
     public const int FirstWithRuns = 3;
 
     public static readonly SchemaDefinition Definition = new("block store", 0x4f70_536b, 8_192,

@@ -2,13 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace OpSync.Storage.Schema;
 
-/// <summary>Makes names durable. POSIX syncs a file's name with its directory, and .NET opens no directories.</summary>
+/// <summary>Makes directory entries durable. POSIX requires syncing the directory itself, which .NET cannot open.</summary>
 public static class DirectorySync
 {
     private const int ReadOnlyFlag = 0;   // O_RDONLY: the same value on every POSIX system
 
-    /// <summary>Returns when the names in a directory are on the disk.</summary>
-    /// <exception cref="IOException">The system cannot say that they are.</exception>
+    /// <summary>Returns once the directory's entries are durable.</summary>
+    /// <exception cref="IOException">The flush failed.</exception>
     public static void Flush(string directory)
     {
         if (OperatingSystem.IsWindows()) return;

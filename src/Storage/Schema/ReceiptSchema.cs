@@ -3,11 +3,11 @@ namespace OpSync.Storage.Schema;
 /// <summary>Tables of receipts.db.</summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item><c>receipts</c> is keyed by an id that grows, so the ones fetched first are the first to go. <c>head</c> is the height
-/// that the chain had then, <c>size</c> the length of the list before it was packed.</item>
-/// <item><c>transactions</c> leads from the first four bytes of a transaction's hash to its block, by sections of 16,384 heights:
-/// new entries lie together, and a section goes as a whole.</item>
-/// <item><c>sections</c> counts what is there of each.</item>
+/// <item><c>receipts</c> is keyed by an increasing ID, so the receipts fetched first are deleted first. <c>head</c> is the chain
+/// height at fetch time, and <c>size</c> the uncompressed length of the list.</item>
+/// <item><c>transactions</c> maps the first 4 bytes of a transaction hash to its block, in sections of 16,384 heights. New
+/// entries are stored together, and a section is deleted as a whole.</item>
+/// <item><c>sections</c> holds the block count and size of each section.</item>
 /// </list>
 /// </remarks>
 internal static class ReceiptSchema

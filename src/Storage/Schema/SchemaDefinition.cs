@@ -3,24 +3,25 @@ using OpSync.Storage.Sqlite;
 
 namespace OpSync.Storage.Schema;
 
-/// <summary>Tables of one database file as numbered, forward-only migrations, counted in its <c>user_version</c>.</summary>
-/// <param name="Name">What the file is, for messages.</param>
-/// <param name="ApplicationId">SQLite <c>application_id</c>: tells our files from anybody else's.</param>
+/// <summary>The schema of one database file as numbered, forward-only migrations, tracked in its <c>user_version</c>.</summary>
+/// <param name="Name">Description of the file, for messages.</param>
+/// <param name="ApplicationId">SQLite <c>application_id</c>, which identifies the file as OpSync's.</param>
 /// <param name="PageSize">Bytes, a power of two up to 32,768.</param>
-/// <param name="Migrations">Entry n leads from version n to n + 1. Entries are never edited once released.</param>
+/// <param name="Migrations">Entry n migrates from version n to n + 1. Entries are never edited once released.</param>
 internal sealed record SchemaDefinition(string Name, int ApplicationId, int PageSize, IReadOnlyList<string> Migrations)
 {
     /// <summary>First statement of every schema: the table that binds the file to its chain.</summary>
     public const string MetaTable = "CREATE TABLE meta (name TEXT PRIMARY KEY, value) WITHOUT ROWID;\n";
 
-    /// <summary>Makes the file whole or not at all: it gets its name only when everything in it is on the disk.</summary>
+    /// <summary>Creates the file atomically: it gets its final name only after its contents are durable.</summary>
     public void Create(string file, ChainIdentity chain)
     {
         string unfinished = file + ".new";
         foreach (string leftover in (string[])[unfinished, unfinished + "-journal"]) File.Delete(leftover);
         using (Database database = Database.OpenWriter(unfinished, TimeSpan.Zero))
         {
-            database.Execute($"PRAGMA page_size = {PageSize}; PRAGMA synchronous = FULL; PRAGMA application_id = {ApplicationId}");
+            database.Execute(
+                $"PRAGMA page_size = {PageSize}; PRAGMA synchronous = FULL; PRAGMA application_id = {ApplicationId}");
             database.Transact(() =>
             {
                 Apply(database, 0);
@@ -31,13 +32,13 @@ internal sealed record SchemaDefinition(string Name, int ApplicationId, int Page
             database.Execute("PRAGMA journal_mode = WAL");
         }
 
-        // SQLite would play back into this file what the log of a former one has.
+        // SQLite would replay a previous database's WAL into this file.
         foreach (string leftover in (string[])[file + "-wal", file + "-shm"]) File.Delete(leftover);
         File.Move(unfinished, file);
         DirectorySync.Flush(Path.GetDirectoryName(Path.GetFullPath(file))!);
     }
 
-    /// <summary>Refuses a file of something else or of a newer version.</summary>
+    /// <summary>Throws if the file has the wrong application ID or a newer schema.</summary>
     public void Check(Database database)
     {
         if (database.Scalar("PRAGMA application_id") != ApplicationId)
@@ -59,7 +60,7 @@ internal sealed record SchemaDefinition(string Name, int ApplicationId, int Page
         long version = database.Scalar("PRAGMA user_version");
         if (version >= Migrations.Count) return;
         database.Transact(() => Apply(database, (int)version));
-        // The main file itself must tell its version, since a refusal reads nothing else.
+        // The version must be in the main file, because the check before opening reads nothing else.
         database.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
     }
 

@@ -1,8 +1,10 @@
 namespace OpSync.Storage.Schema;
 
 /// <summary>Tables of state.db.</summary>
-/// <remarks>Versions come from one counter of the file and are never given twice, so a row that was cleared and written
-/// again cannot be mistaken for the one an old activation read.</remarks>
+/// <remarks>
+/// Versions come from one counter per file and are never reused, so a row that was cleared and rewritten cannot be mistaken for
+/// the one that a stale activation read.
+/// </remarks>
 internal static class StateSchema
 {
     public static readonly SchemaDefinition Definition = new("state store", 0x4f70_5373, 4_096,

@@ -3,16 +3,16 @@ namespace OpSync.Storage.Schema;
 /// <summary>Tables of trie.db.</summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item><c>items</c> is keyed by an id that grows, so that an append writes whole pages at the right edge, and everything below
-/// a node has a lower id than the node.</item>
-/// <item><c>hash_index</c> leads from the first 8 bytes of a hash to ids. Hashes are random: in one large tree nearly every entry
-/// would dirty a page of its own. So new entries go to level 0, which is small. What a level has above its capacity moves on to
-/// the next, 64 times as large, in the order of the hashes: neighbours land on the same pages. A search asks each level
+/// <item><c>items</c> is keyed by an increasing ID, so appends write full pages at the right edge of the B-tree, and a node's
+/// descendants have lower IDs than the node.</item>
+/// <item><c>hash_index</c> maps the first 8 bytes of a hash to IDs. Hashes are random, so in one large tree nearly every insert
+/// would dirty its own page. As in an LSM tree, new entries go to the small level 0. Entries above a level's capacity move in
+/// hash order to the next level, which is 64 times as large, so adjacent entries share pages. A lookup searches each level
 /// once.</item>
-/// <item><c>hash_levels</c> counts the entries of each level and says where its next move begins.</item>
-/// <item><c>roots</c> has the roots that are kept, and with <c>whole</c> = 0 those being fetched.</item>
-/// <item><c>sweep</c> has the highest id that pruning has yet to look at, and no row when it has nothing to do; <c>needed</c> has
-/// the prefixes that were named above that id. See <see cref="TrieSweep"/>.</item>
+/// <item><c>hash_levels</c> holds each level's entry count and the start of its next move.</item>
+/// <item><c>roots</c> holds the retained roots and, with <c>whole</c> = 0, those being synced.</item>
+/// <item><c>sweep</c> holds the highest ID that pruning has yet to visit, and is empty when pruning is idle. <c>needed</c> holds
+/// the prefixes referenced by items above that ID. See <see cref="TrieSweep"/>.</item>
 /// </list>
 /// </remarks>
 internal static class TrieSchema

@@ -1,12 +1,14 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The reading statements of blocks.db, for the schema that a connection finds. Readers do not migrate.</summary>
+/// <summary>The read statements of blocks.db, adapted to the file's schema version. Readers do not migrate.</summary>
 internal sealed class BlockQueries
 {
     /// <summary>Number of the column that has the rank in <see cref="Range"/>.</summary>
     public const int RankColumn = 9;
 
-    /// <summary>1 while payloads of an older version lie in the index; not for an old file.</summary>
+    /// <summary>
+    /// Returns 1 while the index holds inline payloads from an older version. Not valid for an unmigrated file.
+    /// </summary>
     public const string IsMoving =
         "SELECT (SELECT value FROM meta WHERE name = 'unmoved') < (SELECT value FROM meta WHERE name = 'unmoved_end')";
 
@@ -84,7 +86,7 @@ internal sealed class BlockQueries
                 """);
         }
 
-        // Payloads of an older version that have not moved yet are as long as the pages that hold them.
+        // Inline payloads from an older version are estimated by the size of the database pages in use.
         Size = IsOld
             ? "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"
             : """
@@ -103,7 +105,7 @@ internal sealed class BlockQueries
     /// <summary>Null for an old file.</summary>
     public Statement? ByHash { get; }
 
-    /// <summary>Finds what an older version stored; see <see cref="LegacyHashIndex"/>.</summary>
+    /// <summary>Finds blocks that an older version indexed; see <see cref="LegacyHashIndex"/>.</summary>
     public Statement ByOldHash { get; }
 
     public Statement Range { get; }
@@ -116,7 +118,7 @@ internal sealed class BlockQueries
     /// <summary>Null for a file without headers.</summary>
     public Statement? Headers { get; }
 
-    /// <summary>Null for a file that has none.</summary>
+    /// <summary>Reads the reorg log; null if the file has none.</summary>
     public Statement? Changes { get; }
 
     public Statement Head { get; }
@@ -127,9 +129,9 @@ internal sealed class BlockQueries
     /// <summary>Heights with the bytes of their blocks, ascending; null for an old file.</summary>
     public Statement? Lengths { get; }
 
-    /// <summary>The number of blocks.</summary>
+    /// <summary>SQL for the number of blocks.</summary>
     public string Count { get; }
 
-    /// <summary>The bytes of their payloads.</summary>
+    /// <summary>SQL for the total payload size.</summary>
     public string Size { get; }
 }

@@ -9,7 +9,7 @@ namespace OpSync.Storage.Sqlite;
 /// <summary>A reading connection of blocks.db with its prepared statements. Used by one reader thread.</summary>
 internal sealed class BlockReader : IDisposable
 {
-    /// <summary>Looks at the index before a payload counts as lost: each may meet a file that was given up meanwhile.</summary>
+    /// <summary>Maximum attempts before a payload counts as lost. An attempt fails if its file is deleted concurrently.</summary>
     private const int AttemptsMax = 5;
 
     private readonly Database _database;
@@ -40,7 +40,7 @@ internal sealed class BlockReader : IDisposable
 
     public StoredBlock? Get(Hash32 hash)
     {
-        // Entries move from the old index to the new one, so that none is missed in between.
+        // Entries move from the old index to the new one, so search in that order to miss none.
         return Find(static q => q.ByOldHash) ?? Find(static q => q.ByHash);
 
         StoredBlock? Find(Func<BlockQueries, Statement?> query) =>
@@ -97,7 +97,7 @@ internal sealed class BlockReader : IDisposable
         List<Run> runs = _queries.Runs.Bind(1, (long)range.First).Bind(2, (long)range.Last).Bind(3, (long)rankMin).List(r =>
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return Clip(Run.Read(r), range);   // while the read goes on: so it sees the same commit
+            return Clip(Run.Read(r), range);   // inside the read, so that it sees the same snapshot
         });
         List<BlockRun> islands = [];
         foreach (Run run in runs)
@@ -120,9 +120,13 @@ internal sealed class BlockReader : IDisposable
     /// <summary>Bytes of all payloads.</summary>
     public long Size() => _database.Scalar(_queries.Size);
 
-    /// <summary>The lowest height from which on all blocks have at most so many bytes. Reads up to there: these blocks
-    /// go.</summary>
-    /// <remarks>While payloads of an older version are moved, their size is a guess, and nobody may delete by that.</remarks>
+    /// <summary>
+    /// Returns the lowest height from which all blocks fit in the given size. Scans only the blocks below it, which will be
+    /// pruned.
+    /// </summary>
+    /// <remarks>
+    /// Returns 0 while inline payloads from an older version are being moved, because their size is only an estimate.
+    /// </remarks>
     public ulong FindCut(long bytes, CancellationToken cancellationToken)
     {
         long excess = Size() - bytes;
@@ -147,9 +151,9 @@ internal sealed class BlockReader : IDisposable
 
     public string? CheckIntegrity() => new BlockStoreIntegrityCheck(_database, _files).Run();
 
-    /// <summary>A block whose wire bytes lie in the row.</summary>
-    /// <param name="row">Begins with number, hash, parent, timestamp, signature and wire.</param>
-    /// <param name="buffers">Buffer for the wire bytes; null for one of their own.</param>
+    /// <summary>Reads a block whose wire bytes are stored inline in the row.</summary>
+    /// <param name="row">Starts with number, hash, parent, timestamp, signature and wire.</param>
+    /// <param name="buffers">Provides the buffer for the wire bytes; null to allocate one.</param>
     public static StoredBlock Inline(Statement row, BlockBufferScope? buffers = null)
     {
         ReadOnlySpan<byte> wire = row.Blob(5);
@@ -166,7 +170,7 @@ internal sealed class BlockReader : IDisposable
 
     private static int LengthOf(Statement row) => row.Int64(6) == 0 ? row.Length(5) : (int)row.Int64(8);
 
-    /// <summary>The block of a row. Its bytes are there once the payloads are read.</summary>
+    /// <summary>Returns the block of a row. Its bytes are filled in when the payload batch is read.</summary>
     private static StoredBlock Current(Statement row, BlockBufferScope? buffers, PayloadBatch payloads)
     {
         PayloadLocation location = new((int)row.Int64(6), row.Int64(7), (int)row.Int64(8));
@@ -193,7 +197,7 @@ internal sealed class BlockReader : IDisposable
         }
     });
 
-    /// <summary>Reads again, on the newest commit, if a payload has moved meanwhile.</summary>
+    /// <summary>Runs a read, and retries it on the latest commit if a payload has moved.</summary>
     private T ReadWithRetry<T>(Func<T> read)
     {
         for (int attempt = 1; ; attempt++)

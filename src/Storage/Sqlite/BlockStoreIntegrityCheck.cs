@@ -2,10 +2,10 @@ using OpSync.Storage.Payloads;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Reads everything that a block store has on the disk and looks for contradictions.</summary>
+/// <summary>Reads an entire block store and checks its consistency.</summary>
 internal sealed class BlockStoreIntegrityCheck(Database database, PayloadFiles files)
 {
-    /// <summary>What is wrong, or null.</summary>
+    /// <summary>Returns the first problem found, or null.</summary>
     public string? Run()
     {
         if (database.CheckStructure() is { } damage) return damage;

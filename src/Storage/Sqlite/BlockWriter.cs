@@ -6,11 +6,14 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The one writing connection of blocks.db, and the writer of the payload files beside it. Lives on the writer
-/// thread.</summary>
-/// <remarks>A group of blocks costs one flush, that of its payload file. Its commit to the index is not synced: after a power cut
-/// the payload file tells what the index lacks. So whatever no payload file tells is synced, and all earlier commits with
-/// it.</remarks>
+/// <summary>
+/// The single write connection of blocks.db, and the writer of its payload files. Used only on the writer thread.
+/// </summary>
+/// <remarks>
+/// A group of blocks costs one flush, of its payload file. The index commit is not synced, because after a power loss the index
+/// is recovered from the payload file. Any change that is not recorded in a payload file is synced, along with all earlier
+/// commits.
+/// </remarks>
 internal sealed class BlockWriter : IDisposable
 {
     /// <summary>Adds a row of <c>blocks</c>; see <see cref="Bind"/>.</summary>
@@ -31,10 +34,10 @@ internal sealed class BlockWriter : IDisposable
     private readonly LegacyHashIndex _legacyHashes;
     private readonly Statement _insertBlock, _addSignature, _insertHeader, _lowest, _bytesBelow, _hashesBelow;
     private readonly Action<DiskStep, int>? _beforeStep;
-    private readonly SortedSet<int> _unwanted = [];   // files that the index has given up, until they are deleted
-    private bool _isDurable;   // the open transaction
+    private readonly SortedSet<int> _unwanted = [];   // files removed from the index but not yet deleted
+    private bool _isDurable;   // whether the open transaction is synced
     private long _appendedBytes;   // of the group
-    private bool _needsIndexSync;   // the group changed what its payload file does not tell
+    private bool _needsIndexSync;   // the group made changes that its payload file does not record
     private long _nextId;
 
     public BlockWriter(string file, PayloadFiles files, StorageOptions options)
@@ -83,7 +86,8 @@ internal sealed class BlockWriter : IDisposable
                 return 0;
             });
             Recover();
-            IsCompacted = !_compactor.HasWork && !_freePages.HasMany && _database.Scalar("SELECT EXISTS (SELECT 1 FROM old_hashes)") == 0;
+            IsCompacted = !_compactor.HasWork && !_freePages.HasMany
+                && _database.Scalar("SELECT EXISTS (SELECT 1 FROM old_hashes)") == 0;
         }
         catch
         {
@@ -92,8 +96,9 @@ internal sealed class BlockWriter : IDisposable
         }
     }
 
-    /// <summary>True if nothing is to be moved here and no space is to be given back: an older version leaves that, and a prune
-    /// that was cut short.</summary>
+    /// <summary>
+    /// True if there is nothing to compact and no space to reclaim. An older version or an interrupted prune leaves such work.
+    /// </summary>
     public bool IsCompacted { get; }
 
     public void Dispose()
@@ -123,7 +128,7 @@ internal sealed class BlockWriter : IDisposable
             Commit(
                 () =>
                 {
-                    // Blocks come as peers send them. Those that lie in their files in the order of heights are read together.
+                    // Blocks arrive in any order. Storing them by height lets them be read together.
                     foreach (int i in Enumerable.Range(0, results.Length).OrderBy(i => items[i].Block.Number))
                         results[i] = Append(items[i], _payloads.Add);
                     _payloads.Write();
@@ -135,7 +140,7 @@ internal sealed class BlockWriter : IDisposable
             _payloads.Drop();
         }
 
-        // The signature or the rank of a block that was there already stands in the index alone.
+        // A new signature or rank for an existing block is recorded only in the index.
         if (_needsIndexSync) TransactDurably(Flush);
         StorageMetrics.CommitDuration.Record(Stopwatch.GetElapsedTime(started).TotalSeconds);
         StorageMetrics.BlocksStored.Add(results.Count(static r => r.Inserted));
@@ -154,7 +159,9 @@ internal sealed class BlockWriter : IDisposable
     /// <inheritdoc cref="CanonicalTable.Repoint"/>
     public bool Repoint(IReadOnlyList<BlockId> blocks, TrustRank rank) => Change(() => _canonical.Repoint(blocks, rank));
 
-    /// <summary>Deletes up to <paramref name="countMax"/> heights below <paramref name="number"/> with all their blocks.</summary>
+    /// <summary>
+    /// Deletes up to <paramref name="countMax"/> heights below <paramref name="number"/> with all their blocks.
+    /// </summary>
     /// <returns>Blocks deleted, and whether more remain.</returns>
     public (long Deleted, bool More) PruneBelow(ulong number, int countMax)
     {
@@ -187,20 +194,23 @@ internal sealed class BlockWriter : IDisposable
         return (pruned.Deleted, pruned.More);
     }
 
-    /// <summary>Moves some payloads together, and gives back the space that this frees.</summary>
-    /// <param name="isPrune">True for what a prune has left alone. What an older version left may take hours.</param>
+    /// <summary>Runs one compaction step and reclaims the freed space.</summary>
+    /// <param name="isPrune">
+    /// True to compact only what a prune left behind. Migrating an older version's data may take hours.
+    /// </param>
     /// <returns>False if there is nothing to move.</returns>
     public bool Compact(bool isPrune = false)
     {
-        _freePages.Release();   // first: a move needs room
+        _freePages.Release();   // first, because a move needs space
         bool more = _compactor.Step(isPrune) || (!isPrune && _legacyHashes.Move());
         Delete(TransactDurably(() => _table.DropEmpty(_payloads.File)));
         _wal.Enforce();
         return more;
     }
 
-    /// <summary>Reads what was appended to the payload files and has not reached the index, and deletes files that it has given
-    /// up.</summary>
+    /// <summary>
+    /// Indexes records that reached the payload files but not the index, and deletes files that the index no longer references.
+    /// </summary>
     private void Recover()
     {
         List<(int File, long End)> known = _table.List();
@@ -217,8 +227,10 @@ internal sealed class BlockWriter : IDisposable
         Delete([.. _files.List().Where(f => f < latest && !wanted.Contains(f))]);
     }
 
-    /// <summary>Deletes these, and those that could not be deleted before. Only a first failure is told: a file that never goes
-    /// must not stop each later prune.</summary>
+    /// <summary>
+    /// Deletes these files and retries earlier failed deletions. Only a file's first failure throws, so that an undeletable file
+    /// does not break every later prune.
+    /// </summary>
     private void Delete(List<int> files)
     {
         int[] before = [.. _unwanted];
@@ -233,13 +245,15 @@ internal sealed class BlockWriter : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException && before.Contains(file))
             {
-                // The next call tries it again.
+                // The next call retries.
             }
         }
     }
 
-    /// <summary>A process that was killed may have left commits that are not synced. This one builds on them, and deletes
-    /// files by their word.</summary>
+    /// <summary>
+    /// Syncs the WAL. A killed process may have left unsynced commits, and this process builds on them and deletes files based on
+    /// them.
+    /// </summary>
     private void FlushLog(string file)
     {
         if (!Database.HasLog(file)) return;
@@ -247,7 +261,7 @@ internal sealed class BlockWriter : IDisposable
         DiskSync.Flush(file + "-wal");
     }
 
-    /// <summary>Commits a group of appended blocks to the index. Its bytes are durable before.</summary>
+    /// <summary>Commits a group of appended blocks to the index. The payloads are durable before the commit.</summary>
     private void Commit(Action append)
     {
         _canonical.DiscardChanges();
@@ -267,7 +281,8 @@ internal sealed class BlockWriter : IDisposable
         (StoredBlock block, TrustRank requestedRank) = item;
         (CanonicalRow Row, long Id)? existing = _canonical.Find(block.Number);
         Placement put = CanonicalAppendRules.Place(
-            block.Hash, block.ParentHash, requestedRank, existing?.Row, block.Number == 0 ? null : _canonical.Find(block.Number - 1)?.Row,
+            block.Hash, block.ParentHash, requestedRank, existing?.Row,
+            block.Number == 0 ? null : _canonical.Find(block.Number - 1)?.Row,
             _canonical.Find(block.Number + 1)?.Row);
         if (existing is not { } row)
         {
@@ -334,7 +349,7 @@ internal sealed class BlockWriter : IDisposable
         }
     }
 
-    /// <summary>SQLite syncs its log only with a commit that has something to write.</summary>
+    /// <summary>Makes a dummy write, because SQLite syncs the WAL only for a commit that changes something.</summary>
     private int Flush()
     {
         _database.Execute("UPDATE meta SET value = value + 1 WHERE name = 'flushes'");

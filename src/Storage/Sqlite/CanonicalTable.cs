@@ -3,13 +3,15 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The table <c>canonical</c> with all that follows from it: <c>side</c>, <c>runs</c> and <c>reorganisations</c>. Its
-/// methods run within a transaction of the caller.</summary>
+/// <summary>
+/// The table <c>canonical</c> and the tables derived from it: <c>side</c>, <c>runs</c> and <c>reorganisations</c>. Methods run in
+/// the caller's transaction.
+/// </summary>
 internal sealed class CanonicalTable
 {
     private readonly Database _database;
     private readonly RunTable _runs;
-    private readonly List<ulong> _changed = [];   // heights whose row is new or other since the last refresh
+    private readonly List<ulong> _changed = [];   // heights inserted or changed since the last refresh
     private readonly Statement _row, _upwards, _downwards, _insert, _point, _raise, _setRank, _raiseSpan, _above;
     private readonly Statement _side, _insertSide, _deleteSide, _parent, _insertReorg, _trimReorgs;
 
@@ -53,14 +55,14 @@ internal sealed class CanonicalTable
     public long FindSide(BlockId block) =>
         _side.Bind(1, (long)block.Number).Bind(2, block.Hash.Bytes).First(static r => r.Int64(0));
 
-    /// <summary>Keeps a block beside the one of its height.</summary>
+    /// <summary>Records a block as non-canonical.</summary>
     public void AddSide(BlockId block, long id) =>
         _insertSide.Bind(1, (long)block.Number).Bind(2, block.Hash.Bytes).Bind(3, id).Run();
 
-    /// <summary>Gives a height that has no row its first block.</summary>
+    /// <summary>Inserts the first block at a height.</summary>
     public void Insert(BlockId block, Hash32 parent, TrustRank rank, long id) => Write(_insert, block, parent, rank, id);
 
-    /// <summary>Gives a height another block, which may be one that was aside.</summary>
+    /// <summary>Replaces the canonical block at a height. The new block may be a stored non-canonical one.</summary>
     public void Point(BlockId block, Hash32 parent, TrustRank rank, long id)
     {
         (CanonicalRow other, long otherId) = Find(block.Number)!.Value;
@@ -75,9 +77,10 @@ internal sealed class CanonicalTable
         _changed.Add(number);
     }
 
-    /// <summary>Raises the rank of up to <paramref name="countMax"/> linked blocks from <paramref name="from"/>
-    /// downwards.</summary>
-    /// <returns>Where to go on: the next block's number and hash; null when the links or the span end.</returns>
+    /// <summary>
+    /// Raises the rank of up to <paramref name="countMax"/> linked blocks, from <paramref name="from"/> downward.
+    /// </summary>
+    /// <returns>The next block to continue from; null at the end of the linked blocks or the span.</returns>
     public BlockId? RaiseRank(BlockId from, TrustRank rank, ulong first, int countMax)
     {
         ulong lowest = from.Number - first < (ulong)countMax ? first : from.Number - (ulong)countMax + 1;
@@ -151,13 +154,13 @@ internal sealed class CanonicalTable
         _changed.Clear();
     }
 
-    /// <summary>Heights were deleted.</summary>
+    /// <summary>Updates the runs after heights were deleted.</summary>
     public void Refresh(ulong first, ulong last) => _runs.Refresh(first, last);
 
     /// <summary>Fills <c>runs</c> from an index that an older version wrote.</summary>
     public void FillRuns() => _runs.Fill();
 
-    /// <summary>Forgets what a transaction had changed that was taken back.</summary>
+    /// <summary>Discards the changes tracked for a transaction that was rolled back.</summary>
     public void DiscardChanges() => _changed.Clear();
 
     private static CanonicalRow Read(Statement row) => new(row.Hash(1), row.Hash(2), (TrustRank)row.Int64(3));

@@ -2,7 +2,9 @@ using SQLitePCL;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>One SQLite connection. Used by one thread at a time; every failure is a typed exception with the file's name.</summary>
+/// <summary>
+/// One SQLite connection. Used by one thread at a time; every failure is a typed exception with the file's name.
+/// </summary>
 internal sealed class Database : IDisposable
 {
     private const int CacheWriteStatus = 9;   // SQLITE_DBSTATUS_CACHE_WRITE
@@ -35,9 +37,11 @@ internal sealed class Database : IDisposable
     public static Database OpenWriter(string file, TimeSpan busyTimeout) =>
         Open(file, file, raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE, busyTimeout);
 
-    /// <summary>Opens an existing file for reading, beside its writer or without one.</summary>
-    /// <remarks>Even to read, SQLite makes a log beside the file. Another user may not, and on a read-only disk nobody may. There
-    /// the file is read as it lies, which is right as long as nobody else has a log.</remarks>
+    /// <summary>Opens an existing file for reading, with or without a concurrent writer.</summary>
+    /// <remarks>
+    /// SQLite creates a WAL file even for reading, which fails for another user or on a read-only disk. The file is then opened
+    /// as immutable, which is correct as long as no WAL exists.
+    /// </remarks>
     public static Database OpenReader(string file, TimeSpan busyTimeout)
     {
         Database database = Open(file, file, raw.SQLITE_OPEN_READONLY, busyTimeout);
@@ -58,10 +62,10 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>True if there are commits that the file itself may lack.</summary>
+    /// <summary>True if a non-empty WAL exists, so that the main file may lack commits.</summary>
     public static bool HasLog(string file) => new FileInfo(file + "-wal") is { Exists: true, Length: > 0 };
 
-    /// <summary>Reads what the main file says and touches nothing: neither log nor lock files are made or read.</summary>
+    /// <summary>Opens only the main file, as immutable. No WAL or lock files are created or read.</summary>
     public static Database OpenUntouched(string file)
     {
         string uri = "file:" + Uri.EscapeDataString(Path.GetFullPath(file)) + "?immutable=1";
@@ -116,7 +120,9 @@ internal sealed class Database : IDisposable
         return 0;
     });
 
-    /// <summary>Runs <paramref name="work"/> in one transaction: when this returns all of it is durable; if it throws, nothing happened.</summary>
+    /// <summary>
+    /// Runs <paramref name="work"/> in one transaction: when this returns all of it is durable; if it throws, nothing happened.
+    /// </summary>
     public T Transact<T>(Func<T> work)
     {
         Execute("BEGIN IMMEDIATE");
@@ -134,7 +140,9 @@ internal sealed class Database : IDisposable
         }
     }
 
-    /// <summary>Has something called before each commit. An <see cref="IOException"/> of it makes the commit fail.</summary>
+    /// <summary>
+    /// Registers a hook that runs before each commit. If it throws an <see cref="IOException"/>, the commit fails.
+    /// </summary>
     public void BeforeCommit(Action call) => raw.sqlite3_commit_hook(_handle, _ =>
     {
         try
@@ -148,7 +156,7 @@ internal sealed class Database : IDisposable
         }
     }, null);
 
-    /// <summary>The exception for a result code. The statement's own code says less than the connection's.</summary>
+    /// <summary>Creates the exception for a result code, using the connection's more specific extended code.</summary>
     public IOException Failure(int code)
     {
         int extended = raw.sqlite3_extended_errcode(_handle);

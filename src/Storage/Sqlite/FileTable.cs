@@ -1,7 +1,6 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Keeps the table <c>files</c>: how far the index knows each payload file, and how many bytes of its blocks are still
-/// wanted.</summary>
+/// <summary>Maintains the table <c>files</c>: the indexed length and the live bytes of each payload file.</summary>
 internal sealed class FileTable(Database database)
 {
     private readonly Statement _grew = database.Prepare("""
@@ -23,32 +22,32 @@ internal sealed class FileTable(Database database)
 
     private readonly Statement _all = database.Prepare("SELECT file, end FROM files ORDER BY file");
 
-    /// <summary>A file was indexed up to its end, with so many new bytes of blocks.</summary>
+    /// <summary>Records a file's new indexed length and the live bytes added.</summary>
     public void RecordAppend(int file, long end, long live) => _grew.Bind(1, file).Bind(2, end).Bind(3, live).Run();
 
-    /// <summary>Blocks of a file were deleted or moved.</summary>
+    /// <summary>Records that blocks in a file were deleted or moved.</summary>
     public void RecordRemoval(int file, long live) => _lost.Bind(1, file).Bind(2, live).Run();
 
-    /// <summary>The file with the fewest wanted bytes, of those where they are less than a share; 0 if there is none.</summary>
-    /// <param name="newest">The highest file that counts.</param>
+    /// <summary>Returns the file with the fewest live bytes among those below a live percentage; 0 if there is none.</summary>
+    /// <param name="newest">The highest file number to consider.</param>
     public (int File, long Live) FindSparse(int newest, int percent) =>
         _sparse.Bind(1, newest).Bind(2, percent).First(static r => ((int)r.Int64(0), r.Int64(1)));
 
-    /// <summary>What is left of a file cannot be moved: it counts as full from now on.</summary>
+    /// <summary>Marks a file whose remaining payloads cannot be moved as fully live.</summary>
     public void MarkUnmovable(int file) => _stay.Bind(1, file).Run();
 
-    /// <summary>Forgets the files below the newest one that hold no block any more.</summary>
-    /// <returns>Files to delete once that is durable.</returns>
+    /// <summary>Removes the files below the latest one that have no live blocks.</summary>
+    /// <returns>The files to delete once the transaction is durable.</returns>
     public List<int> DropEmpty(int newest)
     {
         List<int> empty = _empty.Bind(1, newest).List(static r => (int)r.Int64(0));
 
-        // The next start reads on from the newest file that is named here. It must not read one of these, if it is still there.
+        // Recovery scans from the latest file in this table. It must not scan a removed file that is still on disk.
         if (empty.Count > 0) _named.Bind(1, newest).Run();
         return empty;
     }
 
-    /// <summary>The same of an index that may be of an older version.</summary>
+    /// <summary>Lists the files of an index that may predate this table.</summary>
     public static List<(int File, long End)> ListIfAny(Database database) =>
         database.Scalar("SELECT count(*) FROM sqlite_schema WHERE name = 'files'") == 0 ? [] : new FileTable(database).List();
 

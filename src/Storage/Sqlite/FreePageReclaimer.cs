@@ -4,36 +4,40 @@ using Microsoft.Win32.SafeHandles;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Gives the disk back what free pages of a database occupy. The file keeps its length and becomes sparse; SQLite never
-/// reads what is in a free page, and uses it again as before.</summary>
-/// <remarks>Linux only; elsewhere the pages wait until they are used again. The free pages stand in lists that begin at the first
-/// page (SQLite file format, 1.5).</remarks>
+/// <summary>
+/// Returns the space of a database's free pages to the file system by punching holes. The file keeps its length and becomes
+/// sparse. SQLite never reads a free page's content, and reuses the page normally.
+/// </summary>
+/// <remarks>
+/// Linux only; elsewhere free pages keep their space until reused. The freelist starts at the first page (SQLite file format,
+/// 1.5).
+/// </remarks>
 internal sealed class FreePageReclaimer(Database database) : IDisposable
 {
-    /// <summary>Less is not worth a look.</summary>
+    /// <summary>Minimum free bytes worth reclaiming.</summary>
     private const long BytesMin = 32L << 20;
 
     private const int KeepSizeAndPunchHole = 3;
 
-    // Stays open until the database is closed: with any handle of a file, a process closes all its locks on it.
+    // Stays open until the database is closed, because closing any handle to a file releases all of the process's locks on it.
     private SafeFileHandle? _file;
     private long _released;
 
-    /// <summary>True if it is worth a look how many free pages still take space.</summary>
+    /// <summary>True if enough free pages may still occupy disk space.</summary>
     public bool HasMany => OperatingSystem.IsLinux() && FreeBytes - _released >= BytesMin;
 
     private long FreeBytes => database.Scalar("PRAGMA freelist_count") * database.Scalar("PRAGMA page_size");
 
     public void Dispose() => _file?.Dispose();
 
-    /// <summary>Releases the free pages if there are many new ones, and nobody reads an older state of the database.</summary>
+    /// <summary>Releases the free pages if there are many new ones and no reader holds an older snapshot.</summary>
     public void Release()
     {
         long size = database.Scalar("PRAGMA page_size"), free = FreeBytes;
         if (free < _released) _released = free;
         if (!HasMany) return;
 
-        // Only when all of the log is in the database, the database says itself what is free.
+        // The main file's freelist is accurate only after a complete checkpoint.
         if (database.Scalar("PRAGMA wal_checkpoint(TRUNCATE)") != 0) return;
         _file ??= File.OpenHandle(database.File, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         long first = -1, next = -1;

@@ -1,14 +1,18 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The changing side of <c>hash_index</c>; see <c>TrieSchema</c> for its levels. Used within a transaction that begins
-/// with <see cref="Load"/> and ends with <see cref="Save"/>: nothing is remembered over a commit that may have failed.</summary>
+/// <summary>
+/// The write side of <c>hash_index</c>; see <c>TrieSchema</c> for its levels. Each transaction starts with <see cref="Load"/> and
+/// ends with <see cref="Save"/>, so no state is carried across a commit that may have failed.
+/// </summary>
 internal sealed class HashIndex
 {
     /// <summary>Levels: with 16,384 entries in the first, the last begins above 68 million and has no bound.</summary>
     private const int LevelCount = 4;
 
-    /// <summary>How much larger the next level is. A page that a move touches then takes several new entries. With less, a move
-    /// writes fewer pages and a search asks more levels.</summary>
+    /// <summary>
+    /// Size ratio between levels. With this ratio, each page that a move touches receives several entries. A lower ratio means
+    /// fewer pages written per move, but more levels per lookup.
+    /// </summary>
     private const int Growth = 64;
 
     private readonly Database _database;
@@ -62,7 +66,7 @@ internal sealed class HashIndex
         }
     }
 
-    /// <summary>Moves on what is above the capacity of its level, and writes the sizes.</summary>
+    /// <summary>Moves the entries above each level's capacity to the next level, and stores the sizes.</summary>
     public void Save()
     {
         long capacity = _capacity;
@@ -77,7 +81,9 @@ internal sealed class HashIndex
         }
     }
 
-    /// <summary>Moves neighbours to the next level. Moves go round all hashes: each begins where the one before ended.</summary>
+    /// <summary>
+    /// Moves adjacent entries to the next level. Moves cycle through the hash space, each starting where the previous one ended.
+    /// </summary>
     private void Move(int level, long count)
     {
         long first = _levels[level].Next;

@@ -1,7 +1,9 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The hash index of blocks as older versions kept it, in a run for each 16,384 blocks. A search asked every run, so the
-/// runs move into <see cref="HashIndex"/>, one at a time.</summary>
+/// <summary>
+/// The block hash index of older versions, with one run per 16,384 blocks. A lookup has to search every run, so the runs are
+/// migrated into <see cref="HashIndex"/>, one at a time.
+/// </summary>
 internal sealed class LegacyHashIndex(Database database, HashIndex index)
 {
     private readonly Statement _run = database.Prepare("SELECT run FROM hash_runs ORDER BY run LIMIT 1");

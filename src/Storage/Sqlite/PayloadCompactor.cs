@@ -3,17 +3,23 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Moves payloads to the newest file, a little at a time: those that an older version left in the index, and what is
-/// left in files that are mostly empty.</summary>
-/// <remarks>A copy is a record like any other. If the index never hears of it, the next start reads it, knows its block, and
-/// leaves everything as it is.</remarks>
+/// <summary>
+/// Incrementally moves payloads to the latest file: those that an older version stored inline in the index, and the live payloads
+/// of mostly empty files.
+/// </summary>
+/// <remarks>
+/// A copy is an ordinary record. If the index commit is lost, recovery at the next start reads the record, finds its block
+/// already stored, and changes nothing.
+/// </remarks>
 internal sealed class PayloadCompactor : IDisposable
 {
-    /// <summary>Bytes copied by one step, so that appends get their turn between.</summary>
+    /// <summary>Bytes copied per step, so that appends can run in between.</summary>
     private const long StepBytes = 1 << 20;
 
-    /// <summary>A file moves if less of it is wanted than this, in percent; on a full disk, where every file counts, if less than
-    /// the latter.</summary>
+    /// <summary>
+    /// A file is compacted if its live percentage is below the first value, or below the second on a full disk, where every file
+    /// counts.
+    /// </summary>
     private const int SparsePercent = 60, SparsePercentIfFull = 90;
 
     private readonly Database _database;
@@ -46,7 +52,7 @@ internal sealed class PayloadCompactor : IDisposable
     /// <summary>True while there is something to move.</summary>
     public bool HasWork => HasUnmoved || _table.FindSparse(_payloads.File, Percent).File > 0;
 
-    /// <summary>True while payloads of an older version lie in the index.</summary>
+    /// <summary>True while the index holds inline payloads from an older version.</summary>
     private bool HasUnmoved { get; set; }
 
     private int Percent => _payloads.IsFull ? SparsePercentIfFull : SparsePercent;
@@ -54,9 +60,9 @@ internal sealed class PayloadCompactor : IDisposable
     public void Dispose() => _scan?.Dispose();
 
     /// <summary>Moves up to <see cref="StepBytes"/>.</summary>
-    /// <param name="isSparse">True for what is left in mostly empty files alone.</param>
+    /// <param name="isSparse">True to compact only mostly empty files.</param>
     /// <returns>False if there is nothing to move.</returns>
-    /// <exception cref="StoreFullException">There is, and no room for it.</exception>
+    /// <exception cref="StoreFullException">There is not enough space for the move.</exception>
     public bool Step(bool isSparse)
     {
         if (HasUnmoved && !isSparse) return MoveUnmoved();
@@ -80,7 +86,7 @@ internal sealed class PayloadCompactor : IDisposable
         }
     }
 
-    /// <summary>Chooses the next file. The emptiest comes first: it needs the least room, and gives back the most.</summary>
+    /// <summary>Selects the next file. The emptiest comes first, because it needs the least space and frees the most.</summary>
     private bool FindSparse()
     {
         (_sparseFile, long live) = _table.FindSparse(_payloads.File, Percent);
@@ -120,7 +126,7 @@ internal sealed class PayloadCompactor : IDisposable
             PayloadEntry entry = scan.Current.Entry;
             if (_find.Bind(1, (long)entry.Item.Block.Number).Bind(2, _sparseFile).Bind(3, entry.Location.Offset).Step())
             {
-                // The index may have got the signature later.
+                // The signature may have been added to the index later.
                 byte[]? signature = _find.IsNull(1) ? null : _find.Blob(1).ToArray();
                 blocks.Add((_find.Int64(0), entry.Item.Block with { Signature = signature }));
             }
@@ -129,7 +135,7 @@ internal sealed class PayloadCompactor : IDisposable
             bytes += entry.Location.Length;
         }
 
-        // If a record in the middle is damaged, what lies behind it stays: the file then counts as full.
+        // If a record is corrupt, the records after it stay in place, and the file is then treated as fully live.
         Move(blocks, () => _table.RecordRemoval(_sparseFile, blocks.Sum(static b => (long)b.Block.Wire.Length)));
         if (more) return;
         scan.Dispose();

@@ -4,8 +4,8 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The one writing connection of receipts.db. Lives on the writer thread.</summary>
-/// <remarks>No commit waits for the disk: what a power cut takes is fetched again.</remarks>
+/// <summary>The single write connection of receipts.db. Used only on the writer thread.</summary>
+/// <remarks>Commits are not synced: receipts lost in a power failure are fetched again.</remarks>
 internal sealed class ReceiptWriter : IDisposable
 {
     private readonly Database _database;
@@ -61,7 +61,7 @@ internal sealed class ReceiptWriter : IDisposable
         return added;
     }
 
-    /// <summary>Deletes some of those that go.</summary>
+    /// <summary>Deletes one batch of expired receipts.</summary>
     /// <returns>True if there may be more.</returns>
     public bool Delete(ulong blocksBelow, ulong fetchedBelow)
     {

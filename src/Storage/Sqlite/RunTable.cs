@@ -2,14 +2,19 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Keeps the table <c>runs</c>: maximal runs of linked canonical blocks of one rank. Whoever looks at a chain reads a
-/// few rows of it, however long the chain is.</summary>
-/// <remarks>There is one way to change it: after rows of <c>canonical</c> have changed, <c>Refresh</c> makes the runs of these
-/// heights anew, in the same transaction.</remarks>
+/// <summary>
+/// Maintains the table <c>runs</c>: maximal runs of linked canonical blocks of one rank. Queries read only a few of its rows,
+/// however long the chain is.
+/// </summary>
+/// <remarks>
+/// It is changed in only one way: after rows of <c>canonical</c> change, <c>Refresh</c> rebuilds the runs of those heights in the
+/// same transaction.
+/// </remarks>
 internal sealed class RunTable
 {
-    /// <summary>Changed heights that lie closer than this are refreshed together: reading a few rows costs less than a
-    /// run.</summary>
+    /// <summary>
+    /// Changed heights at most this far apart are refreshed together, because reading a few rows costs less than another refresh.
+    /// </summary>
     private const ulong GapMax = 16;
 
     private readonly Database _database;
@@ -26,8 +31,10 @@ internal sealed class RunTable
         _entry = database.Prepare("SELECT parent, hash FROM canonical WHERE number = ?1");
     }
 
-    /// <summary>Makes the runs of changed heights anew.</summary>
-    /// <param name="numbers">Heights whose row in <c>canonical</c> came, went or changed, in any order. Is sorted.</param>
+    /// <summary>Rebuilds the runs of changed heights.</summary>
+    /// <param name="numbers">
+    /// Heights whose row in <c>canonical</c> was inserted, deleted or updated, in any order. Sorted in place.
+    /// </param>
     public void Refresh(List<ulong> numbers)
     {
         numbers.Sort();
@@ -39,10 +46,10 @@ internal sealed class RunTable
         }
     }
 
-    /// <summary>Makes the runs of a span of heights anew.</summary>
+    /// <summary>Rebuilds the runs of a span of heights.</summary>
     public void Refresh(ulong first, ulong last)
     {
-        // What reaches into the span from both sides stays, as far as it lies outside.
+        // Keep the parts of overlapping runs that are outside the span.
         Run? below = first == 0 ? null : At(first - 1), above = At(last);
         if (below is { } b)
         {

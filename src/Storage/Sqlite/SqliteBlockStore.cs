@@ -6,19 +6,23 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Blocks of one chain: their payloads in append-only files, and a SQLite database as the index of these. Opened through
-/// <see cref="DataDirectory"/>, which keeps other writers out.</summary>
-/// <remarks>Thread-safe. One thread writes; <see cref="StorageOptions.ReaderCount"/> threads read beside it, each read on the
-/// newest commit. Calls in flight at disposal are finished; later ones throw <see cref="ObjectDisposedException"/>.</remarks>
+/// <summary>
+/// The blocks of one chain: payloads in append-only files, indexed by a SQLite database. Opened through
+/// <see cref="DataDirectory"/>, which holds the writer lock.
+/// </summary>
+/// <remarks>
+/// Thread-safe. One thread writes while <see cref="StorageOptions.ReaderCount"/> threads read, each read seeing the latest
+/// commit. Calls in flight at disposal are completed; later ones throw <see cref="ObjectDisposedException"/>.
+/// </remarks>
 public sealed class SqliteBlockStore : IBlockStore
 {
-    /// <summary>Heights touched by one commit of a long-running change, so that appends get their turn between.</summary>
+    /// <summary>Heights per commit of a long-running change, so that appends can run in between.</summary>
     private const int PageLength = 1_024;
 
-    /// <summary>Pause after payloads could not be moved.</summary>
+    /// <summary>Delay before retrying a failed compaction.</summary>
     private static readonly TimeSpan CompactionRetryDelay = TimeSpan.FromMinutes(1);
 
-    /// <summary>Time for a look at the size of the receipts.</summary>
+    /// <summary>Timeout for querying the size of the receipts.</summary>
     private static readonly TimeSpan ReceiptSizeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly StoreThreads<BlockWriter, BlockReader> _threads;
@@ -28,7 +32,7 @@ public sealed class SqliteBlockStore : IBlockStore
     private readonly CancellationTokenSource _closing = new();
     private readonly SemaphoreSlim _compactionRequested;
     private readonly Task _compaction;
-    private long _receiptBytes;   // when they were last looked at
+    private long _receiptBytes;   // last known size
 
     private SqliteBlockStore(
         ChainIdentity chain, StoreThreads<BlockWriter, BlockReader> threads, PayloadFiles files,
@@ -107,7 +111,8 @@ public sealed class SqliteBlockStore : IBlockStore
         ReadAsync(range, rankMin, countMax, bytesMax, null, cancellationToken);
 
     public ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? room, CancellationToken cancellationToken)
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax,
+        BlockBufferScope? room, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(countMax);
         return StoreRules.TryClip(range, out BlockRange clipped)
@@ -139,7 +144,8 @@ public sealed class SqliteBlockStore : IBlockStore
         {
             Disk = free is null ? null : DiskFull.RootOf(directory),
             ReceiptBytes = await SizeReceiptsAsync(cancellationToken).ConfigureAwait(false),
-            Reserve = isFull && DiskFull.AvailableBytes(directory, _options.ReserveBytes, PayloadWriter.TipShare) is > 1 << 20 and var left
+            Reserve = isFull
+                && DiskFull.AvailableBytes(directory, _options.ReserveBytes, PayloadWriter.TipShare) is > 1 << 20 and var left
                 ? left : null,
         };
     }
@@ -147,9 +153,11 @@ public sealed class SqliteBlockStore : IBlockStore
     public ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.FindCut(bytes, cancellationToken), cancellationToken);
 
-    /// <remarks>Commits every thousand heights; a full disk may refuse it, since the log needs room first. Returns when the space
-    /// is free, or when it cannot be had yet: then it is tried again every minute. It does not wait for payloads of an older
-    /// version, which move for hours.</remarks>
+    /// <remarks>
+    /// Commits about every 1,000 heights. May fail on a full disk, because the WAL needs space first. Returns once the space is
+    /// freed; if compaction fails, returns anyway and retries it every minute. Does not wait for the migration of an older
+    /// version's payloads, which takes hours.
+    /// </remarks>
     public async ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken)
     {
         number = Math.Min(number, StoreRules.NumberMax);
@@ -178,14 +186,16 @@ public sealed class SqliteBlockStore : IBlockStore
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The blocks are gone whatever becomes of these. Who keeps the store tidy deletes them later.
+            // The blocks are deleted even if this fails. Periodic store maintenance deletes the receipts later.
         }
 
         return deleted;
     }
 
-    /// <summary>Moves payloads until nothing is left to move: those of an older version to files, and what mostly empty files
-    /// still hold to the newest. Appends get their turn between.</summary>
+    /// <summary>
+    /// Compacts until no work is left: moves an older version's inline payloads to files, and the live payloads of mostly empty
+    /// files to the latest file. Appends can run between steps.
+    /// </summary>
     internal Task CompactAsync(CancellationToken cancellationToken) => MoveAsync(isPrune: false, cancellationToken);
 
     /// <summary>One step of <see cref="CompactAsync"/>. False if nothing was left to move.</summary>
@@ -198,7 +208,7 @@ public sealed class SqliteBlockStore : IBlockStore
     public ValueTask<string?> CheckIntegrityAsync(CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.CheckIntegrity(), cancellationToken);
 
-    /// <summary>Finishes what was accepted and closes the file.</summary>
+    /// <summary>Completes pending work and closes the file.</summary>
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync().ConfigureAwait(false);
@@ -222,7 +232,10 @@ public sealed class SqliteBlockStore : IBlockStore
             chain, threads, files, receipts, options, isCompacted, mayCompact: !readOnly && options.MovesPayloads);
     }
 
-    /// <summary>The blocks need no receipts: where these cannot be read, or not soon, their last known size counts.</summary>
+    /// <summary>
+    /// Returns the size of the receipts, or the last known size if the query fails or times out. Blocks must not depend on the
+    /// receipt store.
+    /// </summary>
     private async Task<long> SizeReceiptsAsync(CancellationToken cancellationToken)
     {
         try
@@ -241,16 +254,19 @@ public sealed class SqliteBlockStore : IBlockStore
         long started = Stopwatch.GetTimestamp();
         while (await _threads.WriteAsync(w => w.Compact(isPrune), cancellationToken).ConfigureAwait(false))
         {
-            // Half of the writer's time at most: whoever waits for a block goes first.
+            // Use at most half of the writer's time, so that block writes take priority.
             await Task.Delay(Stopwatch.GetElapsedTime(started), cancellationToken).ConfigureAwait(false);
             started = Stopwatch.GetTimestamp();
         }
     }
 
-    /// <summary>If it fails, the disk is full or broken, which the next append tells. All payloads are read where they
-    /// lie.</summary>
+    /// <summary>
+    /// Runs background compaction. A failure means that the disk is full or broken, which the next append reports. Payloads
+    /// remain readable in their current location.
+    /// </summary>
     private Task RunCompactionAsync() =>
-        Loop.RunPeriodicAsync(CompactionRetryDelay, TimeProvider.System, CompactOnRequestAsync, _ => RequestCompaction(), _closing.Token);
+        Loop.RunPeriodicAsync(
+            CompactionRetryDelay, TimeProvider.System, CompactOnRequestAsync, _ => RequestCompaction(), _closing.Token);
 
     private async Task CompactOnRequestAsync(CancellationToken closing)
     {

@@ -4,12 +4,13 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Receipts of one chain in one SQLite file. It is made when the first ones are kept. Belongs to the store of the
-/// blocks.</summary>
-/// <remarks>Thread-safe. One thread writes; others read beside it, each read on the newest commit.</remarks>
+/// <summary>
+/// The receipts of one chain in one SQLite file, which is created on the first append. Owned by the block store.
+/// </summary>
+/// <remarks>Thread-safe. One thread writes while others read, each read seeing the latest commit.</remarks>
 public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
 {
-    /// <summary>Receipts leave so many times as much free as blocks do.</summary>
+    /// <summary>Receipts must leave this multiple of the blocks' disk reserve free.</summary>
     private const int ReserveTimes = 4;
 
     private readonly string _file;
@@ -30,7 +31,8 @@ public sealed class SqliteReceiptStore : IReceiptStore, IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(items.Count, StoreRules.CountMax);
         string directory = Path.GetDirectoryName(_file)!;
-        if (items.Count == 0 || DiskFull.AvailableBytes(directory, ReserveTimes * _options.ReserveBytes) < DiskFull.AvailableBytesMin(directory))
+        if (items.Count == 0
+            || DiskFull.AvailableBytes(directory, ReserveTimes * _options.ReserveBytes) < DiskFull.AvailableBytesMin(directory))
             return;
         await Open(create: true)!.WriteAsync(w => w.Append(items, head), cancellationToken).ConfigureAwait(false);
     }

@@ -1,8 +1,10 @@
 namespace OpSync.Storage.Sqlite;
 
 /// <summary>Grain state and reminders in one small SQLite file. Opened through <see cref="DataDirectory"/>.</summary>
-/// <remarks>Thread-safe. One thread does everything in the order of arrival; calls that wait together share one commit,
-/// and each returns after that commit is on the disk.</remarks>
+/// <remarks>
+/// Thread-safe. One thread runs all calls in arrival order. Queued calls share one commit, and each returns once that commit is
+/// durable.
+/// </remarks>
 public sealed class SqliteStateStore : IStateStore, IAsyncDisposable
 {
     /// <summary>Calls that share one commit: enough to flush every peer's score together.</summary>
@@ -10,7 +12,7 @@ public sealed class SqliteStateStore : IStateStore, IAsyncDisposable
 
     private readonly WorkerThreads<StateConnection> _worker;
 
-    /// <summary>Takes over an open connection.</summary>
+    /// <summary>Takes ownership of an open connection.</summary>
     internal SqliteStateStore(StateConnection connection, StorageOptions options) => _worker = new WorkerThreads<StateConnection>(
         "opsync-state", [connection], options.QueueMax, BatchMax, static (c, work) => c.Transact(work));
 
@@ -40,6 +42,6 @@ public sealed class SqliteStateStore : IStateStore, IAsyncDisposable
     public ValueTask<bool> DeleteReminderAsync(StateKey key, CancellationToken cancellationToken) =>
         _worker.RunAsync(c => c.DeleteReminder(key), cancellationToken);
 
-    /// <summary>Finishes what was accepted and closes the file.</summary>
+    /// <summary>Completes pending work and closes the file.</summary>
     public ValueTask DisposeAsync() => _worker.DisposeAsync();
 }

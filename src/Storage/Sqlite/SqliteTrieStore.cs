@@ -4,10 +4,14 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>State tries of one chain in one SQLite file. Opened through <see cref="DataDirectory"/>, which keeps other writers
-/// out and closes it.</summary>
-/// <remarks>Thread-safe. One thread writes; <see cref="StorageOptions.ReaderCount"/> threads read beside it, each read on the
-/// newest commit.</remarks>
+/// <summary>
+/// The state tries of one chain in one SQLite file. Opened and closed by <see cref="DataDirectory"/>, which holds the writer
+/// lock.
+/// </summary>
+/// <remarks>
+/// Thread-safe. One thread writes while <see cref="StorageOptions.ReaderCount"/> threads read, each read seeing the latest
+/// commit.
+/// </remarks>
 public sealed class SqliteTrieStore : ITrieStore
 {
     private readonly StoreThreads<TrieWriter, TrieReader> _threads;
@@ -46,8 +50,9 @@ public sealed class SqliteTrieStore : ITrieStore
     public ValueTask<IReadOnlyList<StateRoot>> GetRootsAsync(CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.GetRoots(isComplete: true), cancellationToken);
 
-    /// <remarks>Looks at every item once, two thousand in a commit. A full disk may refuse it, since the log needs room
-    /// first.</remarks>
+    /// <remarks>
+    /// Visits every item once, about 2,000 per commit. May fail on a full disk, because the WAL needs space first.
+    /// </remarks>
     public async ValueTask<long> PruneAsync(
         IReadOnlyList<Hash32> roots, Action<double> progress, CancellationToken cancellationToken)
     {
@@ -63,7 +68,7 @@ public sealed class SqliteTrieStore : ITrieStore
     public ValueTask<string?> CheckIntegrityAsync(CancellationToken cancellationToken) =>
         _threads.ReadAsync(r => r.CheckIntegrity(), cancellationToken);
 
-    /// <summary>Finishes what was accepted and closes the file.</summary>
+    /// <summary>Completes pending work and closes the file.</summary>
     public ValueTask DisposeAsync() => _threads.DisposeAsync();
 
     /// <summary>Opens an existing trie.db.</summary>

@@ -89,7 +89,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
 
     public ulong UInt64(int column) => unchecked((ulong)Int64(column));
 
-    /// <summary>A block by its number and hash, which lie in two neighbouring columns.</summary>
+    /// <summary>Reads a block's number and hash from two adjacent columns.</summary>
     public BlockId Block(int column) => new(UInt64(column), Hash(column + 1));
 
     public string Text(int column) => raw.sqlite3_column_text(handle, column).utf8_to_string();

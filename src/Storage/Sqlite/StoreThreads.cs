@@ -1,14 +1,14 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>The thread that writes to a database, unless it was opened read-only, and those that read it beside.</summary>
+/// <summary>A database's reader threads and, unless it is read-only, its writer thread.</summary>
 internal sealed class StoreThreads<TWriter, TReader> : IAsyncDisposable
     where TWriter : class, IDisposable where TReader : class, IDisposable
 {
     private readonly WorkerThreads<TWriter>? _writer;
     private readonly WorkerThreads<TReader> _readers;
 
-    /// <param name="name">What the threads are named after.</param>
-    /// <param name="writer">Owned from now on, also if this throws.</param>
+    /// <param name="name">Used in the thread names.</param>
+    /// <param name="writer">Ownership is transferred, even if this throws.</param>
     public StoreThreads(string name, TWriter? writer, Func<TReader> openReader, StorageOptions options)
     {
         List<TReader> readers = [];
@@ -33,10 +33,10 @@ internal sealed class StoreThreads<TWriter, TReader> : IAsyncDisposable
     public ValueTask<T> WriteAsync<T>(Func<TWriter, T> work, CancellationToken cancellationToken) =>
         (_writer ?? throw new InvalidOperationException("The store was opened read-only.")).RunAsync(work, cancellationToken);
 
-    /// <summary>Finishes what was accepted.</summary>
+    /// <summary>Completes pending work.</summary>
     public async ValueTask DisposeAsync()
     {
-        // The writer last: then it can empty the log into the database and remove it.
+        // Close the writer last, so that it can checkpoint and remove the WAL.
         await _readers.DisposeAsync().ConfigureAwait(false);
         if (_writer is not null) await _writer.DisposeAsync().ConfigureAwait(false);
     }

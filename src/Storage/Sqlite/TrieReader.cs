@@ -57,7 +57,7 @@ internal sealed class TrieReader : IDisposable
             : $"{items} items have {matched} entries in the hash index, which counts {entries}";
     }
 
-    /// <summary>Looks all of them up in one state of the store.</summary>
+    /// <summary>Looks up all hashes in one snapshot.</summary>
     private IReadOnlyList<T?> Each<T>(Statement search, IReadOnlyList<Hash32> hashes, Func<Statement, T> read)
     {
         _database.Execute("BEGIN");

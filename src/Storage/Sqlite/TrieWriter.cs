@@ -66,8 +66,8 @@ internal sealed class TrieWriter : IDisposable
         _freePages.Dispose();
     }
 
-    /// <summary>Stores what is not there yet.</summary>
-    /// <returns>Items that were not.</returns>
+    /// <summary>Stores the items that are not stored yet.</summary>
+    /// <returns>The number of new items.</returns>
     public int Append(IReadOnlyList<TrieItem> items)
     {
         long started = Stopwatch.GetTimestamp();
@@ -103,7 +103,7 @@ internal sealed class TrieWriter : IDisposable
         return 0;
     });
 
-    /// <summary>Forgets roots, and begins a sweep unless one is under way that knows the roots that are left.</summary>
+    /// <summary>Removes roots and starts a sweep, unless one is already running for the same remaining roots.</summary>
     public void BeginSweep(IReadOnlyList<Hash32> forget) => Change(() =>
     {
         bool isKnown = _database.Scalar("SELECT count(*) FROM sweep") > 0;
@@ -119,8 +119,8 @@ internal sealed class TrieWriter : IDisposable
         return 0;
     });
 
-    /// <summary>Looks at the next items of a sweep. At its end the disk gets back what the deleted ones took.</summary>
-    /// <returns>Items deleted, and the highest id that is left to look at; 0 at the end.</returns>
+    /// <summary>Processes the next items of a sweep. At the end of the sweep, reclaims the freed disk space.</summary>
+    /// <returns>The number of items deleted, and the highest ID still to visit; 0 at the end.</returns>
     public (int Deleted, long Left) Sweep()
     {
         (int Deleted, long Left) step = SweepSome();
@@ -137,7 +137,7 @@ internal sealed class TrieWriter : IDisposable
         foreach (TrieSweep.Item item in items) sweep.Visit(item, _isNeeded.Bind(1, item.Prefix).Any());
 
         _index.Load();
-        foreach (TrieSweep.Item item in sweep.Dead.OrderBy(i => i.Prefix))   // neighbours in the hash index together
+        foreach (TrieSweep.Item item in sweep.Dead.OrderBy(i => i.Prefix))   // in hash index order, for locality
         {
             _delete.Bind(1, item.Id).Run();
             _index.Remove(item.Prefix, item.Id);
@@ -153,7 +153,7 @@ internal sealed class TrieWriter : IDisposable
 
     private bool HasWanted => _database.Scalar("SELECT 1 FROM roots WHERE whole = 0 LIMIT 1") != 0;
 
-    /// <summary>Forgets what a sweep has found out: roots have changed, or it is done.</summary>
+    /// <summary>Discards a sweep's marks, because it is complete or the roots have changed.</summary>
     private void EndSweep() => _database.Execute("DELETE FROM sweep; DELETE FROM needed");
 
     /// <summary>The next items of a sweep, the newest first.</summary>

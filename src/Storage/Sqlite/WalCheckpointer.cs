@@ -1,24 +1,27 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>A second connection to a database, on a thread of its own, that copies the write-ahead log into the database while
-/// the writer goes on.</summary>
-/// <remarks>Not with a SQLite before 3.51.3: if the writer began its log anew during a copy, commits could be lost.</remarks>
+/// <summary>
+/// A second connection, on its own thread, that checkpoints the write-ahead log (WAL) while the writer continues.
+/// </summary>
+/// <remarks>
+/// Requires SQLite 3.51.3 or later. Earlier versions could lose commits if the writer reset the WAL during a checkpoint.
+/// </remarks>
 internal sealed class WalCheckpointer(string file, TimeSpan busyTimeout) : IDisposable
 {
     private Database? _database;
 
-    /// <summary>Copies what is committed. The writer may use its log anew once all of it is copied.</summary>
+    /// <summary>Checkpoints the committed data. The writer can reset the WAL once all of it is checkpointed.</summary>
     public void Checkpoint()
     {
         try
         {
-            // FULL syncs the log before the copy and the database after it, so that no power cut leaves half of a commit.
+            // FULL syncs the WAL before the checkpoint and the database after it, so a power loss cannot leave a partial commit.
             _database ??= Open();
             _database.Execute("PRAGMA wal_checkpoint(PASSIVE)");
         }
         catch (IOException)
         {
-            // The log still has everything, and the writer copies it itself once it has grown enough.
+            // The WAL still has all data, and the writer checkpoints it once it is large enough.
         }
     }
 

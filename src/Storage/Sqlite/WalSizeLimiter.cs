@@ -1,31 +1,36 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Keeps the write-ahead log of a writer small: has it copied into the database beside the writer, and stops the
-/// writer when readers keep the log from being used anew.</summary>
-/// <remarks>SQLite copies within a commit once the log has <see cref="StorageOptions.CheckpointBytes"/>, and copying takes as
-/// long as writing. After the copies beside the writer, that commit finds little left, or nothing.</remarks>
+/// <summary>
+/// Limits the size of a writer's write-ahead log (WAL). Runs checkpoints in the background, and blocks the writer when readers
+/// prevent the WAL from being reset.
+/// </summary>
+/// <remarks>
+/// SQLite checkpoints inside a commit once the WAL reaches <see cref="StorageOptions.CheckpointBytes"/>, and that takes as long
+/// as the writes did. Background checkpoints leave that commit little or nothing to do.
+/// </remarks>
 internal sealed class WalSizeLimiter(Database database, StorageOptions options) : IDisposable
 {
     private readonly FileInfo _log = new(database.File + "-wal");
     private readonly long _step = options.CheckpointBytes / 8;
-    private WorkerThreads<WalCheckpointer>? _checkpointer;   // from the first step on: most stores never get there
+    private WorkerThreads<WalCheckpointer>? _checkpointer;   // created on first use; most stores never need it
     private Task _checkpoint = Task.CompletedTask;
-    private long _written;   // since the last move began
+    private long _written;   // since the last checkpoint started
     private long _bound = options.LogBytesMax;
 
     /// <summary>How often the writer has waited for readers.</summary>
     public int Waits { get; private set; }
 
-    /// <summary>Called after every commit. Waits for readers, up to the busy timeout, if the log has outgrown its bound. One that
-    /// reads longer, as a backup does, is waited for again when the log is twice as long: so it does not hold up the
-    /// writer.</summary>
+    /// <summary>
+    /// Call after every commit. If the WAL exceeds its limit, waits for readers up to the busy timeout. A longer reader, such as
+    /// a backup, is not waited for again until the WAL has doubled, so that it does not stall the writer.
+    /// </summary>
     public void Enforce()
     {
         _log.Refresh();
         if (_log.Exists && _log.Length > _bound)
         {
             Waits++;
-            _checkpoint.GetAwaiter().GetResult();   // two cannot copy at once
+            _checkpoint.GetAwaiter().GetResult();   // only one checkpoint can run at a time
             bool isEmpty = database.Scalar("PRAGMA wal_checkpoint(TRUNCATE)") == 0;
             _bound = isEmpty ? options.LogBytesMax : 2 * _log.Length;
         }
@@ -44,6 +49,9 @@ internal sealed class WalSizeLimiter(Database database, StorageOptions options) 
             CancellationToken.None).AsTask();
     }
 
-    /// <summary>Ends the copying. Before the writer's own connection: the last one to close removes the log.</summary>
+    /// <summary>
+    /// Stops background checkpoints. Call this before closing the writer's connection, because the last connection to close
+    /// removes the WAL.
+    /// </summary>
     public void Dispose() => _checkpointer?.DisposeAsync().AsTask().GetAwaiter().GetResult();
 }

@@ -1,13 +1,17 @@
 namespace OpSync.Storage.Sqlite;
 
-/// <summary>Threads of their own for calls that block on the disk, each with one state object, fed from one bounded queue.</summary>
-/// <remarks>A disk may take a second for a sync; on the shared pool that would starve the network. Work is started in the
-/// order of arrival. Disposal runs what was accepted, then disposes the states. A thread without work sleeps at once: one that
-/// spins first would take the core from those who have work for it.</remarks>
+/// <summary>
+/// Dedicated threads for calls that block on disk I/O. Each has one state object, and all share one bounded queue.
+/// </summary>
+/// <remarks>
+/// A disk sync can take a second, which on the shared thread pool would starve network I/O. Work starts in arrival order.
+/// Disposal completes queued work, then disposes the states. Idle threads sleep immediately, because spinning would take the core
+/// from the threads that produce work.
+/// </remarks>
 internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : class, IDisposable
 {
     private readonly Queue<Job> _queue = [];   // also the lock for itself and _isClosed
-    private readonly SemaphoreSlim _slots;   // bounds the queue: a job enters only after it took a place here
+    private readonly SemaphoreSlim _slots;   // bounds the queue: each job must acquire a slot first
     private readonly int _batchMax;
     private readonly Action<TState, Action>? _around;
     private readonly Task[] _ended;
@@ -15,9 +19,9 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
 
     /// <summary>Starts one thread per state.</summary>
     /// <param name="name">Name of the threads.</param>
-    /// <param name="states">Owned from now on.</param>
-    /// <param name="batchMax">Jobs done together when they wait together.</param>
-    /// <param name="around">Runs a batch, in a transaction for instance; if it throws, all jobs of the batch fail.</param>
+    /// <param name="states">Ownership is transferred.</param>
+    /// <param name="batchMax">Maximum number of queued jobs run as one batch.</param>
+    /// <param name="around">Wraps a batch, for example in a transaction. If it throws, all jobs of the batch fail.</param>
     public WorkerThreads(
         string name, IReadOnlyList<TState> states, int queueMax, int batchMax = 1, Action<TState, Action>? around = null)
     {
@@ -34,9 +38,9 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
         }
     }
 
-    /// <summary>Queues work; when the queue is full, waits for room without a thread.</summary>
-    /// <param name="work">Runs on one of the threads; its exceptions are those of the returned task.</param>
-    /// <param name="cancellationToken">Honoured until the work starts.</param>
+    /// <summary>Queues work. If the queue is full, waits asynchronously.</summary>
+    /// <param name="work">Runs on one of the threads. Its exceptions fault the returned task.</param>
+    /// <param name="cancellationToken">Honored until the work starts.</param>
     public async ValueTask<T> RunAsync<T>(Func<TState, T> work, CancellationToken cancellationToken)
     {
         await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -75,7 +79,7 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
             state.Dispose();
             ended.SetResult();
         }
-        catch (Exception e)   // top of the thread: whoever disposes learns of it
+        catch (Exception e)   // top of the thread: rethrown on disposal
         {
             ended.SetException(e);
         }
@@ -124,7 +128,7 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
                 });
             }
         }
-        catch (Exception e)   // the callers' unit of work: they get the failure
+        catch (Exception e)   // the batch is one unit of work: all its callers get the failure
         {
             foreach (Job job in batch) job.Fail(e);
             return;
@@ -134,7 +138,7 @@ internal sealed class WorkerThreads<TState> : IAsyncDisposable where TState : cl
 
     private abstract class Job
     {
-        /// <summary>Does the work; the caller learns of it at <see cref="Publish"/>.</summary>
+        /// <summary>Runs the work. The caller gets the result at <see cref="Publish"/>.</summary>
         public abstract void Run(TState state);
 
         public abstract void Publish();

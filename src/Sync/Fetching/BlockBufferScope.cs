@@ -2,16 +2,19 @@ using System.Buffers;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Buffers for the bytes of blocks that are read, sent and forgotten. They are used again once this is disposed:
-/// nobody may read the blocks after that.</summary>
-/// <param name="reserve">Pays for a buffer before it is made, and says whether there is room for it; null where that is not
-/// counted.</param>
+/// <summary>
+/// Pooled buffers for blocks that are read, sent and then discarded. The buffers are reused after disposal, so the blocks must
+/// not be accessed afterwards.
+/// </summary>
+/// <param name="reserve">
+/// Reserves memory before a buffer is rented, and returns false if the budget is exhausted. Null for no accounting.
+/// </param>
 public sealed class BlockBufferScope(Func<int, bool>? reserve = null) : IDisposable
 {
     private readonly List<byte[]> _rented = new(1);
 
-    /// <summary>Room for one block.</summary>
-    /// <exception cref="MemoryBudgetExceededException">There is none.</exception>
+    /// <summary>Rents a buffer for one block.</summary>
+    /// <exception cref="MemoryBudgetExceededException">The memory budget is exhausted.</exception>
     public Memory<byte> Take(int length)
     {
         if (reserve?.Invoke(length) == false) throw new MemoryBudgetExceededException();
@@ -20,7 +23,7 @@ public sealed class BlockBufferScope(Func<int, bool>? reserve = null) : IDisposa
         return buffer.AsMemory(0, length);
     }
 
-    /// <summary>Gives the buffers back. Idempotent.</summary>
+    /// <summary>Returns the buffers to the pool. Idempotent.</summary>
     public void Dispose()
     {
         foreach (byte[] buffer in _rented) ArrayPool<byte>.Shared.Return(buffer);
@@ -28,5 +31,5 @@ public sealed class BlockBufferScope(Func<int, bool>? reserve = null) : IDisposa
     }
 }
 
-/// <summary>There is no room in memory for a block now. Nothing is wrong with the store.</summary>
+/// <summary>The memory budget currently has no capacity for a block. This is not a store failure.</summary>
 public sealed class MemoryBudgetExceededException() : IOException("There is no room in memory for this block now.");

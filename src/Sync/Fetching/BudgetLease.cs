@@ -1,26 +1,29 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Bytes that were taken from the byte budget, with the buffer they are in. Whoever has them last disposes this, which
-/// gives both back.</summary>
-/// <remarks>One owner at a time uses it. Only <see cref="TryMove"/> and <see cref="TryReturn"/> may meet: of those who try, one
-/// has the bytes.</remarks>
-/// <param name="urgent">True if they may be of the reserve.</param>
-/// <param name="buffer">The buffer, or null if nobody wants it back.</param>
+/// <summary>
+/// A lease on bytes of the byte budget, together with the buffer that holds them. The last owner disposes it, which releases
+/// both.
+/// </summary>
+/// <remarks>
+/// Used by one owner at a time. Only <see cref="TryMove"/> and <see cref="TryReturn"/> may race, and exactly one caller wins.
+/// </remarks>
+/// <param name="urgent">True if the bytes may come from the urgent reserve.</param>
+/// <param name="buffer">The buffer, or null if it need not be released.</param>
 public sealed class BudgetLease(IByteBudget budget, bool urgent, IDisposable? buffer = null) : IDisposable
 {
     private int _isReleased;
 
-    /// <summary>How many there are.</summary>
+    /// <summary>Number of bytes leased.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Takes bytes if there is room at once; null if there is none.</summary>
+    /// <summary>Leases the bytes if they are available immediately; otherwise returns null.</summary>
     public static BudgetLease? TryTake(IByteBudget budget, long count, bool urgent)
     {
         BudgetLease lease = new(budget, urgent);
         return lease.TryGrow(count) ? lease : null;
     }
 
-    /// <summary>Takes more bytes, if there is room at once.</summary>
+    /// <summary>Extends the lease if the bytes are available immediately.</summary>
     public bool TryGrow(long more)
     {
         if (!budget.TryTake(more, urgent)) return false;
@@ -28,11 +31,11 @@ public sealed class BudgetLease(IByteBudget budget, bool urgent, IDisposable? bu
         return true;
     }
 
-    /// <summary>Adds bytes for which somebody has waited at the budget.</summary>
+    /// <summary>Adds bytes that the caller has already reserved from the budget.</summary>
     public void Add(long taken) => Count += taken;
 
-    /// <summary>Gives back what is too much, or takes what is missing.</summary>
-    /// <returns>False if there is no room.</returns>
+    /// <summary>Resizes the lease, releasing or reserving the difference.</summary>
+    /// <returns>False if the budget has no capacity.</returns>
     public bool TrySet(long count)
     {
         if (count > Count) return TryGrow(count - Count);
@@ -41,20 +44,20 @@ public sealed class BudgetLease(IByteBudget budget, bool urgent, IDisposable? bu
         return true;
     }
 
-    /// <summary>Parts some of the bytes from the others. They have an owner of their own from now on.</summary>
+    /// <summary>Splits off some of the bytes into a separate lease.</summary>
     public BudgetLease Split(long count, IDisposable? buffer = null)
     {
         Count -= count;
         return new BudgetLease(budget, urgent, buffer) { Count = count };
     }
 
-    /// <summary>Takes the bytes over.</summary>
-    /// <returns>The bytes; null if somebody has taken them over before, or given them back.</returns>
+    /// <summary>Transfers ownership to a new lease.</summary>
+    /// <returns>The new lease; null if this one was already transferred or released.</returns>
     public BudgetLease? TryMove() =>
         Interlocked.Exchange(ref _isReleased, 1) == 0 ? new BudgetLease(budget, urgent, buffer) { Count = Count } : null;
 
-    /// <summary>Gives the bytes and the buffer back.</summary>
-    /// <returns>False if somebody has taken them over, or given them back before.</returns>
+    /// <summary>Releases the bytes and the buffer.</summary>
+    /// <returns>False if the lease was already transferred or released.</returns>
     public bool TryReturn()
     {
         if (Interlocked.Exchange(ref _isReleased, 1) != 0) return false;

@@ -2,16 +2,16 @@ namespace OpSync.Sync.Fetching;
 
 /// <summary>The byte budget of one process. See <see cref="IByteBudget"/>.</summary>
 /// <remarks>
-/// One counter: what is not urgent must leave <see cref="Reserve"/> bytes free, what is urgent may use all. Urgent waiters come
-/// first, each kind by priority and then in order of arrival; nothing overtakes a waiter of its own kind and priority. Waiters
-/// continue outside the lock.
+/// There is one counter. Normal requests must leave <see cref="Reserve"/> bytes free; urgent requests may use everything. Urgent
+/// waiters are served first, and each kind by priority and then in order of arrival. No request overtakes a waiter of the same
+/// kind and priority. Continuations run outside the lock.
 /// </remarks>
 public sealed class ByteBudget : IByteBudget
 {
     /// <summary>Bytes kept free for urgent requests: the largest message of the protocol (op-node p2p/sync.go, 10 MiB).</summary>
     public const long Reserve = 10L << 20;
 
-    /// <summary>Waiters at a time. Each is an open stream, of which other limits allow fewer.</summary>
+    /// <summary>Maximum number of waiters. Each is an open stream, and other limits allow fewer streams than this.</summary>
     public const int WaitersMax = 65_536;
 
     private readonly Lock _lock = new();
@@ -19,8 +19,8 @@ public sealed class ByteBudget : IByteBudget
     private readonly LinkedList<Waiter> _others = [];
     private long _used;
 
-    /// <summary>An unused budget.</summary>
-    /// <param name="capacity">Bytes in all, twice <see cref="Reserve"/> or more.</param>
+    /// <summary>Creates an unused budget.</summary>
+    /// <param name="capacity">Total bytes, at least twice <see cref="Reserve"/>.</param>
     public ByteBudget(long capacity)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(capacity, 2 * Reserve);
@@ -39,9 +39,10 @@ public sealed class ByteBudget : IByteBudget
         lock (_lock) return TryTakeLocked(bytes, urgent, int.MinValue);
     }
 
-    /// <exception cref="ArgumentOutOfRangeException">More than ever fits.</exception>
-    /// <exception cref="InvalidOperationException">More than <see cref="WaitersMax"/> wait: a limit elsewhere is too
-    /// high.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The amount can never fit in the budget.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// There are more than <see cref="WaitersMax"/> waiters, which means that another limit is too high.
+    /// </exception>
     public ValueTask TakeAsync(long bytes, bool urgent, int priority, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);
@@ -73,7 +74,8 @@ public sealed class ByteBudget : IByteBudget
 
     private async ValueTask WaitAsync(Waiter waiter, CancellationToken cancellationToken)
     {
-        await using (cancellationToken.UnsafeRegister(static (state, token) => ((Action<CancellationToken>)state!)(token), (Action<CancellationToken>)CancelWait)
+        await using (cancellationToken.UnsafeRegister(
+            static (state, token) => ((Action<CancellationToken>)state!)(token), (Action<CancellationToken>)CancelWait)
             .ConfigureAwait(false))
         {
             await waiter.Done.Task.ConfigureAwait(false);
@@ -102,7 +104,10 @@ public sealed class ByteBudget : IByteBudget
             queue.First is not { } first || (sameKind && first.Value.Priority < priority);
     }
 
-    /// <summary>Behind all of the same or a greater priority; priorities are few and mostly equal.</summary>
+    /// <summary>
+    /// Inserts a waiter behind all those of equal or higher priority. The scan is short, because priorities are few and mostly
+    /// equal.
+    /// </summary>
     private static LinkedListNode<Waiter> Queue(LinkedList<Waiter> queue, Waiter waiter)
     {
         LinkedListNode<Waiter>? before = queue.Last;
@@ -117,8 +122,9 @@ public sealed class ByteBudget : IByteBudget
         return true;
     }
 
-    /// <summary>Lets waiters in while they fit. Their continuations run elsewhere, so the lock is not held by
-    /// strangers.</summary>
+    /// <summary>
+    /// Admits waiters while they fit. Their continuations run asynchronously, so no foreign code runs under the lock.
+    /// </summary>
     private void Serve()
     {
         ServeQueue(_urgent);

@@ -1,16 +1,20 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>How much one of several chains may hold. A chain whose store takes nothing keeps what it has, for any time. So all
-/// chains but one stay within a limit together, whichever that one is: however many stall, the rest is left to it.</summary>
-/// <remarks>A third of the limit is divided among the chains, and kept for each also while it does not use it. The remainder
-/// goes to whoever comes first.</remarks>
+/// <summary>
+/// Computes the memory quota of one of several chains. A chain whose store is stalled holds its memory indefinitely. Therefore
+/// all chains except any one must together stay within a limit, which leaves memory for that chain however many others stall.
+/// </summary>
+/// <remarks>
+/// A third of the limit is divided among the chains and reserved for each, even while unused. The remainder is first come, first
+/// served.
+/// </remarks>
 public static class ChainMemoryQuota
 {
     private const int ReservedDivisor = 3;
 
-    /// <summary>Bytes that a chain may hold now.</summary>
-    /// <param name="limit">Bytes of all chains but one.</param>
-    /// <param name="others">What each other chain holds or may hold, also if that is nothing. One or more.</param>
+    /// <summary>Returns the number of bytes that a chain may currently hold.</summary>
+    /// <param name="limit">Combined limit in bytes for all chains but one.</param>
+    /// <param name="others">The bytes that each other chain holds or may hold, including zeros. At least one entry.</param>
     public static long Compute(long limit, IReadOnlyCollection<long> others)
     {
         long reserved = Math.Max(1, limit / ReservedDivisor / others.Count);

@@ -2,48 +2,50 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Asks a second peer for a height where the first is late. The first answer wins.</summary>
+/// <summary>Sends a hedged request to a second peer when the first is late. The first response wins.</summary>
 /// <remarks>
 /// <code>
-/// cursor        everything waits for this height          a copy when it is late (<see cref="HedgingPolicy"/>)
-/// others        above all when nothing else can be sent   the same, the oldest first
-/// silent peer   it never answered anything                written off: its heights are asked for anew
+/// cursor              blocks all progress                    hedged when late (<see cref="HedgingPolicy"/>)
+/// other heights       mainly when nothing else can be sent   hedged when late, the oldest first
+/// unresponsive peer   has never responded                    abandoned: its heights are requested again
 /// </code>
 /// </remarks>
 internal sealed class HedgedRequests(
     RequestOptions options, RequestWindow window, PeerTable peers, WindowBudget bytes, PeerPicker picker, RequestTracker tracker)
 {
-    /// <summary>Requests open at once for one height.</summary>
+    /// <summary>Maximum number of in-flight requests for one height.</summary>
     private const int RequestsPerHeightMax = 3;
 
-    /// <summary>Oldest requests looked at in one step.</summary>
+    /// <summary>Maximum number of oldest requests examined in one step.</summary>
     private const int ScanMax = 128;
 
-    /// <summary>A height below the cursor's is late after this many times as long: it can wait,</summary>
+    /// <summary>Multiplier for the hedge delay of heights below the cursor, which are less urgent.</summary>
     private const double OthersDelayFactor = 1.5;
 
-    /// <summary>and such heights get only this part of the copies. The rest is the cursor's.</summary>
+    /// <summary>
+    /// Fraction of the hedge budget available to heights below the cursor. The remainder is reserved for the cursor.
+    /// </summary>
     private const double OthersPart = 0.25;
 
-    /// <summary>The same while nothing else can be sent.</summary>
+    /// <summary>The same fraction while nothing else can be sent.</summary>
     private const double OthersPartIdle = 0.7;
 
-    /// <summary>After this many times as long, an answer is stuck.</summary>
+    /// <summary>A request is considered stuck after this multiple of the hedge delay.</summary>
     private const int StuckDelayFactor = 4;
 
-    /// <summary>A peer that never answered is silent after this many times as long as others are late.</summary>
+    /// <summary>A peer that has never responded is considered unresponsive after this multiple of the hedge delay.</summary>
     private const int SilentDelayFactor = 4;
 
     private readonly ulong[] _excluded = new ulong[peers.Words];
     private readonly InFlightTable _inFlight = tracker.InFlight;
 
-    /// <summary>When the next request will be late, as far as the last step could tell.</summary>
+    /// <summary>When the next request becomes late, as computed in the last step.</summary>
     public TimeSpan NextDue { get; private set; }
 
-    /// <summary>Forgets what was due: each step works it out anew.</summary>
+    /// <summary>Resets the due time, which each step recomputes.</summary>
     public void BeginStep() => NextDue = TimeSpan.MaxValue;
 
-    /// <summary>Asks for the cursor's height once more, if it is late.</summary>
+    /// <summary>Hedges the request for the cursor's height if it is late.</summary>
     public void HedgeCursor(TimeSpan now)
     {
         if (!window.Contains(window.Cursor) || !bytes.FitsCursor) return;
@@ -51,8 +53,8 @@ internal sealed class HedgedRequests(
             Hedge(request, RequestUrgency.Cursor, HedgeDelay(request, isUrgent: true), now);
     }
 
-    /// <summary>Writes off requests to silent peers, and asks for the oldest heights once more, if they are late.</summary>
-    /// <param name="mayHedge">False if second copies would be of no use now.</param>
+    /// <summary>Abandons requests to unresponsive peers, and hedges the oldest requests if they are late.</summary>
+    /// <param name="mayHedge">False if hedging is currently pointless.</param>
     public void HedgeOldest(bool mayHedge, TimeSpan now)
     {
         if (options.HedgeShareMax == 0) return;
@@ -73,10 +75,11 @@ internal sealed class HedgedRequests(
     private TimeSpan HedgeDelay(InFlightRequest request, bool isUrgent = false) =>
         tracker.Hedging.HedgeDelay(peers.Weight(request.Expected), isUrgent);
 
-    /// <summary>If its peer is silent, a height is asked for elsewhere as if this request were not open.</summary>
+    /// <summary>Abandons a request if its peer is unresponsive, so that the height is requested elsewhere.</summary>
     private bool TryAbandon(InFlightRequest request, TimeSpan now)
     {
-        if (!IsDue(After(request.RequestedAt, Min(SilentDelayFactor * HedgeDelay(request), options.HedgeAfterMax)), now)) return false;
+        if (!IsDue(After(request.RequestedAt, Min(SilentDelayFactor * HedgeDelay(request), options.HedgeAfterMax)), now))
+            return false;
         if (!picker.AnyLeft(request.Offset, WithRequested(window.Tried(request.Offset), request.Offset))) return false;
         tracker.RecordSlowResponse(request, now);
         peers.RecordYield(request.PeerIndex, served: false, RequestTracker.YieldWeight);
@@ -84,20 +87,23 @@ internal sealed class HedgedRequests(
         return true;
     }
 
-    /// <summary>Asks another peer for a height, if a request for it has been open for so long.</summary>
+    /// <summary>Requests a height from another peer if its request has been in flight for the given delay.</summary>
     private void Hedge(InFlightRequest request, RequestUrgency urgency, TimeSpan delay, TimeSpan now)
     {
-        if (window[request.Offset].Open >= RequestsPerHeightMax || _inFlight.IsFull || !IsDue(After(request.RequestedAt, delay), now)) return;
+        if (window[request.Offset].Open >= RequestsPerHeightMax
+            || _inFlight.IsFull || !IsDue(After(request.RequestedAt, delay), now))
+            return;
 
-        // A peer that failed may give the block now. One that lacks it will not.
+        // A peer that failed earlier may serve the block this time, but a peer that lacks it will not.
         Span<ulong> lacking = window.Lacking(request.Offset);
         int peer = picker.Pick(request.Offset, WithRequested(lacking, request.Offset), urgency, TimeSpan.MaxValue);
 
-        // A single answer may be stuck although its peer answers others: then even that peer may be asked again.
+        // One response may be stuck while the peer responds to other requests. In that case the same peer may be retried.
         if (peer < 0 && now >= After(request.RequestedAt, StuckDelayFactor * HedgeDelay(request)))
-            peer = picker.Pick(request.Offset, WithRequested(lacking, request.Offset, onlySilent: true), urgency, TimeSpan.MaxValue);
+            peer = picker.Pick(
+                request.Offset, WithRequested(lacking, request.Offset, onlySilent: true), urgency, TimeSpan.MaxValue);
 
-        // A copy that would take far longer than the wait so far is likely to come second.
+        // Skip a hedge that would take far longer than the wait so far, because it would probably lose.
         if (peer >= 0 && peers.EstimateResponseTime(peer, bytes.SizeExpected) <= 2 * (now - request.RequestedAt))
             tracker.Send(request.Offset, peer, isHedge: true, now);
         else
@@ -110,8 +116,8 @@ internal sealed class HedgedRequests(
         return due <= now;
     }
 
-    /// <summary>These peers and those that have a request open for a height. Valid until the next call.</summary>
-    /// <param name="onlySilent">Only those of the latter that have answered nothing since.</param>
+    /// <summary>Returns the given peers plus those with an in-flight request for the height. Valid until the next call.</summary>
+    /// <param name="onlySilent">True to add only peers that have sent no response since that request.</param>
     private ReadOnlySpan<ulong> WithRequested(ReadOnlySpan<ulong> these, long offset, bool onlySilent = false)
     {
         these.CopyTo(_excluded);

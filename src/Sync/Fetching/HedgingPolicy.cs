@@ -1,39 +1,46 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>The rule for second copies of requests, the same for blocks and states: when a request is late, and how many
-/// copies there may be.</summary>
+/// <summary>
+/// The hedging policy for block and state requests: when a request is late, and how many hedged requests are allowed.
+/// </summary>
 /// <remarks>
 /// <code>
-/// late     after the time in which 95 % of the answers come, and no later than after two median answers
-/// urgent   everything waits for it: sooner, as long as copies are left
-/// copies   a share of first requests; while nothing else can be sent, a few more, since they take nobody's turn
+/// late     after the 95th percentile of response times, and at most twice the median
+/// urgent   blocks all progress: hedged sooner, while enough budget remains
+/// budget   a fraction of first requests, plus a few while nothing else can be sent, since they displace nothing
 /// </code>
-/// No answers are kept. Each one moves a percentile a little: up if it took longer, down if not, in the proportion in which
-/// either should happen. A time is divided by the weight of its answer (<see cref="ResponseTimeModel.Weight"/>), so that large ones do
-/// not look slow.
+/// No samples are stored. Each one nudges a percentile estimate up if it was slower and down otherwise, weighted by the target
+/// probability. Times are divided by the response's weight (<see cref="ResponseTimeModel.Weight"/>), so that large responses do
+/// not appear slow.
 /// </remarks>
-/// <param name="share">Copies as a share of first requests; 0 allows none.</param>
-/// <param name="minDelay">No request is late before this time.</param>
-/// <param name="maxDelay">Every request is late after this time, and none before it while little is known.</param>
+/// <param name="share">Hedged requests as a fraction of first requests; 0 disables hedging.</param>
+/// <param name="minDelay">Minimum hedge delay.</param>
+/// <param name="maxDelay">Maximum hedge delay, which also applies until there are enough samples.</param>
 internal sealed class HedgingPolicy(double share, TimeSpan minDelay, TimeSpan maxDelay)
 {
-    /// <summary>Copies beyond that share while nothing else can be sent.</summary>
+    /// <summary>Additional hedged requests allowed while nothing else can be sent.</summary>
     public const int IdleMax = 24;
 
-    /// <summary>Answers before anything may be concluded.</summary>
+    /// <summary>Minimum number of samples before the estimates are used.</summary>
     private const int SamplesMin = 16;
 
-    /// <summary>How far one answer moves a percentile.</summary>
+    /// <summary>Step size by which one sample moves a percentile estimate.</summary>
     private const double Step = 1.0 / 64;
 
-    /// <summary>Where one answer in ten is slow, the percentile itself is slow. So this many median answers are enough.</summary>
+    /// <summary>
+    /// Caps the hedge delay at this multiple of the median, because the 95th percentile is itself slow if 1 in 10 responses is.
+    /// </summary>
     private const double MediansMax = 2;
 
-    /// <summary>An urgent request is late after this part of a median answer. The copy takes about one more, so that everything
-    /// waits for less than two,</summary>
+    /// <summary>
+    /// Hedge delay for an urgent request, as a fraction of the median. The hedge takes about one more median, so the total wait
+    /// stays below two.
+    /// </summary>
     private const double UrgentMedians = 0.7;
 
-    /// <summary>as long as so many copies are left. A short range has better uses for them.</summary>
+    /// <summary>
+    /// The urgent delay applies only while this many hedges remain in the budget. A short range has better uses for them.
+    /// </summary>
     private const int SpareMin = 16;
 
     private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(1);
@@ -41,20 +48,20 @@ internal sealed class HedgingPolicy(double share, TimeSpan minDelay, TimeSpan ma
     private TimeSpan _p95;
     private int _samples;
 
-    /// <summary>Requests made, copies included.</summary>
+    /// <summary>Number of requests sent, including hedged requests.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>Copies among them.</summary>
+    /// <summary>Number of hedged requests sent.</summary>
     public long Hedges { get; private set; }
 
-    /// <summary>True once enough answers came.</summary>
+    /// <summary>True once there are enough samples.</summary>
     public bool IsKnown => _samples >= SamplesMin;
 
-    /// <summary>Half of the answers take no longer, per weight.</summary>
+    /// <summary>Median response time per unit of weight.</summary>
     public TimeSpan Median { get; private set; }
 
-    /// <summary>Takes an answer into account.</summary>
-    /// <param name="perWeight">From asking to the answer, divided by its weight.</param>
+    /// <summary>Adds a response time sample.</summary>
+    /// <param name="perWeight">The response time divided by the response's weight.</param>
     public void AddSample(TimeSpan perWeight)
     {
         if (perWeight < Shortest) perWeight = Shortest;
@@ -64,9 +71,9 @@ internal sealed class HedgingPolicy(double share, TimeSpan minDelay, TimeSpan ma
         _p95 *= 1 + (step * (perWeight > _p95 ? 0.95 : -0.05));
     }
 
-    /// <summary>How long a request may take before it is late.</summary>
-    /// <param name="weight">Weight of the answer that is expected.</param>
-    /// <param name="isUrgent">Everything waits for it.</param>
+    /// <summary>Returns the time after which a request is late.</summary>
+    /// <param name="weight">Weight of the expected response.</param>
+    /// <param name="isUrgent">True if the request blocks all progress.</param>
     public TimeSpan HedgeDelay(double weight, bool isUrgent = false)
     {
         if (!IsKnown) return maxDelay;
@@ -75,13 +82,13 @@ internal sealed class HedgingPolicy(double share, TimeSpan minDelay, TimeSpan ma
         return time < minDelay ? minDelay : time > maxDelay ? maxDelay : time;
     }
 
-    /// <summary>True if so many more copies are allowed.</summary>
-    /// <param name="isIdle">Nothing else can be sent.</param>
-    /// <param name="part">Part of what is allowed that may be used, 0 to 1.</param>
+    /// <summary>Returns true if the budget allows this many more hedged requests.</summary>
+    /// <param name="isIdle">True if nothing else can be sent.</param>
+    /// <param name="part">Fraction of the budget that may be used, 0 to 1.</param>
     public bool Allows(int count, bool isIdle, double part = 1) =>
         share > 0 && Hedges + count <= 1 + (part * ((share * (Sent - Hedges)) + (isIdle ? IdleMax : 0)));
 
-    /// <summary>Counts requests made, or taken back since they were refused.</summary>
+    /// <summary>Counts sent requests. A negative count removes requests that were rejected.</summary>
     public void Count(int count, bool isHedge)
     {
         Sent += count;

@@ -5,26 +5,28 @@ namespace OpSync.Sync.Fetching;
 /// deadlock.</remarks>
 public interface IByteBudget
 {
-    /// <summary>Names this budget, so that a payload that moves to another silo can be told from one that stays.</summary>
+    /// <summary>Identifies this budget, to distinguish a payload that moved to another silo from one that stayed local.</summary>
     Guid Id { get; }
 
-    /// <summary>Bytes that may be accounted in all.</summary>
+    /// <summary>Total capacity in bytes.</summary>
     long Capacity { get; }
 
-    /// <summary>Bytes accounted now.</summary>
+    /// <summary>Bytes currently reserved.</summary>
     long Used { get; }
 
-    /// <summary>Takes <paramref name="bytes"/> if there is room at once.</summary>
+    /// <summary>Reserves <paramref name="bytes"/> if they are available immediately.</summary>
     /// <param name="bytes">0 or more.</param>
-    /// <param name="urgent">May use the reserve.</param>
+    /// <param name="urgent">True to allow use of the urgent reserve.</param>
     bool TryTake(long bytes, bool urgent);
 
-    /// <summary>Waits for room. Urgent waiters come first, then those of greater priority, equals in order of arrival.</summary>
+    /// <summary>
+    /// Waits until the bytes can be reserved. Urgent waiters are served first, then by priority, then in order of arrival.
+    /// </summary>
     /// <param name="bytes">0 or more.</param>
-    /// <param name="urgent">May use the reserve.</param>
-    /// <param name="priority">Greater is more urgent.</param>
+    /// <param name="urgent">True to allow use of the urgent reserve.</param>
+    /// <param name="priority">Higher is more urgent.</param>
     ValueTask TakeAsync(long bytes, bool urgent, int priority, CancellationToken cancellationToken);
 
-    /// <summary>Gives back what was taken.</summary>
+    /// <summary>Releases reserved bytes.</summary>
     void Return(long bytes, bool urgent);
 }

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>One open request.</summary>
+/// <summary>An in-flight request.</summary>
 internal sealed class InFlightRequest
 {
     public required ulong Id { get; init; }
@@ -17,7 +17,7 @@ internal sealed class InFlightRequest
 
     public required TimeSpan RequestedAt { get; init; }
 
-    /// <summary>Bytes that its peer had given when it was asked.</summary>
+    /// <summary>Total bytes that the peer had served when the request was sent.</summary>
     public required long BytesBefore { get; init; }
 
     public required bool IsHedge { get; init; }
@@ -25,11 +25,13 @@ internal sealed class InFlightRequest
     /// <summary>Another request for the same height, made before this one.</summary>
     public InFlightRequest? Sibling { get; set; }
 
-    /// <summary>Its peer is silent: the height is asked for elsewhere as if this request were not open.</summary>
+    /// <summary>
+    /// True if the peer is unresponsive, so the height is requested elsewhere as if this request did not exist.
+    /// </summary>
     public bool IsAbandoned { get; set; }
 }
 
-/// <summary>The open requests: found by id, and listed in the order in which they were made.</summary>
+/// <summary>The in-flight requests, indexed by ID and ordered by send time.</summary>
 internal sealed class InFlightTable(int max)
 {
     private readonly Dictionary<ulong, LinkedListNode<InFlightRequest>> _byId = [];
@@ -37,16 +39,16 @@ internal sealed class InFlightTable(int max)
 
     public int Count => _byId.Count;
 
-    /// <summary>True if no more fit.</summary>
+    /// <summary>True if the table is at capacity.</summary>
     public bool IsFull => Count >= max;
 
-    /// <summary>The request made first. A node that is removed leads nowhere: take its neighbour before.</summary>
+    /// <summary>The oldest request. A removed list node loses its links, so read its neighbor before removing it.</summary>
     public LinkedListNode<InFlightRequest>? Oldest => _inOrder.First;
 
     /// <summary>The request made last.</summary>
     public LinkedListNode<InFlightRequest>? Newest => _inOrder.Last;
 
-    /// <summary>Opens a request.</summary>
+    /// <summary>Adds a request.</summary>
     public void Add(InFlightRequest request) => _byId.Add(request.Id, _inOrder.AddLast(request));
 
     /// <summary>Finds the request with this id if it is open and was made to this peer.</summary>

@@ -1,20 +1,21 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Guesses which heights a peer lacks, so that it is not asked for each of them.</summary>
+/// <summary>Estimates which heights a peer lacks, to avoid requesting each of them.</summary>
 /// <remarks>
-/// Most peers hold long runs of blocks, and nobody tells where these end. A few "not found" in a row stand for everything between
-/// them, and for as much again on either side. So the next question goes twice as far away. Once a block comes from there, the
-/// next one goes to the middle, until the end is found:
+/// Most peers store long contiguous runs but do not advertise their bounds. After several consecutive "not found" responses, the
+/// span between them and the same width on either side are assumed to be missing, so each probe goes twice as far. Once a block
+/// is returned, binary search finds the boundary:
 /// <code>
-/// held      ++++++++++++++..............................++++++++     .: lacking
-/// asked                 4 5  3        2     1  ×××××××× 0            ×: the first few; then the numbers in turn
+/// stored    ++++++++++++++..............................++++++++     .: missing
+/// probes                4 5  3        2     1  ×××××××× 0            ×: the first few; then in numbered order
 /// </code>
-/// It steers and decides nothing: what nobody else gives is asked for all the same, later.
+/// The estimate is only a hint: a block that no other peer serves is still requested from this peer later.
 /// </remarks>
 internal struct MissingRangeEstimator
 {
-    /// <summary>So many answers without a block between them count as a run. Holes in what a peer holds are mostly
-    /// smaller.</summary>
+    /// <summary>
+    /// Number of consecutive "not found" responses that indicate a missing run. Holes in a peer's data are usually smaller.
+    /// </summary>
     private const int RunMin = 8;
 
     private ulong _low;
@@ -23,20 +24,21 @@ internal struct MissingRangeEstimator
     private ulong? _heldBelow;
     private ulong? _heldAbove;
 
-    /// <summary>The peer lacks a height.</summary>
+    /// <summary>Records that the peer does not have a height.</summary>
     public void OnNotFound(ulong height)
     {
         if (_count == 0 || height <= _heldBelow || height >= _heldAbove)
         {
-            this = new MissingRangeEstimator { _low = height, _high = height, _count = 1 };   // beyond what it holds: another run
+            // Beyond a height that the peer has: start a new run.
+            this = new MissingRangeEstimator { _low = height, _high = height, _count = 1 };
             return;
         }
 
         (_low, _high, _count) = (Math.Min(_low, height), Math.Max(_high, height), _count + 1);
     }
 
-    /// <summary>The peer gave a height.</summary>
-    /// <returns>True if the guess was wrong.</returns>
+    /// <summary>Records that the peer served a height.</summary>
+    /// <returns>True if the estimate was wrong.</returns>
     public bool OnServed(ulong height)
     {
         if (_count == 0) return false;
@@ -52,8 +54,8 @@ internal struct MissingRangeEstimator
         return false;
     }
 
-    /// <summary>True if the peer probably lacks a height.</summary>
-    /// <param name="within">Heights that may be asked for. The next question stays among them.</param>
+    /// <summary>Returns true if the peer probably lacks a height.</summary>
+    /// <param name="within">The heights that may be requested. The next probe stays within them.</param>
     public readonly bool Covers(ulong height, BlockRange within)
     {
         if (_count < RunMin) return false;
@@ -63,7 +65,8 @@ internal struct MissingRangeEstimator
         return height >= _low
             || _low - height <= (_heldBelow is { } below ? (_low - below) / 2 : Reach(width, within.First, _low));
 
-        // Where the heights end sooner, half of the rest. A small rest is not worth a question: it grows as the window moves on.
+        // Near the end of the window, cover half of the remainder. A small remainder is not worth a probe: it grows as the window
+        // moves.
         static ulong Reach(ulong width, ulong low, ulong high) =>
             high > low ? Math.Min(width, Math.Max((high - low) / 2, width / 4)) : width;
     }

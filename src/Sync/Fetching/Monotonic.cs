@@ -3,7 +3,7 @@ namespace OpSync.Sync.Fetching;
 /// <summary>Arithmetic on monotonic times, where <see cref="TimeSpan.MaxValue"/> means never.</summary>
 internal static class Monotonic
 {
-    /// <summary>A time plus a span; never, where the sum is too large.</summary>
+    /// <summary>Adds a span to a time, saturating at "never" on overflow.</summary>
     public static TimeSpan After(TimeSpan time, TimeSpan span) =>
         span > TimeSpan.MaxValue - time ? TimeSpan.MaxValue : time + span;
 

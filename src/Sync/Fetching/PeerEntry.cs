@@ -1,22 +1,22 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>One peer as one sync sees it.</summary>
+/// <summary>The state that one sync tracks for one peer.</summary>
 internal struct PeerEntry
 {
     public PeerKey Key;
     public int InFlightMax;
     public int InFlight;
 
-    /// <summary>True if it may get another request.</summary>
+    /// <summary>True if the peer has a free request slot.</summary>
     public readonly bool HasFreeSlot => InFlight < InFlightMax;
 
-    /// <summary>Bytes expected of its open requests.</summary>
+    /// <summary>Bytes expected from its in-flight requests.</summary>
     public long InFlightBytes;
 
-    /// <summary>What it seems to lack.</summary>
+    /// <summary>Estimate of the heights that the peer lacks.</summary>
     public MissingRangeEstimator MissingRange;
 
-    /// <summary>Heights that it said it lacks since the last one that it gave.</summary>
+    /// <summary>Number of "not found" responses since the peer last served a block.</summary>
     public int NotFoundStreak;
     public TimeSpan CooldownUntil;
     public RefusalReason CooldownReason;
@@ -26,46 +26,51 @@ internal struct PeerEntry
     public int Order;
     public long LeftAt;
 
-    /// <summary>A proven lie keeps it away until then, whatever its own policy says.</summary>
+    /// <summary>
+    /// After a conflicting block, this sync excludes the peer until this time, regardless of the peer's own policy.
+    /// </summary>
     public TimeSpan PenalizedUntil;
 
-    /// <summary>Put aside until then: it sent a block that does not fit the rules of the chain, and either the peer or the rules
-    /// are wrong.</summary>
+    /// <summary>
+    /// The peer is suspended until this time, because it sent a block that violates the chain rules. Either the peer or the rules
+    /// are wrong.
+    /// </summary>
     public TimeSpan SuspendedUntil;
 
-    /// <summary>Where it comes from.</summary>
+    /// <summary>The peer's network origin.</summary>
     public PeerOrigin Origin;
 
-    /// <summary>When it is asked, compared with the others.</summary>
+    /// <summary>The peer's precedence in peer selection.</summary>
     public PeerPreference Preference;
 
-    /// <summary>True if one answer of it can bring consecutive blocks.</summary>
+    /// <summary>True if the peer can serve consecutive blocks in one response.</summary>
     public bool ServesRuns;
 
-    /// <summary>How often its lies were forgiven.</summary>
+    /// <summary>Number of times that the peer's penalties were cleared.</summary>
     public long Pardons;
 
-    /// <summary>How long its answers take.</summary>
+    /// <summary>Model of the peer's response time.</summary>
     public ResponseTimeModel Replies;
 
-    /// <summary>How much longer than expected its slowest open request takes already, as of the last
-    /// <see cref="PeerTable.Refresh"/>.</summary>
+    /// <summary>
+    /// How far its slowest in-flight request has exceeded the expected time, as of the last <see cref="PeerTable.Refresh"/>.
+    /// </summary>
     public TimeSpan Overdue;
 
-    /// <summary>When an answer of any kind came from it last.</summary>
+    /// <summary>When the peer last sent any response.</summary>
     public TimeSpan LastResponseAt;
 
-    /// <summary>Of its last requests, the share that brought a block. 1 to begin with.</summary>
+    /// <summary>Fraction of recent requests that returned a block. Starts at 1.</summary>
     public double Yield;
 
-    /// <summary>Blocks it gave.</summary>
+    /// <summary>Number of blocks served.</summary>
     public long Blocks;
 
     /// <summary>Bytes of those blocks.</summary>
     public long Bytes;
 
-    /// <summary>A peer of which nothing is known.</summary>
-    /// <param name="order">Decides among peers that are equal otherwise.</param>
+    /// <summary>Creates the entry for a new peer.</summary>
+    /// <param name="order">Breaks ties between otherwise equal peers.</param>
     public static PeerEntry New(AvailablePeer offer, int order) => new()
     {
         Key = offer.Peer,

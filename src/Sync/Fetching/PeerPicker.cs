@@ -2,67 +2,77 @@ using System.Numerics;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>What a request is picked a peer for.</summary>
+/// <summary>The urgency of a request, which determines how its peer is selected.</summary>
 internal enum RequestUrgency
 {
-    /// <summary>The cursor's height: the fastest, who may have one request more than its limit.</summary>
+    /// <summary>The cursor's height: the fastest peer, which may exceed its in-flight limit by one.</summary>
     Cursor,
 
-    /// <summary>One of the next heights, or a second copy: the fastest with a free slot.</summary>
+    /// <summary>One of the next heights, or a hedged request: the fastest peer with a free slot.</summary>
     Near,
 
-    /// <summary>A height that is needed soon: the fastest with many free slots. The heights after it go to the same peer, so that
-    /// one answer can bring them all.</summary>
+    /// <summary>
+    /// A height that is needed soon: the fastest peer with many free slots. The following heights go to the same peer, so that
+    /// one response can carry them all.
+    /// </summary>
     Soon,
 
-    /// <summary>A height that is needed later: of those that are fast enough, who has most free slots, and the heights after it
-    /// as well. So the fastest stay free.</summary>
+    /// <summary>
+    /// A height that is needed later, and those following it: the least loaded peer that is fast enough. This keeps the fastest
+    /// peers free.
+    /// </summary>
     Far,
 }
 
-/// <summary>Chooses whom to ask for one height: by measured speed for what is needed soon, by load for the rest.</summary>
-/// <param name="seed">Decides who is tried out.</param>
+/// <summary>Selects the peer for a height: by measured speed if the block is needed soon, otherwise by load.</summary>
+/// <param name="seed">Seeds the random exploration of peers.</param>
 internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTable peers, WindowBudget bytes, int seed)
 {
-    /// <summary>One in so many choices tries out a peer of unknown speed, or any peer: speeds change, and nobody would notice
-    /// otherwise.</summary>
+    /// <summary>
+    /// One in this many selections explores a peer of unknown speed, or a random peer, so that changes in speed are detected.
+    /// </summary>
     private const int ExploreOneIn = 32;
 
-    /// <summary>The favourite is left for another peer only if that one costs less than this share of it,</summary>
+    /// <summary>
+    /// Hysteresis: another peer replaces the favorite only if its cost is below this fraction of the favorite's.
+    /// </summary>
     private const double StickyShare = 0.8;
 
-    /// <summary>and is better by this many milliseconds.</summary>
+    /// <summary>To replace the favorite, another peer must also be better by this many milliseconds.</summary>
     private const double StickyMargin = 2;
 
-    /// <summary>If a fast peer is free again within this time, it is worth waiting for: a few tokens of an op-node
-    /// server.</summary>
+    /// <summary>
+    /// A fast peer is worth waiting for if it becomes free within this time, which equals a few tokens of an op-node server.
+    /// </summary>
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Most heights in a row for one peer.</summary>
+    /// <summary>Maximum number of consecutive heights assigned to one peer.</summary>
     private const int RunMax = 32;
 
     private readonly Random _random = new(seed);
-    private readonly ulong[] _eligible = new ulong[peers.Words];   // who may be asked for the height, busy or not
+    private readonly ulong[] _eligible = new ulong[peers.Words];   // peers eligible for the height, busy or not
     private readonly ulong[] _subset = new ulong[peers.Words];
     private int _favorite = -1;
-    private (int Peer, ulong Last, int Length) _run = (-1, 0, 0);   // heights in a row that one peer was asked for
+    private (int Peer, ulong Last, int Length) _run = (-1, 0, 0);   // consecutive heights assigned to one peer
     private ulong _height;
 
-    /// <summary>The peer to be asked first wherever it can be, or null.</summary>
+    /// <summary>The peer to use first whenever possible, or null.</summary>
     public PeerKey? Preferred { get; set; }
 
     private bool IsNextOfRun => _height + 1 == _run.Last || _height == _run.Last + 1;
 
-    /// <summary>Chooses whom to ask: the preferred one, else by measured speed or load.</summary>
-    /// <param name="excluded">Peers not to ask.</param>
-    /// <param name="within">When the block will be needed. Slower peers are asked only if there are no others.</param>
-    /// <returns>A number, or -1 if nobody can be asked or it is better to wait for somebody busy.</returns>
+    /// <summary>Selects a peer: the preferred one, otherwise by measured speed or load.</summary>
+    /// <param name="excluded">Peers to exclude.</param>
+    /// <param name="within">Time until the block is needed. Slower peers are used only if there are no others.</param>
+    /// <returns>The peer's index, or -1 if no peer is available or it is better to wait for a busy one.</returns>
     public int Pick(long offset, ReadOnlySpan<ulong> excluded, RequestUrgency urgency, TimeSpan within)
     {
         _height = order.At(offset);
         bool isRetry = IsRetryRound(offset);
-        for (int word = 0; word < _eligible.Length; word++) _eligible[word] = peers.Holding(word, _height, isRetry) & ~excluded[word];
-        if (Preferred is { } key && peers.TryFind(key, out int preferred) && Has(peers.Free, preferred) && Has(_eligible, preferred))
+        for (int word = 0; word < _eligible.Length; word++)
+            _eligible[word] = peers.Holding(word, _height, isRetry) & ~excluded[word];
+        if (Preferred is { } key && peers.TryFind(key, out int preferred)
+            && Has(peers.Free, preferred) && Has(_eligible, preferred))
             return urgency is RequestUrgency.Cursor or RequestUrgency.Near || Has(peers.BatchReady, preferred) ? preferred : -1;
 
         if (peers.First.ContainsAnyExcept(0UL))
@@ -74,7 +84,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         ExcludeLastResort();
         if (urgency != RequestUrgency.Cursor && _random.Next(ExploreOneIn) == 0 && Explore(urgency) is var any and >= 0)
         {
-            if (IsNextOfRun) _run.Last = _height;   // the run goes on after it
+            if (IsNextOfRun) _run.Last = _height;   // the run continues after this height
             return any;
         }
 
@@ -84,7 +94,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         return best;
     }
 
-    /// <summary>True if somebody who could be asked, busy or not, is none of these.</summary>
+    /// <summary>Returns true if an eligible peer, busy or not, has not been tried yet.</summary>
     public bool AnyLeft(long offset, ReadOnlySpan<ulong> tried)
     {
         bool mayUseUnreliable = MayUseUnreliable(offset);
@@ -101,14 +111,16 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         return false;
     }
 
-    /// <summary>From the second round on, peers are asked even for what they seem to lack.</summary>
+    /// <summary>From the second round on, peers also receive requests for heights that they appear to lack.</summary>
     private bool IsRetryRound(long offset) => window[offset].Rounds > 0;
 
-    /// <summary>A peer that gives next to nothing is asked only if all others lack the block, or once they all have failed. Until
-    /// then a pause and another try with the others are worth more.</summary>
+    /// <summary>
+    /// A peer that rarely delivers is used only if all others lack the block or have failed. Until then, retrying the others
+    /// after a backoff is more promising.
+    /// </summary>
     private bool MayUseUnreliable(long offset) => IsRetryRound(offset) || !peers.AnyUseful(window.Lacking(offset));
 
-    /// <summary>Leaves out those that are asked last, as long as some other peer may give the block.</summary>
+    /// <summary>Excludes last-resort peers while any other peer may serve the block.</summary>
     private void ExcludeLastResort()
     {
         if (!peers.Last.ContainsAnyExcept(0UL)) return;
@@ -121,15 +133,20 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
     {
         int best = BestFree(_eligible, urgency, within, yieldMin);
         if (best >= 0) return best;
-        if (urgency == RequestUrgency.Cursor) best = Best(peers.Available, _eligible, urgency, TimeSpan.MaxValue, yieldMin, reserve: true);
+        if (urgency == RequestUrgency.Cursor)
+            best = Best(peers.Available, _eligible, urgency, TimeSpan.MaxValue, yieldMin, reserve: true);
         if (best >= 0 || within == TimeSpan.MaxValue) return best;
 
-        // Nobody free is fast enough. If a fast one is only busy, it is better to wait for it.
-        bool isWorthWaiting = urgency == RequestUrgency.Far ? Best(peers.Available, _eligible, urgency, within, yieldMin) >= 0 : AnySoon(within);
-        return isWorthWaiting ? -1 : BestFree(_eligible, urgency == RequestUrgency.Far ? RequestUrgency.Soon : urgency, TimeSpan.MaxValue, yieldMin);
+        // No free peer is fast enough. If a fast peer is merely busy, wait for it.
+        bool isWorthWaiting = urgency == RequestUrgency.Far
+            ? Best(peers.Available, _eligible, urgency, within, yieldMin) >= 0
+            : AnySoon(within);
+        return isWorthWaiting
+            ? -1
+            : BestFree(_eligible, urgency == RequestUrgency.Far ? RequestUrgency.Soon : urgency, TimeSpan.MaxValue, yieldMin);
     }
 
-    /// <summary>The best who is free. What is not needed at once goes to those with many free slots, in runs.</summary>
+    /// <summary>Returns the best free peer. Non-urgent heights go in runs to peers with many free slots.</summary>
     private int BestFree(ReadOnlySpan<ulong> eligible, RequestUrgency urgency, TimeSpan within, double yieldMin)
     {
         if (urgency is RequestUrgency.Cursor or RequestUrgency.Near) return Best(peers.Free, eligible, urgency, within, yieldMin);
@@ -139,7 +156,8 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
     }
 
     private int Best(
-        ReadOnlySpan<ulong> among, ReadOnlySpan<ulong> eligible, RequestUrgency urgency, TimeSpan within, double yieldMin, bool reserve = false)
+        ReadOnlySpan<ulong> among, ReadOnlySpan<ulong> eligible,
+        RequestUrgency urgency, TimeSpan within, double yieldMin, bool reserve = false)
     {
         int best = -1;
         double bestCost = 0;
@@ -162,7 +180,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         return best;
     }
 
-    /// <summary>True if somebody who is fast enough can be asked within a moment.</summary>
+    /// <summary>Returns true if a peer that is fast enough becomes available shortly.</summary>
     private bool AnySoon(TimeSpan within)
     {
         TimeSpan soon = peers.RefreshedAt + Soon;
@@ -172,21 +190,22 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
             {
                 int number = (word << 6) + BitOperations.TrailingZeroCount(bits);
                 ref readonly PeerEntry entry = ref peers[number];
-                if (peers.IsUseful(number) && entry.CooldownUntil <= soon && IsQuick(in entry, within, ifUnknown: false)) return true;
+                if (peers.IsUseful(number) && entry.CooldownUntil <= soon && IsQuick(in entry, within, ifUnknown: false))
+                    return true;
             }
         }
 
         return false;
     }
 
-    /// <summary>True if it will give the block in time.</summary>
+    /// <summary>Returns true if the peer is expected to serve the block before it is needed.</summary>
     private bool IsQuick(in PeerEntry entry, TimeSpan within, bool ifUnknown)
     {
         if (within == TimeSpan.MaxValue) return true;
         return entry.Replies.IsKnown ? entry.Replies.For(bytes.SizeExpected + entry.InFlightBytes) <= within : ifUnknown;
     }
 
-    /// <summary>The time to expect of a peer's answer. It counts more if the peer is busy or often gives nothing.</summary>
+    /// <summary>Returns the peer's expected response time, scaled up if the peer is busy or often fails to deliver.</summary>
     private double Cost(int number)
     {
         ref readonly PeerEntry entry = ref peers[number];
@@ -196,7 +215,7 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
         return number == _favorite ? Math.Max(0, (cost * StickyShare) - StickyMargin) : cost;
     }
 
-    /// <summary>Somebody of unknown speed, or else anybody, drawn evenly.</summary>
+    /// <summary>Picks a peer uniformly at random, preferring peers of unknown speed.</summary>
     private int Explore(RequestUrgency urgency)
     {
         int chosen = -1, seen = 0;
@@ -209,7 +228,8 @@ internal sealed class PeerPicker(HeightOrder order, RequestWindow window, PeerTa
                 ref readonly PeerEntry entry = ref peers[number];
                 bool unknown = !entry.Replies.IsKnown;
                 if (isUnknown && !unknown) continue;
-                if (!peers.IsUseful(number) && (entry.InFlight > 0 || (urgency != RequestUrgency.Far && entry.Blocks == 0))) continue;
+                if (!peers.IsUseful(number) && (entry.InFlight > 0 || (urgency != RequestUrgency.Far && entry.Blocks == 0)))
+                    continue;
                 if (unknown && !isUnknown) (isUnknown, seen) = (true, 0);
                 if (_random.Next(++seen) == 0) chosen = number;
             }

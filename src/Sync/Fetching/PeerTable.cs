@@ -3,21 +3,29 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>The peers that one sync may ask, and what it knows of them. They are numbered, so that a height can remember them in
-/// a row of bits.</summary>
-/// <remarks>A peer that left keeps its number until a newcomer needs it. So a peer cannot end its rest by leaving and
-/// returning.</remarks>
+/// <summary>
+/// The peers available to one sync, and their statistics. Each peer has an index, so that a height can track peers in a bitset.
+/// </summary>
+/// <remarks>
+/// A departed peer keeps its index until a new peer needs it, so a peer cannot escape its cooldown by reconnecting.
+/// </remarks>
 internal sealed class PeerTable
 {
-    /// <summary>A peer that gives less than this share of what it is asked for is of little use: it is asked when nobody else is
-    /// left, and now and then for a block that is needed late.</summary>
+    /// <summary>
+    /// A peer that serves less than this fraction of its requests is of little use. It is used only when no other peer is left,
+    /// and occasionally for a non-urgent block.
+    /// </summary>
     public const double YieldMin = 0.25;
 
-    /// <summary>A peer that gives consecutive blocks in one answer is asked for more once this part of its slots is free. Each
-    /// slot by itself would bring it single requests.</summary>
+    /// <summary>
+    /// A peer that serves consecutive blocks in one response gets new requests once 1/N of its slots are free. Refilling each
+    /// slot immediately would produce single-block requests.
+    /// </summary>
     private const int BatchReadyDivisor = 4;
 
-    /// <summary>Wait this long for a useful peer before asking one that rarely delivers: some tokens of a slow server.</summary>
+    /// <summary>
+    /// How long to wait for a useful peer before using one that rarely delivers: a few tokens of a slow server.
+    /// </summary>
     private static readonly TimeSpan UsefulWait = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<PeerKey, int> _numbers = [];
@@ -34,9 +42,9 @@ internal sealed class PeerTable
     private ResponseTimeModel _typical;
     private long _changes;
 
-    /// <param name="presentMax">Peers present at most.</param>
-    /// <param name="seed">Decides among equal peers.</param>
-    /// <param name="departedMin">Peers remembered beyond those present, at least.</param>
+    /// <param name="presentMax">Maximum number of present peers.</param>
+    /// <param name="seed">Breaks ties between equal peers.</param>
+    /// <param name="departedMin">Minimum number of departed peers to retain.</param>
     public PeerTable(int presentMax, int seed, int departedMin = 64)
     {
         _presentMax = presentMax;
@@ -51,7 +59,7 @@ internal sealed class PeerTable
         _random = new Random(seed);
     }
 
-    /// <summary>64-bit words in a row of peers.</summary>
+    /// <summary>Length of a peer bitset, in 64-bit words.</summary>
     public int Words { get; }
 
     public int Count { get; private set; }
@@ -65,43 +73,45 @@ internal sealed class PeerTable
     /// <summary>True if some peer could take a request now or when a slot is free.</summary>
     public bool AnyAvailable => _available.AsSpan().ContainsAnyExcept(0UL);
 
-    /// <summary>Heights that may be asked for now.</summary>
+    /// <summary>The heights that may currently be requested.</summary>
     public BlockRange Within { get; set; }
 
-    /// <summary>The peer with a number.</summary>
+    /// <summary>The peer at an index.</summary>
     public ref PeerEntry this[int number] => ref _entries[number];
 
-    /// <summary>Peers present and speaking the protocol, resting or not.</summary>
+    /// <summary>Present peers that support the protocol, including those in cooldown.</summary>
     public ReadOnlySpan<ulong> Present => _present;
 
-    /// <summary>Peers present, speaking the protocol and not resting, as of the last <see cref="Refresh"/>.</summary>
+    /// <summary>Present peers that support the protocol and are not in cooldown, as of the last <see cref="Refresh"/>.</summary>
     public ReadOnlySpan<ulong> Available => _available;
 
-    /// <summary>Those of them that have a free slot.</summary>
+    /// <summary>Available peers that have a free slot.</summary>
     public ReadOnlySpan<ulong> Free => _free;
 
-    /// <summary>Those of them that had enough free slots for several blocks at the last <see cref="Refresh"/>, and have one
-    /// still.</summary>
+    /// <summary>
+    /// Available peers that had enough free slots for several blocks at the last <see cref="Refresh"/>, and still have at least
+    /// one.
+    /// </summary>
     public ReadOnlySpan<ulong> BatchReady => _batchReady;
 
-    /// <summary>Those present that are asked before the others.</summary>
+    /// <summary>Present peers that are selected before the others.</summary>
     public ReadOnlySpan<ulong> First => _first;
 
-    /// <summary>Those present that are asked only for what no other gives.</summary>
+    /// <summary>Present peers that are used only for blocks that no other peer serves.</summary>
     public ReadOnlySpan<ulong> Last => _last;
 
     /// <summary>Time of the last <see cref="Refresh"/>.</summary>
     public TimeSpan RefreshedAt { get; private set; }
 
-    /// <summary>The peers that are or were present, by number.</summary>
+    /// <summary>All present and departed peers, by index.</summary>
     public ReadOnlySpan<PeerEntry> Known => _entries.AsSpan(0, _numbers.Count);
 
-    /// <summary>The number of a peer that is or was present.</summary>
+    /// <summary>Finds the index of a present or departed peer.</summary>
     public bool TryFind(PeerKey peer, out int number) => _numbers.TryGetValue(peer, out number);
 
-    /// <summary>First half of replacing the set: lets peers go that are not offered any more.</summary>
-    /// <param name="offers">The new set; what exceeds the maximum, and repetitions, are left out.</param>
-    /// <param name="gone">Receives the numbers of peers that left; their requests must be closed before the second half.</param>
+    /// <summary>Step 1 of replacing the peer set: removes the peers that are not in the new set.</summary>
+    /// <param name="offers">The new set. Duplicates and entries beyond the maximum are ignored.</param>
+    /// <param name="gone">Receives the indexes of removed peers. Their requests must be closed before step 2.</param>
     public void RemoveDeparted(IReadOnlyList<AvailablePeer> offers, List<int> gone)
     {
         _changes++;
@@ -121,10 +131,11 @@ internal sealed class PeerTable
         }
     }
 
-    /// <summary>Second half of replacing the set: lets newcomers in and takes over what changed.</summary>
-    /// <param name="offers">As given to the first half.</param>
-    /// <param name="reassigned">Receives numbers that now mean another peer, or one that was pardoned: nothing is known of them any
-    /// more.</param>
+    /// <summary>Step 2 of replacing the peer set: adds new peers and updates existing ones.</summary>
+    /// <param name="offers">The same set as in step 1.</param>
+    /// <param name="reassigned">
+    /// Receives the indexes that were reassigned or whose penalties were cleared. Their history no longer applies.
+    /// </param>
     public void AddOrUpdate(IReadOnlyList<AvailablePeer> offers, List<int> reassigned)
     {
         foreach (AvailablePeer offer in offers)
@@ -139,7 +150,7 @@ internal sealed class PeerTable
             ref PeerEntry entry = ref _entries[number];
             if (!entry.IsPresent) (entry.IsUnsupported, entry.MissingRange, entry.NotFoundStreak) = (false, default, 0);
 
-            // Its lies were forgiven since: what was held against it is over.
+            // The peer's penalties were cleared, so end its cooldowns.
             if (offer.Pardons > entry.Pardons)
             {
                 entry.CooldownUntil = entry.PenalizedUntil = entry.SuspendedUntil = TimeSpan.MinValue;
@@ -157,7 +168,7 @@ internal sealed class PeerTable
         Count = _kept.Count;
     }
 
-    /// <summary>No new request before <paramref name="until"/>. A rest that ends later stays.</summary>
+    /// <summary>Blocks new requests until <paramref name="until"/>. An existing cooldown that ends later is kept.</summary>
     public void StartCooldown(int number, TimeSpan until, RefusalReason reason)
     {
         ref PeerEntry entry = ref _entries[number];
@@ -166,30 +177,32 @@ internal sealed class PeerTable
         entry.CooldownReason = reason;
     }
 
-    /// <summary>A peer does not speak the protocol now. One that has just started may do so soon: its programs register their
-    /// protocols one after the other.</summary>
+    /// <summary>
+    /// Temporarily marks a peer as not supporting the protocol. A peer that has just started may support it soon, because
+    /// protocols are registered one by one.
+    /// </summary>
     public void MarkUnsupported(int number, TimeSpan now)
     {
         _entries[number].IsUnsupported = true;
         _entries[number].UnsupportedUntil = After(now, RetryBackoff.Unsupported);
     }
 
-    /// <summary>Lets peers be asked again that did not speak the protocol a while ago.</summary>
+    /// <summary>Clears expired "unsupported" marks.</summary>
     public void ExpireUnsupported(TimeSpan now)
     {
         foreach (ref PeerEntry entry in _entries.AsSpan(0, _numbers.Count))
             entry.IsUnsupported &= entry.UnsupportedUntil > now;
     }
 
-    /// <summary>Puts a peer aside that sent a block which does not fit the rules of the chain.</summary>
+    /// <summary>Suspends a peer that sent a block that violates the chain rules.</summary>
     public void Suspend(int number, TimeSpan until)
     {
         _entries[number].SuspendedUntil = until;
         StartCooldown(number, until, RefusalReason.Resting);
     }
 
-    /// <summary>Lets peers that were put aside as doubtful be asked again, if there is nobody else.</summary>
-    /// <param name="except">True for a peer that stays aside all the same.</param>
+    /// <summary>Resumes suspended peers if no other peer is available.</summary>
+    /// <param name="except">Returns true for a peer that must stay suspended.</param>
     public void ResumeSuspended(TimeSpan now, Func<PeerKey, bool> except)
     {
         foreach (ref readonly PeerEntry entry in Known)
@@ -199,12 +212,13 @@ internal sealed class PeerTable
 
         foreach (ref PeerEntry entry in _entries.AsSpan(0, _numbers.Count))
         {
-            if (entry.IsPresent && entry.SuspendedUntil > now && !except(entry.Key)) entry.CooldownUntil = entry.SuspendedUntil = TimeSpan.MinValue;
+            if (entry.IsPresent && entry.SuspendedUntil > now && !except(entry.Key))
+                entry.CooldownUntil = entry.SuspendedUntil = TimeSpan.MinValue;
         }
     }
 
-    /// <summary>Works out who can be asked now.</summary>
-    /// <returns>True if somebody can who could not before.</returns>
+    /// <summary>Recomputes which peers are available.</summary>
+    /// <returns>True if a peer has become available.</returns>
     public bool Refresh(TimeSpan now)
     {
         RefreshedAt = now;
@@ -240,51 +254,50 @@ internal sealed class PeerTable
         return gained;
     }
 
-    /// <summary>False if the peer rarely delivered of late.</summary>
+    /// <summary>Returns false if the peer has rarely delivered recently.</summary>
     public bool IsUseful(int number) => _entries[number].Yield >= YieldMin;
 
-    /// <summary>The time to expect of an answer: as the peer's other answers took, or as is typical if it has given
-    /// none.</summary>
+    /// <summary>Returns the expected response time, from the peer's history, or from that of all peers if it has none.</summary>
     public TimeSpan EstimateResponseTime(int number, long bytes)
     {
         ref readonly ResponseTimeModel replies = ref _entries[number].Replies;
         return replies.IsKnown ? replies.For(bytes) : _typical.For(bytes);
     }
 
-    /// <summary>How much longer an answer of this size takes than an empty one; 1 or more.</summary>
+    /// <summary>Returns the ratio of the response time for this size to that of an empty response; at least 1.</summary>
     public double Weight(int bytes) => _typical.Weight(bytes);
 
-    /// <summary>Learns from an answer.</summary>
-    /// <param name="shared">Bytes of all its answers in that time: they share its line.</param>
-    /// <param name="taken">From asking to its end.</param>
+    /// <summary>Records a response time.</summary>
+    /// <param name="shared">Total bytes of the peer's responses during that time, which share its bandwidth.</param>
+    /// <param name="taken">Time from the request to the end of the response.</param>
     public void RecordResponse(int number, int bytes, long shared, TimeSpan taken)
     {
         _entries[number].Replies.AddSample(shared, taken);
         _typical.AddSample(bytes, taken);
     }
 
-    /// <summary>Learns that an answer takes longer than this, if the peer was thought to be faster.</summary>
+    /// <summary>Records a lower bound for a response time, if it exceeds the current estimate.</summary>
     public void RecordSlowResponse(int number, int bytes, TimeSpan waited)
     {
         if (waited > EstimateResponseTime(number, bytes)) _entries[number].Replies.AddSample(bytes, waited);
     }
 
-    /// <summary>Learns that it gave what it was asked for, or not.</summary>
-    /// <param name="weight">Weight of this request in the average, above 0 and less than 1.</param>
+    /// <summary>Records whether the peer served a request.</summary>
+    /// <param name="weight">Weight of this request in the moving average, between 0 and 1, exclusive.</param>
     public void RecordYield(int number, bool served, double weight)
     {
         ref double yield = ref _entries[number].Yield;
         yield += ((served ? 1 : 0) - yield) * weight;
     }
 
-    /// <summary>Notes that a request has been open for so long.</summary>
+    /// <summary>Records how long a request has been in flight.</summary>
     public void RecordWait(int number, int bytes, TimeSpan waited)
     {
         TimeSpan overdue = waited - EstimateResponseTime(number, bytes);
         if (overdue > _entries[number].Overdue) _entries[number].Overdue = overdue;
     }
 
-    /// <summary>True if there is a useful peer besides these that can be asked now or soon.</summary>
+    /// <summary>Returns true if a useful peer other than the given ones is available or will be soon.</summary>
     public bool AnyUseful(ReadOnlySpan<ulong> except)
     {
         for (int word = 0; word < Words; word++)
@@ -299,7 +312,7 @@ internal sealed class PeerTable
         return false;
     }
 
-    /// <summary>True if somebody present, resting or not, is none of these.</summary>
+    /// <summary>Returns true if any peer other than the given ones is present, even in cooldown.</summary>
     public bool AnyPresent(ReadOnlySpan<ulong> except)
     {
         for (int word = 0; word < Words; word++)
@@ -310,8 +323,8 @@ internal sealed class PeerTable
         return false;
     }
 
-    /// <summary>True if somebody present, resting or not, may hold a height.</summary>
-    /// <param name="lacking">Those that said they do not.</param>
+    /// <summary>Returns true if any present peer, even in cooldown, may have the height.</summary>
+    /// <param name="lacking">Peers that reported the height as not found.</param>
     public bool AnyMayHold(ulong height, ReadOnlySpan<ulong> lacking)
     {
         for (int word = 0; word < Words; word++)
@@ -322,7 +335,7 @@ internal sealed class PeerTable
         return false;
     }
 
-    /// <summary>Counts a request made.</summary>
+    /// <summary>Counts a started request.</summary>
     public void OnRequestStarted(int number, int bytes)
     {
         ref PeerEntry entry = ref _entries[number];
@@ -332,14 +345,14 @@ internal sealed class PeerTable
         _batchReady[number >> 6] &= ~(1UL << (number & 63));
     }
 
-    /// <summary>Counts a request closed.</summary>
+    /// <summary>Counts a closed request.</summary>
     public void OnRequestEnded(int number, int bytes)
     {
         _entries[number].InFlight--;
         _entries[number].InFlightBytes -= bytes;
     }
 
-    /// <summary>When the first resting peer may be asked again; <see cref="TimeSpan.MaxValue"/> if none rests.</summary>
+    /// <summary>Returns when the next cooldown ends; <see cref="TimeSpan.MaxValue"/> if no peer is in cooldown.</summary>
     public TimeSpan NextCooldownEnd(TimeSpan now)
     {
         TimeSpan end = TimeSpan.MaxValue;
@@ -352,7 +365,7 @@ internal sealed class PeerTable
         return end;
     }
 
-    /// <summary>Why peers that are present cannot be asked, each reason once.</summary>
+    /// <summary>Returns the distinct reasons why present peers are unavailable.</summary>
     public SortedSet<RefusalReason> CooldownReasons(TimeSpan now)
     {
         SortedSet<RefusalReason> reasons = [];
@@ -366,9 +379,10 @@ internal sealed class PeerTable
         return reasons;
     }
 
-    /// <summary>Those present, resting or not, that may hold a height, by what they lacked so far: 64 of them, as a word of
-    /// a row.</summary>
-    /// <param name="ignoresGuesses">Take all that are present: the others did not help.</param>
+    /// <summary>
+    /// Returns one 64-bit word of the bitset of present peers, including those in cooldown, that are estimated to have a height.
+    /// </summary>
+    /// <param name="ignoresGuesses">True to include all present peers, because the likely ones did not serve the block.</param>
     public ulong Holding(int word, ulong height, bool ignoresGuesses)
     {
         ulong holding = _present[word];

@@ -1,17 +1,20 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Smoothed rate of blocks and bytes with its spread. A value: a copy may be advanced without touching the
-/// original.</summary>
-/// <remarks>Each second is one reading with a weight of 1/8, so old readings fade. The first few weigh more, as in a plain
-/// average.</remarks>
+/// <summary>
+/// Smoothed rate of blocks and bytes, with its spread. This is a value type: advancing a copy does not affect the original.
+/// </summary>
+/// <remarks>
+/// An exponential moving average with one sample per second and a weight of 1/8. The first few samples weigh more, as in a simple
+/// average.
+/// </remarks>
 internal struct RateMeter
 {
-    /// <summary>Readings before a rate means anything.</summary>
+    /// <summary>Minimum number of samples for a meaningful rate.</summary>
     public const int ReadingsMin = 3;
 
     private const double Weight = 1.0 / 8;
 
-    /// <summary>After so many empty seconds nothing is left of what was before.</summary>
+    /// <summary>After this many idle seconds, the rate is reset to zero.</summary>
     private const int EmptyMax = 64;
 
     private static readonly TimeSpan s_reading = TimeSpan.FromSeconds(1);
@@ -31,8 +34,9 @@ internal struct RateMeter
     /// <summary>True once there are enough readings.</summary>
     public readonly bool IsKnown => _readings >= ReadingsMin;
 
-    /// <summary>Two standard errors of <see cref="Blocks"/>: the rate lies within this of it as long as the world stays as it
-    /// is.</summary>
+    /// <summary>
+    /// Two standard errors of <see cref="Blocks"/>: the true rate is within this distance as long as conditions do not change.
+    /// </summary>
     public readonly double BlocksSpread
     {
         get
@@ -49,7 +53,7 @@ internal struct RateMeter
         _bytes += bytes;
     }
 
-    /// <summary>Takes in the seconds that have passed.</summary>
+    /// <summary>Folds the elapsed seconds into the averages.</summary>
     public void Advance(TimeSpan now)
     {
         TimeSpan end = _end ??= now + s_reading;

@@ -1,9 +1,9 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Limits of what one sync asks its peers for.</summary>
+/// <summary>Limits for the requests that one sync sends to its peers.</summary>
 public record RequestOptions
 {
-    /// <summary>Heights between the cursor and the last height asked for, 64 to 65,536.</summary>
+    /// <summary>Maximum number of heights between the cursor and the last requested height, 64 to 65,536.</summary>
     public int WindowBlocksMax { get; init; } = 4_096;
 
     /// <summary>Bytes quarantined or expected, 1 MiB or more. The window never exceeds what quarantine may hold.</summary>
@@ -12,32 +12,35 @@ public record RequestOptions
     /// <summary>Peers considered at a time, 1 to 1,024.</summary>
     public int PeersMax { get; init; } = 256;
 
-    /// <summary>Requests handed to a peer at once, 1 to 64.</summary>
+    /// <summary>Maximum number of requests per batch to a peer, 1 to 64.</summary>
     public const int BatchItemsMax = 64;
 
-    /// <summary>An accepted request without any outcome is asked elsewhere after this time. By then a message was lost: a slow
-    /// peer has a shorter deadline.</summary>
+    /// <summary>
+    /// An accepted request with no outcome after this time is retried elsewhere. A slow peer would have timed out earlier, so a
+    /// message must have been lost.
+    /// </summary>
     public TimeSpan ReplyLost { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>A height that every usable peer failed to give is asked again after this time, doubling to eight times.</summary>
+    /// <summary>Initial retry delay for a height that no usable peer served. It doubles up to 8 times this value.</summary>
     public TimeSpan NobodyHasRetry { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Size assumed for a block before sizes are known.</summary>
     public int SizeExpectedFirst { get; init; } = 32 << 10;
 
-    /// <summary>Second copies of slow requests as a share of first requests, 0 to 0.5. With 0 none is sent: a height is asked of
-    /// one peer until that peer has failed.</summary>
+    /// <summary>
+    /// Hedged requests as a fraction of first requests, 0 to 0.5. With 0, hedging is disabled, and a height goes to another peer
+    /// only after a failure.
+    /// </summary>
     public double HedgeShareMax { get; init; } = 0.05;
 
-    /// <summary>No second copy is sent before a request has been open this long, however fast peers answer otherwise.</summary>
+    /// <summary>Minimum hedge delay, however fast the peers are.</summary>
     public static readonly TimeSpan HedgeAfterMin = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A second copy may be sent after this time, however slow peers answer otherwise, and while little is known of
-    /// them.</summary>
+    /// <summary>Maximum hedge delay, however slow the peers are. It also applies until there are enough samples.</summary>
     public TimeSpan HedgeAfterMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Checks every limit against its documented bounds.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">A value out of bounds; it names the option.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds. The exception identifies the option.</exception>
     public virtual void Validate()
     {
         Within(WindowBlocksMax, 64, 65_536, nameof(WindowBlocksMax));

@@ -5,35 +5,38 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Decides whom to ask for which heights, and how much at once. What a block proves is its owner's to say.</summary>
+/// <summary>
+/// Decides which heights to request from which peers, and how many concurrently. The owner verifies the blocks.
+/// </summary>
 /// <remarks>
-/// The owner says which heights are needed (<see cref="RequestWindow.SetNeeded"/>) and where its cursor is, tells what became of
-/// each request, and calls <see cref="SendRequests"/> once in each step. Heights are numbered from the highest down
-/// (<see cref="HeightOrder"/>):
+/// The owner marks the needed heights (<see cref="RequestWindow.SetNeeded"/>), sets the cursor, reports each request's outcome,
+/// and calls <see cref="SendRequests"/> once per step. Heights are numbered from the highest down (<see cref="HeightOrder"/>):
 /// <code>
 /// offset   0          Base          Cursor                                  Next            Count
 ///          |- done ---|- has block -|- needed first -- soon -- later -------|- not yet -----|
-/// peers                              the fastest       fast    who has most free slots
+/// peers                              the fastest       fast    least loaded
 /// </code>
-/// Each part owns its state: <see cref="PeerTable"/> the peers, <see cref="RequestWindow"/> what was asked for each height,
-/// <see cref="RequestTracker"/> the requests, <see cref="WindowBudget"/> the bytes, <see cref="HedgedRequests"/> the requests that
-/// take too long. All of it belongs to one sync and is used by one thread at a time.
+/// Each component owns its state: <see cref="PeerTable"/> the peers, <see cref="RequestWindow"/> the request state of each
+/// height, <see cref="RequestTracker"/> the requests, <see cref="WindowBudget"/> the bytes, and <see cref="HedgedRequests"/> the
+/// hedging. All of them belong to one sync and are not thread-safe.
 /// </remarks>
 internal sealed class RequestScheduler
 {
-    /// <summary>Heights after the cursor that are always asked of the fastest peers.</summary>
+    /// <summary>Number of heights after the cursor that always go to the fastest peers.</summary>
     private const int NearBlocks = 16;
 
-    /// <summary>What is needed within so many median answers is needed soon.</summary>
+    /// <summary>A height counts as needed soon if it is needed within this many median response times.</summary>
     private const int NearMedians = 4;
 
-    /// <summary>After so many answers without a block, a sync lets others go first.</summary>
+    /// <summary>After this many consecutive responses without a block, a sync yields to other syncs.</summary>
     private const int EmptyStreakMin = 3;
 
-    /// <summary>Heights looked at in vain in one step, so that no event costs the whole window.</summary>
+    /// <summary>
+    /// Maximum number of heights examined without finding a peer in one step, so that no event scans the entire window.
+    /// </summary>
     private const int MissesMax = 64;
 
-    /// <summary>A step that left heights unseen comes again after this time.</summary>
+    /// <summary>Delay before the next step when a scan was cut short.</summary>
     private static readonly TimeSpan RescanDelay = TimeSpan.FromMilliseconds(10);
 
     private readonly RequestOptions _options;
@@ -46,12 +49,13 @@ internal sealed class RequestScheduler
     private RateMeter _rate;
     private long _scanFrom = -1;
     private bool _peersGained;
-    private int _emptyStreak;   // answers without a block since the last one with a block
+    private int _emptyStreak;   // consecutive responses without a block
 
-    /// <param name="seed">Decides which of equally loaded peers is asked first.</param>
-    /// <param name="batches">Receives the requests to make.</param>
-    /// <param name="cancels">Receives the requests to reset.</param>
-    public RequestScheduler(RequestOptions options, HeightOrder order, int seed, List<RequestBatch> batches, List<RequestCancellation> cancels)
+    /// <param name="seed">Breaks ties between equally loaded peers.</param>
+    /// <param name="batches">Receives the requests to send.</param>
+    /// <param name="cancels">Receives the requests to cancel.</param>
+    public RequestScheduler(
+        RequestOptions options, HeightOrder order, int seed, List<RequestBatch> batches, List<RequestCancellation> cancels)
     {
         (_options, _order) = (options, order);
         Peers = new PeerTable(options.PeersMax, seed);
@@ -64,46 +68,48 @@ internal sealed class RequestScheduler
         Stalls = new StallExplainer(order, Window, Peers, Bytes);
     }
 
-    /// <summary>The peers that may be asked.</summary>
+    /// <summary>The peers available to this sync.</summary>
     public PeerTable Peers { get; }
 
-    /// <summary>The heights that may be asked for.</summary>
+    /// <summary>The heights that may be requested.</summary>
     public RequestWindow Window { get; }
 
-    /// <summary>The peer to be asked first wherever it can be, or null.</summary>
+    /// <summary>The peer to use first whenever possible, or null.</summary>
     public PeerKey? Preferred
     {
         set => _picker.Preferred = value;
     }
 
-    /// <summary>The bytes that may be asked for.</summary>
+    /// <summary>The byte budget of the window.</summary>
     public WindowBudget Bytes { get; }
 
-    /// <summary>Why heights are not asked for, in words.</summary>
+    /// <summary>Produces human-readable reasons why heights are not being requested.</summary>
     public StallExplainer Stalls { get; }
 
     public int InFlight => _tracker.InFlight.Count;
 
-    /// <summary>Requests made, second copies included.</summary>
+    /// <summary>Number of requests sent, including hedged requests.</summary>
     public long Sent => _tracker.Hedging.Sent;
 
-    /// <summary>Second copies among them.</summary>
+    /// <summary>Number of hedged requests sent.</summary>
     public long Hedges => _tracker.Hedging.Hedges;
 
-    /// <summary>The rate at which blocks are used up. A copy.</summary>
+    /// <summary>A copy of the meter for the rate at which blocks are stored.</summary>
     public RateMeter Rate => _rate;
 
-    /// <summary>Tells the hash that the block of an offset must have, or zero where that is not known.</summary>
+    /// <summary>Returns the expected block hash for an offset, or zero if it is unknown.</summary>
     public Func<long, Hash32> HashOf { set => _tracker.HashOf = value; }
 
-    /// <summary>True while nobody is to be asked for anything.</summary>
+    /// <summary>True while no requests may be sent.</summary>
     public bool IsPaused { get; set; }
 
-    /// <summary>False while second copies would be of no use, since nothing can be stored.</summary>
+    /// <summary>False while hedging is pointless because nothing can be stored.</summary>
     public bool MayHedge { get; set; } = true;
 
-    /// <summary>What this sync could use of the memory of the process: enough for what is left of it, within its
-    /// options.</summary>
+    /// <summary>
+    /// Returns the share of the process's memory that this sync could use: enough for its remaining heights, within its
+    /// configured limits.
+    /// </summary>
     /// <param name="left">Heights that have not left the window yet.</param>
     public WindowShare DesiredShare(long left)
     {
@@ -112,16 +118,16 @@ internal sealed class RequestScheduler
         return new WindowShare(bytes, (int)blocks);
     }
 
-    /// <summary>How urgent this sync is beside others: less than all of them while it gets no blocks.</summary>
-    /// <param name="priority">As urgent as it would be otherwise.</param>
+    /// <summary>Returns this sync's effective priority, which is the lowest while it receives no blocks.</summary>
+    /// <param name="priority">The base priority.</param>
     public int PriorityOf(int priority) => _emptyStreak < EmptyStreakMin ? priority : PeerRequester.LowestPriority;
 
-    /// <summary>The same at one peer: those whom it gives blocks go first.</summary>
+    /// <summary>Returns the effective priority at one peer. Syncs that receive blocks from that peer go first.</summary>
     public int PriorityAt(PeerKey peer, int priority) =>
         Peers.TryFind(peer, out int number) && Peers[number] is { Blocks: > 0, NotFoundStreak: < EmptyStreakMin }
             ? priority : PeerRequester.UnproductivePriority(priority);
 
-    /// <summary>Replaces the set of peers. What was asked of those that left is asked elsewhere.</summary>
+    /// <summary>Replaces the set of peers. Requests to removed peers are retried elsewhere.</summary>
     public void SetPeers(IReadOnlyList<AvailablePeer> offers)
     {
         _numbers.Clear();
@@ -141,12 +147,12 @@ internal sealed class RequestScheduler
         Peers.AddOrUpdate(offers, _numbers);
         foreach (int number in _numbers) Window.ClearPeer(number);
 
-        // What the peers offer may have changed as well.
+        // The capabilities of existing peers may have changed too.
         _peersGained = true;
     }
 
-    /// <summary>A peer did not take some requests.</summary>
-    /// <param name="retryAfter">Not to be asked again before this has passed.</param>
+    /// <summary>Handles requests that a peer did not accept.</summary>
+    /// <param name="retryAfter">Minimum delay before the next request to the peer.</param>
     public void OnRefused(PeerKey peer, IReadOnlyList<ulong> requestIds, TimeSpan retryAfter, RefusalReason reason, TimeSpan now)
     {
         foreach (ulong id in requestIds)
@@ -154,7 +160,7 @@ internal sealed class RequestScheduler
             if (!_tracker.TryClose(id, peer, out InFlightRequest? request)) continue;
             _tracker.Uncount(request);
 
-            // A peer that comes and goes must not keep others from their turn.
+            // Mark the peer as tried, so that a flapping peer cannot keep other peers from being tried.
             if (reason is not (RefusalReason.RateLimited or RefusalReason.InFlightFull)) _tracker.MarkTried(request);
         }
 
@@ -163,8 +169,8 @@ internal sealed class RequestScheduler
         Peers.StartCooldown(number, After(now, RetryBackoff.AfterRefusal(retryAfter)), reason);
     }
 
-    /// <summary>Closes the request that a reply belongs to, and learns what the reply says of the peer's speed.</summary>
-    /// <returns>False if it is not open any more. Its block may be of use all the same.</returns>
+    /// <summary>Closes the request that a reply belongs to, and updates the peer's speed estimate.</summary>
+    /// <returns>False if the request is no longer in flight. Its block may still be useful.</returns>
     public bool TryClose(in FetchReply reply, TimeSpan now, [NotNullWhen(true)] out InFlightRequest? request)
     {
         if (!_tracker.TryClose(reply.RequestId, reply.Peer, out request)) return false;
@@ -187,7 +193,7 @@ internal sealed class RequestScheduler
         switch (outcome)
         {
             case FetchOutcome.RateLimited:
-                // Its own policy knows for how long, and says so when it is asked again.
+                // The peer's own policy knows the actual delay, and returns it with the next request.
                 Peers.StartCooldown(request.PeerIndex, After(now, RetryBackoff.AfterRefusal(default)), RefusalReason.RateLimited);
                 break;
             case FetchOutcome.OurFault:
@@ -211,31 +217,32 @@ internal sealed class RequestScheduler
                 _tracker.MarkTried(request);
                 _emptyStreak++;
                 if (outcome != FetchOutcome.NotFound) break;
-                Peers[request.PeerIndex].NotFoundStreak++;   // who is only late may well have the rest
+                // Only "not found" counts: a peer that is merely slow may have the other blocks.
+                Peers[request.PeerIndex].NotFoundStreak++;
                 Peers[request.PeerIndex].MissingRange.OnNotFound(_order.At(request.Offset));
                 if (Window.Contains(request.Offset)) Window.MarkLacking(request.Offset, request.PeerIndex);
                 break;
         }
     }
 
-    /// <summary>A peer gave a block that helps nobody: others go first, as if it had given none.</summary>
+    /// <summary>Handles a useless block from a peer: lowers this sync's priority as if no block had been served.</summary>
     public void OnUseless(PeerKey peer)
     {
         _emptyStreak = EmptyStreakMin;
         if (Peers.TryFind(peer, out int number)) Peers[number].NotFoundStreak = EmptyStreakMin;
     }
 
-    /// <summary>The store took a block.</summary>
+    /// <summary>Records that a block was stored.</summary>
     public void OnStored(int size, TimeSpan now)
     {
         _rate.Add(now, 1, size);
         Bytes.OnStored(size);
     }
 
-    /// <summary>Gives up what is asked for a height that has its block.</summary>
+    /// <summary>Cancels the remaining requests for a height that has its block.</summary>
     public void CancelLosers(long offset, TimeSpan now) => _tracker.CancelLosers(offset, now);
 
-    /// <summary>Gives up all that a peer was asked for.</summary>
+    /// <summary>Cancels all requests to a peer.</summary>
     public void CancelAllOf(int peer)
     {
         for (LinkedListNode<InFlightRequest>? at = InFlightRequests.Oldest, next; at is not null; at = next)
@@ -245,11 +252,13 @@ internal sealed class RequestScheduler
         }
     }
 
-    /// <summary>Gives up requests from an offset on, the newest first, until the window keeps within its bytes.</summary>
-    /// <returns>True if it does.</returns>
+    /// <summary>Cancels requests at or beyond an offset, the newest first, until the window is within its byte limit.</summary>
+    /// <returns>True if the window is within the limit.</returns>
     public bool TryFreeBytes(long from)
     {
-        for (LinkedListNode<InFlightRequest>? at = InFlightRequests.Newest, older; at is not null && !Bytes.HasCapacityFor(0); at = older)
+        for (LinkedListNode<InFlightRequest>? at = InFlightRequests.Newest, older;
+            at is not null && !Bytes.HasCapacityFor(0);
+            at = older)
         {
             older = at.Previous;
             if (at.Value.Offset >= from && !at.Value.IsAbandoned) _tracker.Cancel(at.Value);
@@ -264,7 +273,7 @@ internal sealed class RequestScheduler
         while (InFlightRequests.Oldest is { } at) _tracker.Close(at.Value);
     }
 
-    /// <summary>Does what time alone makes due.</summary>
+    /// <summary>Expires lost requests and starts the retries that are due.</summary>
     public void Expire(TimeSpan now)
     {
         while (InFlightRequests.Oldest is { Value: var request } && After(request.RequestedAt, _options.ReplyLost) <= now)
@@ -278,12 +287,14 @@ internal sealed class RequestScheduler
         _retries.BeginDue(now);
     }
 
-    /// <summary>Works out who can be asked now. To be called once in each step, before <see cref="SendRequests"/>.</summary>
+    /// <summary>Recomputes which peers are available. Call it once per step, before <see cref="SendRequests"/>.</summary>
     public void RefreshPeers(TimeSpan now) => _peersGained |= Peers.Refresh(now);
 
-    /// <summary>Hands out what is wanted: the cursor's height first, then second copies, since each frees the slot of a request
-    /// that takes long, then the rest in order.</summary>
-    /// <param name="cursorOnly">Nothing beyond the cursor would be of use now.</param>
+    /// <summary>
+    /// Issues requests: first the cursor's height, then hedged requests, since each frees the slot of a slow request, then the
+    /// other heights in order.
+    /// </summary>
+    /// <param name="cursorOnly">True if nothing beyond the cursor is currently useful.</param>
     public void SendRequests(bool cursorOnly, TimeSpan now)
     {
         if (Window.Next > Window.Base) Peers.Within = new BlockRange(_order.At(Window.Next - 1), _order.At(Window.Base));
@@ -293,13 +304,13 @@ internal sealed class RequestScheduler
         if (IsPaused || now < Bytes.LowMemoryUntil) return;
         _rate.Advance(now);
 
-        // The cursor's height may pass the limits, or a full quarantine would wait for it for ever. But if linked blocks fill the
-        // window alone, it waits too: those leave by the store, and the store sets the pace.
+        // The cursor's height may exceed the limits; otherwise a full quarantine would deadlock waiting for it. If linked blocks
+        // alone fill the window, the cursor waits too: only the store drains them, and it applies backpressure.
         long cursor = Window.Cursor;
         while (Window.Contains(cursor) && Window.Wanted[cursor] && Bytes.Linked < Bytes.Allowed && Bytes.FitsCursor
             && TrySend(cursor, RequestUrgency.Cursor, TimeSpan.MaxValue, now))
         {
-            // Of a disputed height, all that are free are asked.
+            // A disputed height is requested from several free peers concurrently.
         }
 
         if (cursorOnly) return;
@@ -311,7 +322,9 @@ internal sealed class RequestScheduler
         if (_scanFrom >= 0 && from >= _scanFrom) Scan(from, now);
     }
 
-    /// <summary>When <see cref="Expire"/> or <see cref="SendRequests"/> will have something to do, if nothing else happens.</summary>
+    /// <summary>
+    /// When <see cref="Expire"/> or <see cref="SendRequests"/> will have something to do, if nothing else happens.
+    /// </summary>
     public TimeSpan NextDue(TimeSpan now)
     {
         TimeSpan due = _retries.NextDue;
@@ -326,7 +339,7 @@ internal sealed class RequestScheduler
 
     private InFlightTable InFlightRequests => _tracker.InFlight;
 
-    /// <summary>Heights that nobody gave are asked for at once when somebody new may have them.</summary>
+    /// <summary>Retries parked heights immediately when a newly available peer may have them.</summary>
     private void UnparkForNewPeers()
     {
         if (!_peersGained) return;
@@ -337,9 +350,11 @@ internal sealed class RequestScheduler
         }
     }
 
-    /// <summary>Asks for wanted heights from an offset on.</summary>
-    /// <remarks>Where many heights wait for peers that are busy, only so many of them are looked at in one step. The next step
-    /// looks at the first ones again, and then goes on where this one ended.</remarks>
+    /// <summary>Requests the wanted heights, starting at an offset.</summary>
+    /// <remarks>
+    /// If many heights are waiting for busy peers, each step examines only a limited number. The next step rechecks the first
+    /// ones and then resumes where this one stopped.
+    /// </remarks>
     private void Scan(long from, TimeSpan now)
     {
         int left = MissesMax;
@@ -366,8 +381,10 @@ internal sealed class RequestScheduler
         }
     }
 
-    /// <summary>A peer that takes longer than this is not asked for what is needed soon, if others may be. The cursor would wait
-    /// for it, and a second copy would use up what others can give.</summary>
+    /// <summary>
+    /// Returns the maximum expected response time for a height that is needed soon, if other peers are available. A slower peer
+    /// would block the cursor, and hedging it would consume other peers' capacity.
+    /// </summary>
     private TimeSpan NearLatencyLimit(TimeSpan needed)
     {
         if (!_tracker.Hedging.IsKnown) return TimeSpan.MaxValue;
@@ -375,7 +392,7 @@ internal sealed class RequestScheduler
         return needed < TimeSpan.MaxValue && needed > few ? needed : few;
     }
 
-    /// <summary>When the cursor will come to an offset, at the present rate.</summary>
+    /// <summary>Returns the time until the cursor reaches an offset at the current rate.</summary>
     private TimeSpan NeededIn(long offset)
     {
         if (!_rate.IsKnown || _rate.Blocks < 1) return TimeSpan.MaxValue;

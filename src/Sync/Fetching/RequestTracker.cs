@@ -3,53 +3,57 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Makes requests, closes them, and keeps every account of them: of the height, of the peer, of the bytes, of the
-/// copies.</summary>
-/// <param name="window">What was asked for each height.</param>
-/// <param name="batches">Receives the requests to make.</param>
-/// <param name="cancels">Receives the requests to reset.</param>
+/// <summary>Creates and closes requests, and keeps the per-height, per-peer, byte and hedge counters consistent.</summary>
+/// <param name="window">The request state of each height.</param>
+/// <param name="batches">Receives the requests to send.</param>
+/// <param name="cancels">Receives the requests to cancel.</param>
 internal sealed class RequestTracker(
     RequestOptions options, HeightOrder order, RequestWindow window, PeerTable peers, WindowBudget bytes,
     List<RequestBatch> batches, List<RequestCancellation> cancels)
 {
-    /// <summary>Weight of one answer, or one failure, in the share that a peer gives. After five failures in a row nobody counts
-    /// on it.</summary>
+    /// <summary>
+    /// Weight of one response or failure in a peer's yield. After 5 consecutive failures, the peer is no longer considered
+    /// useful.
+    /// </summary>
     public const double YieldWeight = 0.25;
 
-    /// <summary>The same for a request that was given up because another peer was quicker, while this one said nothing.</summary>
+    /// <summary>
+    /// The weight for a request that was canceled because another peer was faster while this one was unresponsive.
+    /// </summary>
     private const double YieldWeightLost = 1.0 / 8;
 
     private readonly List<BlockRequest>?[] _itemsOf = new List<BlockRequest>?[peers.Words * 64];
     private readonly List<int> _requestedPeers = [];
     private ulong _lastId;
 
-    /// <summary>The open requests.</summary>
+    /// <summary>The in-flight requests.</summary>
     public InFlightTable InFlight { get; } = new(2 * (options.WindowBlocksMax + RequestWindow.DisputedRequestsMax));
 
-    /// <summary>When a request is late, and how many second copies there may be.</summary>
+    /// <summary>The hedging policy.</summary>
     public HedgingPolicy Hedging { get; } = new(options.HedgeShareMax, RequestOptions.HedgeAfterMin, options.HedgeAfterMax);
 
-    /// <summary>Tells the hash that the block of an offset must have, or zero where that is not known.</summary>
+    /// <summary>Returns the expected block hash for an offset, or zero if it is unknown.</summary>
     public Func<long, Hash32> HashOf { get; set; } = static _ => default;
 
-    /// <summary>Heights from here on may not be asked for now: other syncs share the memory.</summary>
+    /// <summary>The first offset that may not be requested yet, because the memory is shared with other syncs.</summary>
     public long End => Math.Min(window.Next, window.Base + bytes.Share.Blocks);
 
-    /// <summary>True if nothing can be asked for but second copies: the window is full, or all that is left is asked
-    /// for.</summary>
+    /// <summary>
+    /// True if only hedged requests can be sent: the window is full, or all remaining heights are already requested.
+    /// </summary>
     public bool IsIdle => !Fits(bytes.SizeExpected) || window.Wanted.Next(window.Base, End) < 0;
 
-    /// <summary>True if so much more may be asked for.</summary>
+    /// <summary>Returns true if this many more bytes may be requested.</summary>
     public bool Fits(int size) => bytes.Fits(size, InFlight.Count);
 
-    /// <summary>Begins the requests of a new step: lists handed out before belong to who got them.</summary>
+    /// <summary>Starts new batches for this step. Lists from earlier steps belong to their recipients.</summary>
     public void BeginStep()
     {
         foreach (int peer in _requestedPeers) _itemsOf[peer] = null;
         _requestedPeers.Clear();
     }
 
-    /// <summary>Asks a peer for a height.</summary>
+    /// <summary>Requests a height from a peer.</summary>
     public void Send(long offset, int peer, bool isHedge, TimeSpan now)
     {
         ref HeightRequests height = ref window[offset];
@@ -73,8 +77,8 @@ internal sealed class RequestTracker(
         bytes.Requested += expected;
         Hedging.Count(1, isHedge);
 
-        // The first height may be asked of several peers at once, but of none twice. What becomes of the request decides what
-        // stays.
+        // The first height may be requested from several peers concurrently, but not twice from the same one. The request's
+        // outcome decides whether the mark stays.
         if (offset == 0) window.MarkTried(offset, peer);
         window.Update(offset);
 
@@ -89,7 +93,7 @@ internal sealed class RequestTracker(
         items.Add(new BlockRequest(request.Id, order.At(offset), offset == window.Cursor, expected, Trusted: HashOf(offset)));
     }
 
-    /// <summary>Closes a request that has ended, if it is open.</summary>
+    /// <summary>Closes a request that has ended, if it is still tracked.</summary>
     public bool TryClose(ulong id, PeerKey peer, [NotNullWhen(true)] out InFlightRequest? request)
     {
         if (!InFlight.TryFind(id, peer, out request)) return false;
@@ -97,16 +101,16 @@ internal sealed class RequestTracker(
         return true;
     }
 
-    /// <summary>A request was not made after all.</summary>
+    /// <summary>Reverts the accounting for a request that was never sent.</summary>
     public void Uncount(InFlightRequest request) => Hedging.Count(-1, request.IsHedge);
 
-    /// <summary>Its peer is not asked for this height again in this round.</summary>
+    /// <summary>Excludes the request's peer from this height for the rest of the round.</summary>
     public void MarkTried(InFlightRequest request)
     {
         if (window.Contains(request.Offset)) window.MarkTried(request.Offset, request.PeerIndex);
     }
 
-    /// <summary>Gives up a request. That is nobody's fault.</summary>
+    /// <summary>Cancels a request without penalizing the peer.</summary>
     public void Cancel(InFlightRequest request)
     {
         Close(request);
@@ -120,13 +124,13 @@ internal sealed class RequestTracker(
         cancels.Add(new RequestCancellation(request.Peer, new List<ulong> { request.Id }));
     }
 
-    /// <summary>Gives up all that is asked for a height, since its block is here.</summary>
+    /// <summary>Cancels all requests for a height whose block has arrived.</summary>
     public void CancelLosers(long offset, TimeSpan now)
     {
         while (window[offset].Newest is { } request)
         {
-            // A peer that lost the race is at least as slow as this. If only its quick answers counted, it would look fast for
-            // ever.
+            // A peer that lost the race is at least this slow. If only its fast responses were sampled, it would always appear
+            // fast.
             if (IsSilent(request, now)) peers.RecordYield(request.PeerIndex, served: false, YieldWeightLost);
             RecordSlowResponse(request, now);
             Hedging.AddSample((now - request.RequestedAt) / peers.Weight(request.Expected));
@@ -134,7 +138,7 @@ internal sealed class RequestTracker(
         }
     }
 
-    /// <summary>Learns from a block that arrived in time.</summary>
+    /// <summary>Records a successful response to an in-flight request.</summary>
     public void RecordSuccess(InFlightRequest request, int size, TimeSpan now)
     {
         TimeSpan taken = now - request.RequestedAt;
@@ -146,12 +150,11 @@ internal sealed class RequestTracker(
         peers.RecordResponse(request.PeerIndex, size, peer.Bytes - request.BytesBefore, taken);
     }
 
-    /// <summary>Learns that a peer takes longer than this request has been open.</summary>
+    /// <summary>Records the request's age as a lower bound for the peer's response time.</summary>
     public void RecordSlowResponse(InFlightRequest request, TimeSpan now) =>
         peers.RecordSlowResponse(request.PeerIndex, request.Expected, now - request.RequestedAt);
 
-    /// <summary>Counts on a request no more: the height is asked for elsewhere as if it were not open. If the answer comes after
-    /// all, it is used.</summary>
+    /// <summary>Abandons a request, so that the height is requested elsewhere. A late response is still used.</summary>
     public void Abandon(InFlightRequest request)
     {
         request.IsAbandoned = true;
@@ -181,7 +184,9 @@ internal sealed class RequestTracker(
         window.Update(request.Offset);
     }
 
-    /// <summary>True if its peer gave no sign of life since it was asked, for far longer than its answers take.</summary>
+    /// <summary>
+    /// Returns true if the peer has sent no response since the request, for far longer than its expected response time.
+    /// </summary>
     private bool IsSilent(InFlightRequest request, TimeSpan now) => peers[request.PeerIndex].LastResponseAt < request.RequestedAt
         && now - request.RequestedAt > 2 * peers.EstimateResponseTime(request.PeerIndex, request.Expected);
 }

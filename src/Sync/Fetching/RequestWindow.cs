@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>What was asked for one height.</summary>
+/// <summary>The request state of one height.</summary>
 internal struct HeightRequests
 {
     /// <summary>The height lacks its block, and this sync is to fetch it.</summary>
@@ -10,33 +10,35 @@ internal struct HeightRequests
 
     public byte Open;
 
-    /// <summary>How many of them are written off: their peers are silent.</summary>
+    /// <summary>Number of in-flight requests that were abandoned because their peers are unresponsive.</summary>
     public byte Abandoned;
 
-    /// <summary>How often every peer failed to give it; at most <see cref="RetryBackoff.DoublingsMax"/>.</summary>
+    /// <summary>Number of rounds in which no peer served the height; at most <see cref="RetryBackoff.DoublingsMax"/>.</summary>
     public byte Rounds;
 
-    /// <summary>How often its answer was lost through a fault of ours.</summary>
+    /// <summary>Number of responses lost to local faults.</summary>
     public byte LocalFaults;
 
-    /// <summary>True while it is parked for such a fault. No other peer can help then.</summary>
+    /// <summary>True while the height is parked because of a local fault, in which case another peer cannot help.</summary>
     public bool IsLocallyBlocked;
 
-    /// <summary>While parked: when to ask again.</summary>
+    /// <summary>When to retry a parked height.</summary>
     public TimeSpan RetryAt;
 
-    /// <summary>The request made last, if any is open.</summary>
+    /// <summary>The most recent in-flight request, if any.</summary>
     public InFlightRequest? Newest;
 }
 
-/// <summary>The sliding window of heights that may be asked for, addressed by offset (<see cref="HeightOrder"/>).</summary>
+/// <summary>The sliding window of heights that may be requested, addressed by offset (<see cref="HeightOrder"/>).</summary>
 /// <remarks>
-/// Offsets <c>[Base, Next)</c> are inside. It is a ring, so nothing moves when it slides, and a sync over millions of heights
-/// costs no more than its window.
+/// The window contains the offsets <c>[Base, Next)</c>. It is a ring buffer, so sliding copies nothing, and a sync over millions
+/// of heights needs memory only for its window.
 /// </remarks>
 internal sealed class RequestWindow
 {
-    /// <summary>Requests open at once for a disputed first height. Any other height has one, besides second copies.</summary>
+    /// <summary>
+    /// Maximum number of concurrent requests for a disputed first height. Any other height has one, plus hedged requests.
+    /// </summary>
     public const int DisputedRequestsMax = 4;
 
     private readonly HeightRequests[] _heights;
@@ -47,9 +49,9 @@ internal sealed class RequestWindow
     private readonly int _blocksMax;
     private readonly long _total;
 
-    /// <param name="blocksMax">Heights inside at most.</param>
-    /// <param name="total">Heights of the whole sync.</param>
-    /// <param name="peerWords">64-bit words per row of peers.</param>
+    /// <param name="blocksMax">Maximum number of heights in the window.</param>
+    /// <param name="total">Number of heights in the entire sync.</param>
+    /// <param name="peerWords">Length of a peer bitset, in 64-bit words.</param>
     public RequestWindow(int blocksMax, long total, int peerWords)
     {
         Capacity = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(64, Math.Min(blocksMax, total)));
@@ -64,7 +66,7 @@ internal sealed class RequestWindow
         Parked = new RingBits(Capacity);
     }
 
-    /// <summary>Places in the ring, a power of two.</summary>
+    /// <summary>Size of the ring buffer, a power of two.</summary>
     public int Capacity { get; }
 
     /// <summary>Smallest offset inside.</summary>
@@ -73,45 +75,49 @@ internal sealed class RequestWindow
     /// <summary>Smallest offset beyond the window.</summary>
     public long Next { get; private set; }
 
-    /// <summary>The offset that everything waits for: nothing beyond it can be used up before its block is there.</summary>
+    /// <summary>The offset that blocks all progress: nothing beyond it can be consumed until its block arrives.</summary>
     public long Cursor { get; set; }
 
-    /// <summary>True while peers disagree on offset 0: then up to <see cref="DisputedRequestsMax"/> of them are asked for it at
-    /// once.</summary>
-    /// <remarks>A new value counts from the next change of that height on.</remarks>
+    /// <summary>
+    /// True while peers disagree on offset 0, which is then requested from up to <see cref="DisputedRequestsMax"/> peers
+    /// concurrently.
+    /// </summary>
+    /// <remarks>A new value takes effect at the next update of that height.</remarks>
     public bool IsFirstDisputed { get; set; }
 
-    /// <summary>Offsets to ask for: needed, and no request is open that is counted upon.</summary>
+    /// <summary>Offsets to request: those that are needed and have no active request.</summary>
     public RingBits Wanted { get; }
 
-    /// <summary>Offsets that every usable peer failed to give and that wait for another round.</summary>
+    /// <summary>Offsets that no usable peer served and that are waiting for a retry round.</summary>
     public RingBits Parked { get; }
 
     /// <summary>True once no height is left that could enter.</summary>
     public bool IsAtEnd => Next == _total;
 
-    /// <summary>What was asked for an offset inside.</summary>
+    /// <summary>The request state of an offset in the window.</summary>
     public ref HeightRequests this[long offset] => ref _heights[(int)offset & _mask];
 
     /// <summary>True if the offset is inside.</summary>
     public bool Contains(long offset) => offset >= Base && offset < Next;
 
-    /// <summary>The peers not to be asked for this height again in this round: they lack it, failed, or sent it.</summary>
+    /// <summary>
+    /// Returns the peers that are excluded from this height for this round, because they lack it, failed, or already sent it.
+    /// </summary>
     public Span<ulong> Tried(long offset) => _tried.AsSpan(((int)offset & _mask) * _words, _words);
 
-    /// <summary>The peers that said they lack this height. They are asked again last.</summary>
+    /// <summary>Returns the peers that reported this height as not found. They are retried last.</summary>
     public Span<ulong> Lacking(long offset) => _lacking.AsSpan(((int)offset & _mask) * _words, _words);
 
-    /// <summary>Remembers that a peer lacks a height.</summary>
+    /// <summary>Records that a peer lacks a height.</summary>
     public void MarkLacking(long offset, int peer) => Lacking(offset)[peer >> 6] |= 1UL << (peer & 63);
 
-    /// <summary>Remembers that a peer was tried.</summary>
+    /// <summary>Records that a peer was tried.</summary>
     public void MarkTried(long offset, int peer) => Tried(offset)[peer >> 6] |= 1UL << (peer & 63);
 
-    /// <summary>Forgets that a peer was tried.</summary>
+    /// <summary>Clears a peer's "tried" mark.</summary>
     public void ClearTried(long offset, int peer) => Tried(offset)[peer >> 6] &= ~(1UL << (peer & 63));
 
-    /// <summary>Forgets a peer at all heights: its number now means another peer, or its faults were forgiven.</summary>
+    /// <summary>Clears a peer's marks at all heights, because its index was reassigned or its penalties were cleared.</summary>
     public void ClearPeer(int peer)
     {
         for (long offset = Base; offset < Next; offset++)
@@ -121,7 +127,7 @@ internal sealed class RequestWindow
         }
     }
 
-    /// <summary>Says whether a height is to be fetched.</summary>
+    /// <summary>Sets whether a height must be fetched.</summary>
     public void SetNeeded(long offset, bool needed)
     {
         this[offset].IsNeeded = needed;
@@ -137,14 +143,14 @@ internal sealed class RequestWindow
         Wanted[offset] = height.IsNeeded && height.Open - height.Abandoned < requestsMax && !Parked[offset];
     }
 
-    /// <summary>Lets a height wait for its next round, or ends the wait.</summary>
+    /// <summary>Parks a height until its next retry round, or unparks it.</summary>
     public void SetParked(long offset, bool parked)
     {
         Parked[offset] = parked;
         Update(offset);
     }
 
-    /// <summary>Lets the next height in, if there is one and room for it.</summary>
+    /// <summary>Admits the next height, if there is one and the window has capacity.</summary>
     public bool TryAdmit(out long offset)
     {
         offset = Next;
@@ -153,7 +159,7 @@ internal sealed class RequestWindow
         return true;
     }
 
-    /// <summary>Lets the first height go: it has its block.</summary>
+    /// <summary>Removes the first height, which has its block.</summary>
     public void Advance()
     {
         this[Base] = default;
@@ -162,6 +168,6 @@ internal sealed class RequestWindow
         Base++;
     }
 
-    /// <summary>Goes on further ahead. The window must be empty.</summary>
+    /// <summary>Skips ahead to an offset. The window must be empty.</summary>
     public void SkipTo(long offset) => Base = Next = offset;
 }

@@ -1,42 +1,48 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>How long an answer of a peer takes: <c>latency + bytes * time per byte</c>. Both are learned from answers of all
-/// sizes, so that a peer that was asked for small blocks can be compared with one that was asked for large ones.</summary>
-/// <remarks>Normalised least mean squares (Widrow and Hoff, 1960): the error of a prediction corrects both parts, the latency
-/// more if the answer was small, the time per byte more if it was large.</remarks>
+/// <summary>
+/// Models a peer's response time as <c>latency + bytes * time per byte</c>. Both terms are learned from responses of all sizes,
+/// so that peers that served small blocks can be compared with peers that served large ones.
+/// </summary>
+/// <remarks>
+/// Uses normalized least mean squares (Widrow and Hoff, 1960). The prediction error corrects both terms: mostly the latency for a
+/// small response, and mostly the time per byte for a large one.
+/// </remarks>
 internal struct ResponseTimeModel
 {
-    /// <summary>How far one answer moves what is expected of the next.</summary>
+    /// <summary>The learning rate.</summary>
     private const double Step = 1.0 / 8;
 
-    /// <summary>An answer counts as at most this many times slower than usual: a single one may be slow although its peer is
-    /// not.</summary>
+    /// <summary>
+    /// Caps the error of one sample at this multiple of the expected time, because a fast peer may have a single slow response.
+    /// </summary>
     private const double OutlierFactorMax = 4;
 
-    /// <summary>An answer of this size corrects both parts alike, bytes.</summary>
+    /// <summary>Response size in bytes at which both terms are corrected equally.</summary>
     private const double Scale = 64 << 10;
 
-    /// <summary>Assumed until a large answer comes, seconds per byte: a line of 8 MB/s.</summary>
+    /// <summary>Initial seconds per byte, used until a large response arrives: a bandwidth of 8 MB/s.</summary>
     private const double PerByteFirst = 1 / 8e6;
 
-    /// <summary>Shorter times count as this, seconds.</summary>
+    /// <summary>Lower bound for times, in seconds.</summary>
     private const double Least = 0.001;
 
     private double _latency;
     private double _perScale;
     private bool _knowsLarge;
 
-    /// <summary>True once there was an answer.</summary>
+    /// <summary>True once there is a sample.</summary>
     public readonly bool IsKnown => _perScale > 0;
 
-    /// <summary>What an answer will take.</summary>
+    /// <summary>Returns the expected response time for a size.</summary>
     public readonly TimeSpan For(long bytes) => TimeSpan.FromSeconds(Seconds(bytes / Scale));
 
-    /// <summary>How much longer an answer of this size takes than an empty one; 1 or more.</summary>
-    public readonly double Weight(int bytes) => 1 + (bytes / Scale * (IsKnown ? Math.Min(1, _perScale / Math.Max(_latency, Least)) : 1));
+    /// <summary>Returns the ratio of the response time for this size to that of an empty response; at least 1.</summary>
+    public readonly double Weight(int bytes) =>
+        1 + (bytes / Scale * (IsKnown ? Math.Min(1, _perScale / Math.Max(_latency, Least)) : 1));
 
-    /// <summary>An answer took so long.</summary>
-    /// <param name="taken">From asking to its end.</param>
+    /// <summary>Adds a response time sample.</summary>
+    /// <param name="taken">Time from the request to the end of the response.</param>
     public void AddSample(long bytes, TimeSpan taken)
     {
         double size = bytes / Scale, seconds = taken.TotalSeconds;

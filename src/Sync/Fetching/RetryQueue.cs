@@ -2,31 +2,36 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Heights that nobody gave, or that we failed to take in, wait here before they are asked for again. Each time, the
-/// wait is longer.</summary>
+/// <summary>
+/// Schedules retries with exponential backoff for heights that no peer served or that failed because of a local fault.
+/// </summary>
 internal sealed class RetryQueue(RequestOptions options, HeightOrder order, RequestWindow window, PeerTable peers)
 {
-    /// <summary>Of heights that everybody lacks, about so many are asked for in the time of the longest wait. They stand for the
-    /// others: what is not there yet mostly comes together.</summary>
+    /// <summary>
+    /// Approximate number of heights that are probed per maximum backoff period, among those that all peers lack. They serve as a
+    /// sample, because missing blocks usually become available together.
+    /// </summary>
     private const int ProbesMax = 16;
 
-    /// <summary>This part of <see cref="RequestOptions.NobodyHasRetry"/> is the pause for a height that somebody failed to
-    /// give.</summary>
+    /// <summary>
+    /// Divides <see cref="RequestOptions.NobodyHasRetry"/> to give the backoff for a height that a peer may have but failed to
+    /// serve.
+    /// </summary>
     private const int FailedRetryParts = 4;
 
     private TimeSpan _due = TimeSpan.MaxValue;
-    private TimeSpan _retryAllUntil = TimeSpan.MinValue;   // until then, what everybody lacked may be there
+    private TimeSpan _retryAllUntil = TimeSpan.MinValue;   // until then, heights that all peers lacked may be available
     private int _probeCounter;
 
-    /// <summary>When the next height is to be asked for again.</summary>
+    /// <summary>When the next retry is due.</summary>
     public TimeSpan NextDue => window.Parked.Count > 0 ? _due : TimeSpan.MaxValue;
 
-    /// <summary>Every usable peer failed to give this height: it waits.</summary>
+    /// <summary>Parks a height that no usable peer served.</summary>
     public void Park(long offset, TimeSpan now)
     {
         ref HeightRequests height = ref window[offset];
 
-        // A peer that failed or rests may well have it. Only if all lack it is there no hurry.
+        // A peer that failed or is in cooldown may still have the block. Use the full backoff only if all peers lack it.
         int parts = AnyMayHold(offset) ? FailedRetryParts : 1;
         height.IsLocallyBlocked = false;
         height.RetryAt = After(now, RetryBackoff.BeforeRound(options.NobodyHasRetry, height.Rounds) / parts);
@@ -34,8 +39,10 @@ internal sealed class RetryQueue(RequestOptions options, HeightOrder order, Requ
         window.SetParked(offset, true);
     }
 
-    /// <summary>A request for this height failed through a fault of ours. The first time, the pause for all heights is
-    /// enough. Then the height waits, each time longer.</summary>
+    /// <summary>
+    /// Handles a local fault for this height. The first time, the global backoff is enough. After that, the height is parked with
+    /// exponential backoff.
+    /// </summary>
     public void ParkAfterLocalFault(long offset, TimeSpan now)
     {
         ref HeightRequests height = ref window[offset];
@@ -48,7 +55,9 @@ internal sealed class RetryQueue(RequestOptions options, HeightOrder order, Requ
         window.SetParked(offset, true);
     }
 
-    /// <summary>A peer gave a height that everybody had lacked, so others may have come, too.</summary>
+    /// <summary>
+    /// Handles a block that arrived in a retry round, which suggests that other missing heights are available too.
+    /// </summary>
     public void OnServed(long offset, TimeSpan now)
     {
         if (window[offset].Rounds > 0) _retryAllUntil = After(now, LongestWait);
@@ -72,7 +81,7 @@ internal sealed class RetryQueue(RequestOptions options, HeightOrder order, Requ
             if (retryAt < _due) _due = retryAt;
         }
 
-        // Heights fall due one by one. To look through the window for each of them would cost its square.
+        // Heights become due one by one. Batch them, because scanning the window for each would take quadratic time.
         TimeSpan soonest = After(now, options.NobodyHasRetry / 8);
         if (_due < soonest) _due = soonest;
     }
@@ -81,14 +90,16 @@ internal sealed class RetryQueue(RequestOptions options, HeightOrder order, Requ
 
     private bool AnyMayHold(long offset) => peers.AnyMayHold(order.At(offset), window.Lacking(offset));
 
-    /// <summary>False for a height that everybody lacks while others like it are asked for.</summary>
+    /// <summary>Returns false for a height that all peers lack if it is not among the sampled probes.</summary>
     private bool ShouldRetry(long offset, TimeSpan now) =>
         now < _retryAllUntil || offset == window.Cursor || window[offset].IsLocallyBlocked || AnyMayHold(offset)
             || ++_probeCounter % (1 + (window.Parked.Count / ProbesMax)) == 0;
 
-    /// <summary>All are asked for a height once more. Peers that said they lack the block are left out while there are others: to
-    /// ask them again would only use up their rate. After the last doubling they are asked too, since peers fill their
-    /// gaps.</summary>
+    /// <summary>
+    /// Starts another round for a height. Peers that reported the block as not found are skipped while others exist, because
+    /// retrying them would only consume their rate limit. After the last doubling they are retried too, because peers backfill
+    /// their gaps.
+    /// </summary>
     private void Begin(long offset)
     {
         ref HeightRequests height = ref window[offset];

@@ -2,9 +2,11 @@ using System.Numerics;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>One bit per offset of a sliding window, with a search for the next bit set.</summary>
-/// <remarks>The low bits of an offset are its place, so nothing moves when the window slides.</remarks>
-/// <param name="capacity">A power of two, 64 or more; no two offsets further apart may be set at once.</param>
+/// <summary>One bit per offset of a sliding window, with a search for the next set bit.</summary>
+/// <remarks>The low bits of an offset are its index, so sliding the window copies nothing.</remarks>
+/// <param name="capacity">
+/// A power of two, at least 64. Offsets that are set at the same time must be closer together than this.
+/// </param>
 internal sealed class RingBits(int capacity)
 {
     private readonly ulong[] _words = new ulong[capacity >> 6];

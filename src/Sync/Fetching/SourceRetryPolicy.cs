@@ -1,28 +1,32 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>How long and how often sources are asked for one thing.</summary>
-/// <param name="FirstTimeout">Time for the answer of the first source.</param>
+/// <summary>Timeouts and retry limits for requesting one item from several data sources.</summary>
+/// <param name="FirstTimeout">Timeout for the first source.</param>
 public sealed record SourceRetryOptions(TimeSpan FirstTimeout)
 {
-    /// <summary>Each further source has twice the time of the one before, so many times: whoever has it may be slow.</summary>
+    /// <summary>
+    /// Maximum number of times that the timeout doubles, once per further source, because the source that has the item may be
+    /// slow.
+    /// </summary>
     public int DoublingsMax { get; init; }
 
-    /// <summary>Sources that are asked in one round.</summary>
+    /// <summary>Maximum number of sources tried per round.</summary>
     public int SourcesMax { get; init; } = int.MaxValue;
 
-    /// <summary>Times that all are asked again, while somebody may have it later.</summary>
+    /// <summary>Maximum number of retry rounds, used while a source may still serve the item later.</summary>
     public int RetryRoundsMax { get; init; }
 
-    /// <summary>After this time nobody is asked any more.</summary>
+    /// <summary>Overall deadline, after which no more requests are sent.</summary>
     public TimeSpan TimeMax { get; init; } = TimeSpan.MaxValue;
 }
 
-/// <summary>Decides how long to wait for each of the sources that may have something, and whether to ask them again. Its times
-/// count from the first question.</summary>
+/// <summary>
+/// Decides the timeout for each data source that may have an item, and whether to retry. Times are relative to the first request.
+/// </summary>
 /// <remarks>
 /// <code>
-/// a: has none   b: is busy   c: is late  ──►  pause  ──►  a: has none   b: has it
-///    1 s           2 s          4 s                          2 s           4 s
+/// a: not found   b: busy   c: timeout  ──►  backoff  ──►  a: not found   b: success
+///    1 s            2 s       4 s                            2 s            4 s
 /// </code>
 /// </remarks>
 public sealed class SourceRetryPolicy(SourceRetryOptions rules)
@@ -33,22 +37,22 @@ public sealed class SourceRetryPolicy(SourceRetryOptions rules)
     private int _attempts;   // in this round
     private bool _mayRetry;
 
-    /// <summary>Time for the answer of the next source; null if no further one is to be asked in this round.</summary>
+    /// <summary>Returns the timeout for the next source, or null if no more sources may be tried in this round.</summary>
     public TimeSpan? Next(TimeSpan now) => _attempts == rules.SourcesMax ? null
         : Within(rules.FirstTimeout * (1 << Math.Min(_round + _attempts, rules.DoublingsMax)), now);
 
-    /// <summary>Takes an answer that was not what is wanted.</summary>
+    /// <summary>Records an unsuccessful outcome.</summary>
     public void OnFailure(FetchOutcome outcome)
     {
         if (outcome != FetchOutcome.NotAsked) _attempts++;
         if (outcome is not (FetchOutcome.NotFound or FetchOutcome.Unsupported)) AllowRetry();
     }
 
-    /// <summary>Somebody who cannot be asked now may have it, too.</summary>
+    /// <summary>Allows a retry round, because a source that is currently unavailable may have the item.</summary>
     public void AllowRetry() => _mayRetry = true;
 
-    /// <summary>Ends a round in which nobody had it.</summary>
-    /// <returns>The pause before the next one; null if there is none.</returns>
+    /// <summary>Ends a round in which no source had the item.</summary>
+    /// <returns>The backoff before the next round; null if there is no next round.</returns>
     public TimeSpan? EndRound(TimeSpan now)
     {
         if (!_mayRetry || _round == rules.RetryRoundsMax) return null;
@@ -56,7 +60,7 @@ public sealed class SourceRetryPolicy(SourceRetryOptions rules)
         return Within(InitialBackoff * (1 << _round++), now);
     }
 
-    /// <summary>A time, or what is left if that is less; null if nothing is.</summary>
+    /// <summary>Limits a duration to the time left before the deadline. Returns null if the deadline has passed.</summary>
     private TimeSpan? Within(TimeSpan time, TimeSpan now)
     {
         TimeSpan left = rules.TimeMax - now;

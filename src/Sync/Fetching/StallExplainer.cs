@@ -2,16 +2,16 @@ using System.Numerics;
 
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Says in words for a person why a height is not asked for.</summary>
+/// <summary>Produces human-readable explanations of why a height is not being requested.</summary>
 internal sealed class StallExplainer(HeightOrder order, RequestWindow window, PeerTable peers, WindowBudget bytes)
 {
-    /// <summary>Peers named in a text, at most.</summary>
+    /// <summary>Maximum number of peers listed in a message.</summary>
     private const int NamesMax = 8;
 
-    /// <summary>Who may not be asked, or only so much, and why; empty if nobody is held up.</summary>
+    /// <summary>Describes which peers are unavailable or throttled, and why; empty if none are.</summary>
     public string PeerProblems { get; set; } = "";
 
-    /// <summary>Why nobody at all is asked; null if somebody may be.</summary>
+    /// <summary>Explains why no peer at all can be used; null if one can.</summary>
     public (StallReason Reason, string Text)? ExplainNoPeers(long offset, TimeSpan now)
     {
         ulong height = order.At(offset);
@@ -28,7 +28,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
             : $"No peer is known that could be asked for block {height}. Add one that has it.");
     }
 
-    /// <summary>Why this height waits, though there are peers.</summary>
+    /// <summary>Explains why a height is waiting although peers exist.</summary>
     public (StallReason Reason, string Text) ExplainWait(long offset, TimeSpan now)
     {
         ulong height = order.At(offset);
@@ -48,7 +48,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
         return peers.AnyAvailable || !window.Wanted[offset] ? (StallReason.None, "") : ExplainCooldowns(height, now);
     }
 
-    /// <summary>The peers that were asked for a height in this round, by name.</summary>
+    /// <summary>Lists the peers that were tried for a height in this round.</summary>
     public string DescribeTried(long offset)
     {
         List<string> names = [];
@@ -70,7 +70,7 @@ internal sealed class StallExplainer(HeightOrder order, RequestWindow window, Pe
     private (StallReason Reason, string Text) ExplainCooldowns(ulong height, TimeSpan now)
     {
         SortedSet<RefusalReason> reasons = peers.CooldownReasons(now);
-        if (reasons.Count == 0) return (StallReason.None, "");   // a rest has just ended: the next step asks
+        if (reasons.Count == 0) return (StallReason.None, "");   // a cooldown has just ended: the next step sends a request
 
         double wait = Math.Max(0, (peers.NextCooldownEnd(now) - now).TotalSeconds);
         string until = wait < TimeSpan.FromDays(1).TotalSeconds ? $" The next may be asked in {wait:0.#} s." : "";

@@ -1,31 +1,35 @@
 namespace OpSync.Sync.Fetching;
 
-/// <summary>Divides the memory of a silo among its ranges: the more urgent first, equals equally, and something for
-/// each.</summary>
+/// <summary>
+/// Divides a silo's memory among its ranges: by priority, equally within a priority, and with a minimum share for each.
+/// </summary>
 /// <remarks>
-/// A range says again and again what it could use and how urgent it is; one that falls silent is forgotten. A share limits what a
-/// range asks for, not what it holds: if it shrinks, the range keeps its blocks and asks for fewer. Thread-safe.
+/// Each range periodically renews its demand and priority; a claim that is not renewed expires. A share limits what a range
+/// requests, not what it holds: if the share shrinks, the range keeps its blocks and requests fewer. Thread-safe.
 /// </remarks>
-/// <param name="bytes">Bytes to divide, 1 or more.</param>
-/// <param name="blocks">Heights to divide, 1 or more.</param>
-/// <param name="chains">How many the silo serves. Of several, all but one get at most <see cref="ChainMax"/> of everything
-/// together (<see cref="ChainMemoryQuota"/>): if their stores take nothing, the last one needs memory all the same.</param>
+/// <param name="bytes">Bytes to divide, at least 1.</param>
+/// <param name="blocks">Heights to divide, at least 1.</param>
+/// <param name="chains">
+/// Number of chains that the silo serves. All but one together get at most <see cref="ChainMax"/> of the total
+/// (<see cref="ChainMemoryQuota"/>), so that the last one still has memory if their stores stall.
+/// </param>
 public sealed class WindowShares(long bytes, int blocks, int chains = 1)
 {
-    /// <summary>Heights of all windows of a silo together, unless set otherwise: each may be an active grain with its
-    /// payload.</summary>
+    /// <summary>Default total number of heights in all windows of a silo. Each may be an active grain with its payload.</summary>
     public const int BlocksDefault = 16_384;
 
-    /// <summary>Least share, as far as all the least shares take no more than half of everything.</summary>
+    /// <summary>Minimum share in bytes, provided that all minimum shares together take at most half of the total.</summary>
     public const long BytesMin = 1 << 20;
 
-    /// <summary>Least share in heights, on the same terms.</summary>
+    /// <summary>Minimum share in heights, under the same condition.</summary>
     public const int BlocksMin = 64;
 
-    /// <summary>A range that says nothing for so long has ended or moved to another silo.</summary>
+    /// <summary>A range that has not renewed its claim for this long has ended or moved to another silo.</summary>
     public static readonly TimeSpan ClaimTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>What all chains but one may have of the memory, however little that one asks for now.</summary>
+    /// <summary>
+    /// Maximum fraction of the memory that all chains but one may use together, however little that one currently needs.
+    /// </summary>
     public const double ChainMax = 0.75;
 
     public long Bytes => bytes;
@@ -35,11 +39,11 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
     private readonly Lock _lock = new();
     private readonly Dictionary<RangeKey, Claim> _claims = [];
 
-    /// <summary>Says what a range could use, and hears what it may.</summary>
-    /// <param name="priority">Greater is more urgent.</param>
-    /// <param name="wanted">Bytes and heights it could use, at most.</param>
-    /// <param name="now">Monotonic time, of one clock for all ranges.</param>
-    /// <param name="held">Bytes that it has asked for or holds. They may be more than its share.</param>
+    /// <summary>Records a range's demand and returns its share.</summary>
+    /// <param name="priority">Higher is more urgent.</param>
+    /// <param name="wanted">The maximum bytes and heights that it could use.</param>
+    /// <param name="now">Monotonic time, from the same clock for all ranges.</param>
+    /// <param name="held">Bytes that it has requested or holds, which may exceed its share.</param>
     public WindowShare UpdateClaim(RangeKey range, int priority, WindowShare wanted, TimeSpan now, long held = 0)
     {
         lock (_lock)
@@ -56,7 +60,7 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
             {
                 Claim[] ofChain = [.. _claims.Where(c => c.Key.ChainId == range.ChainId).Select(static c => c.Value)];
 
-                // More urgent ranges of other chains may want everything, and get their chains' room only.
+                // Higher-priority ranges of other chains may demand everything, but get only their chains' quotas.
                 long left = (long)(bytes * (1 - ChainMax)) / chains;
                 share = Math.Max(share, Divide(ofChain, mine, left, BytesMin, static c => c.Bytes));
                 share = Math.Min(share, Divide(ofChain, mine, QuotaOf(range.ChainId), BytesMin, static c => c.Bytes));
@@ -67,7 +71,7 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
         }
     }
 
-    /// <summary>A range needs nothing any more.</summary>
+    /// <summary>Releases a range's claim.</summary>
     public void Release(RangeKey range)
     {
         lock (_lock) _claims.Remove(range);
@@ -77,11 +81,13 @@ public sealed class WindowShares(long bytes, int blocks, int chains = 1)
     {
         IEnumerable<long> taken = _claims.Where(c => c.Key.ChainId != chainId)
             .GroupBy(static c => c.Key.ChainId, static (_, ranges) => ranges.Sum(static r => r.Value.Taken));
-        return ChainMemoryQuota.Compute((long)(bytes * ChainMax), [.. taken.Concat(Enumerable.Repeat(0L, chains)).Take(chains - 1)]);
+        return ChainMemoryQuota.Compute(
+            (long)(bytes * ChainMax), [.. taken.Concat(Enumerable.Repeat(0L, chains)).Take(chains - 1)]);
     }
 
-    /// <summary>Each range gets the least share. The rest goes to the more urgent first, and is divided equally among equals.
-    /// What one of them does not need, the others share.</summary>
+    /// <summary>
+    /// Gives each range the minimum share, then distributes the remainder by priority, with max-min fairness within a priority.
+    /// </summary>
     private static long Divide(
         IReadOnlyCollection<Claim> claims, Claim mine, long total, long leastWanted, Func<Claim, long> part)
     {

@@ -39,8 +39,9 @@ public sealed record FollowOptions
 
     /// <summary>True if the two differ at most in the headers that sources get: then whoever follows the chain goes on as
     /// before.</summary>
-    public bool IsEquivalentTo(FollowOptions other) => ReferenceEquals(this, other) || (this with { Sources = other.Sources } == other
-        && Sources.Select(static s => (s.Url, s.Kind)).SequenceEqual(other.Sources.Select(static s => (s.Url, s.Kind))));
+    public bool IsEquivalentTo(FollowOptions other) =>
+        ReferenceEquals(this, other) || (this with { Sources = other.Sources } == other
+            && Sources.Select(static s => (s.Url, s.Kind)).SequenceEqual(other.Sources.Select(static s => (s.Url, s.Kind))));
 }
 
 /// <summary>An endpoint that is believed about a chain's heads.</summary>
@@ -58,5 +59,6 @@ public sealed record SourceEndpoint(Uri Url, SourceKind? Kind, IReadOnlyList<(st
 
     /// <summary>Host and port for people, and the chain where a supernode has it in its path. Other paths may be
     /// keys.</summary>
-    public string DisplayAddress => ulong.TryParse(Url.AbsolutePath.AsSpan(1), out _) ? Url.Authority + Url.AbsolutePath : Url.Authority;
+    public string DisplayAddress =>
+        ulong.TryParse(Url.AbsolutePath.AsSpan(1), out _) ? Url.Authority + Url.AbsolutePath : Url.Authority;
 }

@@ -23,7 +23,8 @@ public readonly record struct FollowStatus(FollowState State, string Text)
     /// <param name="hasSource">True if there is a trusted source, which may not answer.</param>
     /// <param name="outage">Why nobody can tell of new blocks, whatever peers do; null if somebody can.</param>
     public static FollowStatus Evaluate(
-        ChainSpec chain, FollowSnapshot snapshot, CatchUpDetector tracker, bool isGossiping, bool isSourceResponding, DateTimeOffset now,
+        ChainSpec chain, FollowSnapshot snapshot, CatchUpDetector tracker,
+        bool isGossiping, bool isSourceResponding, DateTimeOffset now,
         bool hasSource = false, string? outage = null)
     {
         LegacyFollowState record = snapshot.Record;

@@ -14,7 +14,7 @@ public sealed class LegacyFollowState
     /// <summary>The highest stored block to which there is no gap from <see cref="From"/> on.</summary>
     public BlockId? ContiguousHead { get; set; }
 
-    /// <summary>Newest block that somebody vouches for.</summary>
+    /// <summary>Latest trusted block.</summary>
     public Head? Unsafe { get; set; }
 
     /// <summary>Safe head of the trusted source.</summary>

@@ -53,7 +53,7 @@ public enum SourceHealth : byte
     /// <summary>It answers, and its word counts.</summary>
     Healthy = 0,
 
-    /// <summary>It does not answer.</summary>
+    /// <summary>The endpoint does not respond.</summary>
     Unresponsive = 1,
 
     /// <summary>It answers, and says the same all the time while the chain goes on.</summary>

@@ -11,8 +11,8 @@ namespace OpSync.Sync.Heads;
 /// C  ====\----|----S
 ///             h
 /// </code>
-/// The heads of two sources are seldom the same block, so all are asked for their block at <see cref="QueryHeight"/>. Where two sides
-/// are equally strong, the sequencer decides: the block that it signed, or built on, wins.
+/// The heads of two sources are seldom the same block, so all are asked for their block at <see cref="QueryHeight"/>. Where two
+/// sides are equally strong, the sequencer decides: the block that it signed, or built on, wins.
 /// Sources with one voice, such as two names of one op-node, stand in for each other and share one vote.
 /// </remarks>
 public sealed class SourceQuorum
@@ -90,7 +90,8 @@ public sealed class SourceQuorum
 
     /// <summary>How a source stands.</summary>
     public SourceHealth HealthOf(string name, TimeSpan now) =>
-        !_sources.TryGetValue(name, out Source? source) || now - (source.At ?? _began) >= UnresponsiveAfter ? SourceHealth.Unresponsive
+        !_sources.TryGetValue(name, out Source? source) || now - (source.At ?? _began) >= UnresponsiveAfter
+            ? SourceHealth.Unresponsive
         : source.IsDiverged ? SourceHealth.Diverged
         : IsStalled(source, now) ? SourceHealth.Stopped
         : IsLagging(source, now) ? SourceHealth.Lagging : SourceHealth.Healthy;
@@ -113,7 +114,8 @@ public sealed class SourceQuorum
         foreach (var group in voters.GroupBy(static v => v.Value.Group))
             foreach ((_, Source source) in group) source.Share = Vote / group.Count();
         int all = CountVotes(voters), majority = (all / 2) + 1;
-        ulong reached = Enough(voters.Select(static v => v.Value).OrderByDescending(static s => s.SafeNumber), majority)!.SafeNumber;
+        ulong reached = Enough(
+            voters.Select(static v => v.Value).OrderByDescending(static s => s.SafeNumber), majority)!.SafeNumber;
         SourceSplit? split = null;
         foreach (ulong height in voters.Select(static v => v.Value.Heads!.At?.Id.Number).OfType<ulong>()
             .Append(reached).Where(h => h <= reached).Distinct().OrderDescending())

@@ -125,7 +125,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
                 _probeAt = IsSoleDriver ? null : now + NextProbe(now);
                 _stage = Stage.Drives;
                 return true;
-            case Stage.Start when stalledFor >= (IsSoleDriver || isFar ? UsualDelay : _stallThreshold) && (hasAll || newer >= UsualDelay):
+            case Stage.Start when stalledFor >= (IsSoleDriver || isFar ? UsualDelay : _stallThreshold)
+                && (hasAll || newer >= UsualDelay):
                 (_stage, _probeAt) = (Stage.Drives, IsSoleDriver ? null : now + ProbeInterval);
                 return true;
             case Stage.Aside when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
@@ -145,7 +146,8 @@ internal sealed class DriverFailover(EngineDriverOptions options)
     private void EnterStandby(Instant now)
     {
         _probes = 0;
-        if (_stage != Stage.Start && _otherAt is not null) _returns = (now - _returns.At < HistoryWindow ? _returns.Times + 1 : 0, now);
+        if (_stage != Stage.Start && _otherAt is not null)
+            _returns = (now - _returns.At < HistoryWindow ? _returns.Times + 1 : 0, now);
         _stage = Stage.Aside;
     }
 

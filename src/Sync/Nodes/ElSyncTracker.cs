@@ -50,7 +50,8 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         _isStaged = heads.Progress is not null;
         if (!IsOn) return;
         if (!_isStaged && now - _movedAt >= EngineDriverOptions.StuckAfter) (IsOn, _notBefore) = (false, now + RetryDelay);
-        else if (wasStaged && !_isStaged || heads.Unsafe == _target) _isForkchoiceSent = false;   // it did not listen while it was at work
+        // it did not listen while it was at work
+        else if (wasStaged && !_isStaged || heads.Unsafe == _target) _isForkchoiceSent = false;
     }
 
     /// <summary>Begins if the client is better off alone: if it is new, or far behind. As with op-node, op-geth does so only
@@ -78,7 +79,8 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         string what = IsOn ? "It fetches blocks by itself, from peers of its own."
             : "It says that it is syncing by itself, and takes no blocks yet. It is offered the next one every few seconds.";
         string warning = _isStaged && stalledFor >= StageMax
-            ? $" Its stages have not moved for {stalledFor.TotalMinutes:F0} minutes: look at its log, and whether it has peers." : "";
+            ? $" Its stages have not moved for {stalledFor.TotalMinutes:F0} minutes: look at its log, and whether it has peers."
+            : "";
         return what + warning;
     }
 

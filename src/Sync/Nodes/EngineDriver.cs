@@ -9,8 +9,9 @@ namespace OpSync.Sync.Nodes;
 ///   ▲                                                                     │
 ///   └───── after a failure, now and then, and when the chain has changed ◄┘
 /// </code>
-/// What is named as safe or finalized stands on the trusted source's chain, and the client has it (<see cref="SafeFinalizedTracker"/>).
-/// What the client itself calls so is never repeated to it: it may be of a branch that L1 has left.
+/// What is named as safe or finalized stands on the trusted source's chain, and the client has it
+/// (<see cref="SafeFinalizedTracker"/>). What the client itself calls so is never repeated to it:
+/// it may be of a branch that L1 has left.
 /// </remarks>
 public sealed class EngineDriver : NodeDriver
 {
@@ -53,7 +54,8 @@ public sealed class EngineDriver : NodeDriver
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
-        (_options, _elSync, _blocks, _failover) = (options, new ElSyncTracker(options), new PayloadDeliveryCursor(options), new DriverFailover(options));
+        (_options, _elSync, _blocks, _failover) =
+            (options, new ElSyncTracker(options), new PayloadDeliveryCursor(options), new DriverFailover(options));
         Refused = options.Refused;
         if (Refused is not null) Reconnects++;   // it may have been mended while nobody looked
     }
@@ -79,7 +81,8 @@ public sealed class EngineDriver : NodeDriver
                 break;
             case NodeStepResult.Untold unavailable when _common is { } common:
                 common.OnUnavailable(unavailable.Ours);
-                (_unavailableHeight, UnavailableInfo) = (unavailable.Number, $"Which blocks it has from {unavailable.Number} down.");
+                (_unavailableHeight, UnavailableInfo) =
+                    (unavailable.Number, $"Which blocks it has from {unavailable.Number} down.");
                 OnCompared(common, now);
                 break;
             case NodeStepResult.Compared both: Review(both.Ours); break;
@@ -148,7 +151,8 @@ public sealed class EngineDriver : NodeDriver
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
     {
         if (_failover.IsStandby)
-            SetStatus(NodeState.Standby, "Somebody else drives it. OpSync looks on, and takes over when its head stands still.", now);
+            SetStatus(
+                NodeState.Standby, "Somebody else drives it. OpSync looks on, and takes over when its head stands still.", now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
         TimeSpan delay = _failover.PollInterval - (now - _polledAt);
@@ -170,7 +174,8 @@ public sealed class EngineDriver : NodeDriver
         }
         else if (_keepsOldBranch)
         {
-            SetStatus(NodeState.Waiting, $"The chain has left its blocks above {taken.Number}. It follows with the next new one.", now);
+            SetStatus(
+                NodeState.Waiting, $"The chain has left its blocks above {taken.Number}. It follows with the next new one.", now);
         }
         else
         {
@@ -179,11 +184,13 @@ public sealed class EngineDriver : NodeDriver
 
         TimeSpan untilPoll = _failover.PollInterval - (now - _polledAt), untilResend = _resendAt - now;
         return new NodeStep.Wait(
-            taken.Number < top.Number && untilResend < untilPoll ? untilResend : untilPoll, WakesOnUpdate: true, taken == top && !_keepsOldBranch ? taken : null);
+            taken.Number < top.Number && untilResend < untilPoll ? untilResend : untilPoll,
+            WakesOnUpdate: true, taken == top && !_keepsOldBranch ? taken : null);
     }
 
-    private string Refusal => $"It calls block {Refused?.Number} {Refused?.Hash} invalid: {RefusalText}. If other nodes have that "
-        + "block, upgrade it, or correct the fork times of its genesis. It is offered the block again every few seconds.";
+    private string Refusal =>
+        $"It calls block {Refused?.Number} {Refused?.Hash} invalid: {RefusalText}. If other nodes have that "
+            + "block, upgrade it, or correct the fork times of its genesis. It is offered the block again every few seconds.";
 
     /// <summary>The block that the chain has in place of one that the client called invalid.</summary>
     private void Review(BlockId? ours)
@@ -242,7 +249,8 @@ public sealed class EngineDriver : NodeDriver
                 return;
             }
 
-            if (_blocks.IsFork) SetStatus(NodeState.Syncing, $"It goes over to another branch from block {found.Number + 1} on.", now);
+            if (_blocks.IsFork)
+                SetStatus(NodeState.Syncing, $"It goes over to another branch from block {found.Number + 1} on.", now);
             return;
         }
 
@@ -269,7 +277,8 @@ public sealed class EngineDriver : NodeDriver
         }
         else
         {
-            BackOff(NodeState.Stopped, "None of its blocks is on this chain: was it set up with another genesis?", now, BackoffMax);
+            BackOff(
+                NodeState.Stopped, "None of its blocks is on this chain: was it set up with another genesis?", now, BackoffMax);
         }
     }
 
@@ -278,7 +287,8 @@ public sealed class EngineDriver : NodeDriver
         if (pushed.Last?.Number >= Refused?.Number) Refused = null;
         if (_elSync.IsOn)
         {
-            if (pushed.End == PushStopReason.Refused && !ElSyncTracker.Accepts(pushed.Response!)) OnRefused(pushed.Response!, pushed.At, now);
+            if (pushed.End == PushStopReason.Refused && !ElSyncTracker.Accepts(pushed.Response!))
+                OnRefused(pushed.Response!, pushed.At, now);
             else if (!_elSync.IsOffering) _elSync.OnPushed();
             else OnOffered(pushed);
             return;
@@ -316,7 +326,8 @@ public sealed class EngineDriver : NodeDriver
         string statusText = response.Status.ToString().ToUpperInvariant();
         if (!ElSyncTracker.Accepts(response)) Fail(response, at, now);
         else if (TryDeferToElSync(now) || TryDeeper()) Reset();
-        else if (_syncings == 0) (_syncings, _mustPoll, _blocks.NeedsForkchoice) = (1, true, true);   // op-geth lacks a newer head
+        // op-geth lacks a newer head
+        else if (_syncings == 0) (_syncings, _mustPoll, _blocks.NeedsForkchoice) = (1, true, true);
         else Repeat($"It answers {statusText} to block {at?.Number}, though it has the one before.", now);
     }
 
@@ -386,7 +397,8 @@ public sealed class EngineDriver : NodeDriver
     private void AwaitRewind(ulong to, string why, Instant now)
     {
         if (_pendingRewind?.To != to) _pendingRewind = (to, now);
-        if (now - _pendingRewind.Value.Since < RewindAdviceDelay) BackOff(NodeState.Waiting, $"{why} It is tried again.", now, ShortPollInterval);
+        if (now - _pendingRewind.Value.Since < RewindAdviceDelay)
+            BackOff(NodeState.Waiting, $"{why} It is tried again.", now, ShortPollInterval);
         else BackOff(NodeState.Stopped, $"{why} {RewindAdvice.Describe(Client, to)}", now, PollInterval);
     }
 
@@ -394,7 +406,8 @@ public sealed class EngineDriver : NodeDriver
     {
         if (response.Status == NodeStatusCode.Invalid && at is { } refused)
         {
-            if (refused != Refused || RefusalText.Length == 0) RefusalText = response.Text;   // later it only says that it remembers
+            // later it only says that it remembers
+            if (refused != Refused || RefusalText.Length == 0) RefusalText = response.Text;
             (Refused, _resendAt) = (refused, now + ResendInterval);
             _blocks.NeedsForkchoice = true;   // op-reth goes on once it hears of a head below
             _mustPoll = true;          // a refusal does not show that it still has that head

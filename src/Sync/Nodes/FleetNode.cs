@@ -21,7 +21,7 @@ public sealed record FleetNode(string Name, ulong ChainId)
     /// <summary>True if it answers, and a call to it takes so long that only a restart ends it.</summary>
     public bool IsStuck { get; init; }
 
-    /// <summary>Its newest block, as far as known.</summary>
+    /// <summary>The node's last known head.</summary>
     public BlockId? Head { get; init; }
 
     /// <summary>Blocks that it lacks; null if that is not known.</summary>

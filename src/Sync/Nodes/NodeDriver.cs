@@ -77,7 +77,8 @@ public abstract class NodeDriver(Instant now)
     {
         ulong? before = Head?.Number;
         if (reply is NodeStepResult.Failed { Response.Status: NodeStatusCode.Unreachable }) _isUnavailable = true;
-        else if (reply is NodeStepResult.Looked && _isUnavailable) (_isUnavailable, Refused, Reconnects) = (false, null, Reconnects + 1);
+        else if (reply is NodeStepResult.Looked && _isUnavailable)
+            (_isUnavailable, Refused, Reconnects) = (false, null, Reconnects + 1);
         if (reply is NodeStepResult.Looked { Heads: var heads })
         {
             if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
@@ -90,7 +91,8 @@ public abstract class NodeDriver(Instant now)
         NodeRpcResponse? response = (reply as NodeStepResult.Pushed)?.Response ?? (reply as NodeStepResult.Chosen)?.Response;
         if (response?.Status == NodeStatusCode.Invalid) _calledInvalid = Refused;
         Facts = Facts.Update(
-            _reported, _reportsExecuted ? Head : null, Refused is { } refused ? (refused, RefusalText) : null, UnavailableInfo, now);
+            _reported, _reportsExecuted ? Head : null,
+            Refused is { } refused ? (refused, RefusalText) : null, UnavailableInfo, now);
         if (Head?.Number > before) _rate.Add(now - _start, (long)(Head.Value.Number - before.Value), 0);
     }
 
@@ -116,7 +118,8 @@ public abstract class NodeDriver(Instant now)
     protected void BackOff(NodeState state, string text, Instant now, TimeSpan? delay = null)
     {
         SetStatus(state, text, now);
-        if (delay is null) _backoff = _backoff == default ? InitialBackoff : _backoff * 2 > BackoffMax ? BackoffMax : _backoff * 2;
+        if (delay is null)
+            _backoff = _backoff == default ? InitialBackoff : _backoff * 2 > BackoffMax ? BackoffMax : _backoff * 2;
         _backoffUntil = now + (delay ?? _backoff);
     }
 

@@ -33,7 +33,8 @@ public static class NodeErrorMessages
             NodeStatusCode.NoMethod when at is null => (NodeState.Refusing,   // no block was handed over
                 "It, or a proxy before it, lacks optimism_rollupConfig or optimism_syncStatus, which every op-node has."
                     + detail),
-            NodeStatusCode.NoMethod => (NodeState.Refusing, $"It takes no blocks: start op-node with --rpc.enable-admin.{detail}"),
+            NodeStatusCode.NoMethod =>
+                (NodeState.Refusing, $"It takes no blocks: start op-node with --rpc.enable-admin.{detail}"),
             NodeStatusCode.TooLarge when kind == NodeKind.OpNode => (NodeState.Refusing,
                 $"op-node takes no request above 5 MiB, and {block} is larger. It gets that one by gossip, from L1, or if its "
                     + "execution client is fed in its place."),

@@ -22,7 +22,8 @@ public sealed record NodeFacts(NodeFact? Reported, NodeFact? Executed, NodeFact?
             refused is { } bad ? new NodeFact(bad.Block, now, bad.Why) : null,
             unavailable is null ? null : new NodeFact(null, now, unavailable));
         return new NodeFacts(
-            Keep(Reported, next.Reported), Keep(Executed, next.Executed), Keep(Refused, next.Refused), Keep(Unavailable, next.Unavailable));
+            Keep(Reported, next.Reported), Keep(Executed, next.Executed),
+            Keep(Refused, next.Refused), Keep(Unavailable, next.Unavailable));
     }
 
     private static NodeFact? Keep(NodeFact? before, NodeFact? next) =>

@@ -3,8 +3,10 @@ using OpSync.Sync.Heads;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Runs a <see cref="NodeDriver"/>: has each step done, keeps what must outlive the process, and tells the chain where the
-/// node stands.</summary>
+/// <summary>
+/// Runs a <see cref="NodeDriver"/>: has each step done, keeps what must outlive the process, and tells the chain where the
+/// node stands.
+/// </summary>
 /// <param name="name">Of the node.</param>
 /// <param name="persisted">What was kept last.</param>
 public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeState persisted, INodeRunnerHost host)
@@ -46,7 +48,8 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
     {
         PersistedNodeState known = new(
             driver.Head ?? persisted.Head,   // while it is away, it is where it was
-            driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver, _reconnectsBefore + driver.Reconnects);
+            driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
+            _reconnectsBefore + driver.Reconnects);
         bool isDue = host.Now - _persistedAt >= PersistInterval;
         if ((isDue ? known : known with { Head = persisted.Head }) == persisted) return Task.CompletedTask;
         (persisted, _persistedAt) = (known, host.Now);
@@ -63,7 +66,8 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
             name, client, driver.Server?.Address ?? "", driver.Report.Executed, canValidate ? driver.Report.Refused : null,
             Run: $"{driver.Software?.Version} {PausedAt:O} {persisted.Reconnects}", IsWitness: !canValidate || IsKeptSafe);
         TimeSpan interval = status == _lastReported ? RepeatReportInterval : ReportInterval;
-        if (_lastReported is not null && _lastReported.Refused == status.Refused && host.Now - _reportedAt < interval) return Task.CompletedTask;
+        if (_lastReported is not null && _lastReported.Refused == status.Refused && host.Now - _reportedAt < interval)
+            return Task.CompletedTask;
         (_lastReported, _reportedAt) = (status, host.Now);
         return host.ReportAsync(status);
     }

@@ -8,6 +8,6 @@ namespace OpSync.Sync.Nodes;
 /// <param name="ForkTimes">When the upgrades begin that it knows, in seconds since 1970; null if it does not say.</param>
 public sealed record NodeSoftwareInfo(string Client, string Version = "", ulong[]? ForkTimes = null)
 {
-    /// <summary>Upgrades that it has heard of from L1, whether it is ready for them or not.</summary>
+    /// <summary>Hardforks that the node has seen announced on L1, whether or not it is ready for them.</summary>
     public PlannedFork[] Announced { get; init; } = [];
 }

@@ -27,7 +27,7 @@ public enum NodeStatusCode
     /// <summary>No answer in time.</summary>
     Timeout,
 
-    /// <summary>It does not let us in.</summary>
+    /// <summary>The endpoint denied access.</summary>
     Forbidden,
 
     /// <summary>It has no such method.</summary>

@@ -96,7 +96,8 @@ public sealed class NodeStepExecutor(INodeStore store)
 
     /// <summary>The block if the chain vouches for it with a rank; else null.</summary>
     private async ValueTask<BlockId?> ConfirmRankAsync(BlockId? block, TrustRank rankMin) =>
-        block is { } named && await FindAsync(named.Number) is { } existing && existing.Hash == named.Hash && existing.Rank >= rankMin
+        block is { } named && await FindAsync(named.Number) is { } existing
+            && existing.Hash == named.Hash && existing.Rank >= rankMin
             ? block : null;
 
     /// <summary>What readers have at a height, or null.</summary>

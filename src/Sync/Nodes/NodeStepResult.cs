@@ -44,7 +44,8 @@ public abstract record NodeStepResult
     /// <param name="Count">How many it took.</param>
     /// <param name="Response">The answer to the block that was not taken, if that is why.</param>
     public sealed record Pushed(
-        BlockId? Last, int Count, PushStopReason End = PushStopReason.Done, NodeRpcResponse? Response = null, BlockId? At = null) : NodeStepResult;
+        BlockId? Last, int Count, PushStopReason End = PushStopReason.Done, NodeRpcResponse? Response = null, BlockId? At = null)
+        : NodeStepResult;
 
     /// <summary>The node answered a choice of its head.</summary>
     public sealed record Chosen(NodeRpcResponse Response) : NodeStepResult;

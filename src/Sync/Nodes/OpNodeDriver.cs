@@ -82,7 +82,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         if (head.Number >= known.Top.Number)
         {
             _isPolled = false;
-            SetStatus(NodeState.AtTip, UnavailableInfo is null ? "" : "It does not say what its execution client has of it.", now);
+            SetStatus(
+                NodeState.AtTip, UnavailableInfo is null ? "" : "It does not say what its execution client has of it.", now);
             return new NodeStep.Wait(WaitMax, WakesOnUpdate: true);
         }
 
@@ -102,8 +103,9 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private NodeStep AwaitPeers(BlockId head, BlockId reported, Instant now)
     {
         _isPolled = false;
-        SetStatus(NodeState.Waiting, $"It names block {reported.Number}, and its execution client has executed {head.Number}. That one "
-            + "fetches the blocks between them from its own peers, if it has any.", now);
+        SetStatus(
+            NodeState.Waiting, $"It names block {reported.Number}, and its execution client has executed {head.Number}. That one "
+                + "fetches the blocks between them from its own peers, if it has any.", now);
         TimeSpan timeout = PeersMin + ((reported.Number - head.Number) * PeersBlock);
         if (now - (_awaitsSince ??= now) < timeout) return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
         (_awaitsSince, _posted) = (null, null);
@@ -182,7 +184,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {
         (_isPolled, _posted) = (false, null);
-        if (response.Status == NodeStatusCode.Unreachable) _recovery = null;   // after a restart, a reset may help that did not before
+        // after a restart, a reset may help that did not before
+        if (response.Status == NodeStatusCode.Unreachable) _recovery = null;
         (NodeState state, string text) = NodeErrorMessages.Explain(NodeKind.OpNode, response, at);
         BackOff(state, text, now, response.Status == NodeStatusCode.Unreachable ? ReconnectInterval : null);
     }

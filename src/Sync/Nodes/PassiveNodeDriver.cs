@@ -44,8 +44,10 @@ public sealed class PassiveNodeDriver : NodeDriver
         if (!_isPolled) return new NodeStep.Look();
         _isPolled = false;
         bool isStalled = tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax;
-        if (_isResponding && isStalled) SetStatus(NodeState.Waiting, "Only its op-supernode may bring it on: look at that one.", now);
-        else if (_isResponding) SetStatus(NodeState.Standby, "Its op-supernode drives it. OpSync looks on, and never steps in.", now);
+        if (_isResponding && isStalled)
+            SetStatus(NodeState.Waiting, "Only its op-supernode may bring it on: look at that one.", now);
+        else if (_isResponding)
+            SetStatus(NodeState.Standby, "Its op-supernode drives it. OpSync looks on, and never steps in.", now);
         return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
     }
 }

@@ -47,11 +47,15 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
             return $"{first.Name} could never go: its chain has {SizeOf(first, fleet)} nodes that are not paused, and "
                 + $"{spec.Rules.LeastAtTip} others are to stay at the tip.";
 
-        RollingRestartState? previous = spec.IsFromStart || State?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) == true ? null : State;
+        RollingRestartState? previous =
+            spec.IsFromStart || State?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) == true ? null : State;
         if (previous is not null && !IsSame(previous, spec))
             return "An earlier turn is not over. Go on with its nodes, or begin anew.";
         State = new RollingRestartState(spec.Holder, spec.Names is null, spec.Rules,
-            [.. wanted.Select(f => Resume(previous?.Nodes.FirstOrDefault(n => n.Name == f.Name) ?? new RollingRestartNode(f.Name)))]);
+            [
+                .. wanted.Select(
+                    f => Resume(previous?.Nodes.FirstOrDefault(n => n.Name == f.Name) ?? new RollingRestartNode(f.Name)))
+            ]);
         _timers.Clear();
         _heartbeatAt = now;
         return null;
@@ -67,7 +71,8 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (!order.IsHeld)
         {
             // It was silent for a while, and balancers had the nodes again. Only scripts that run count.
-            State = order with { IsHeld = true, Nodes = [.. order.Nodes.Select(n => scripts.ContainsKey(n.Name) ? n : Requeue(n))] };
+            State =
+                order with { IsHeld = true, Nodes = [.. order.Nodes.Select(n => scripts.ContainsKey(n.Name) ? n : Requeue(n))] };
         }
 
         foreach ((string name, int? code) in scripts)
@@ -96,7 +101,8 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         foreach (RollingRestartNode node in order.Nodes)
         {
             FleetNode? current = fleet.FirstOrDefault(f => f.Name == node.Name);
-            if (node.Stage is RollingRestartStage.Waiting or RollingRestartStage.Leaving && current is null) Set(node.Name, RollingRestartStage.Done, now);
+            if (node.Stage is RollingRestartStage.Waiting or RollingRestartStage.Leaving && current is null)
+                Set(node.Name, RollingRestartStage.Done, now);
             else if (node.Stage == RollingRestartStage.Leaving && yieldsToPair) Set(node.Name, RollingRestartStage.Waiting, now);
             else if (node.Stage == RollingRestartStage.Leaving) AdvanceDraining(current!, fleet, now);
             else if (node.Stage == RollingRestartStage.Returning) AdvanceReturning(node.Name, current, now);
@@ -141,12 +147,16 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         FleetNode[] others = [.. fleet.Where(f => f.ChainId == node.ChainId && !f.IsKeptBehind && !gone.Contains(f.Name))];
         int least = State!.Rules.MinAvailable(SizeOf(node, fleet)), there = others.Count(static f => f.IsAtTip);
         return there >= least ? null
-            : new RollingRestartWaitReason(node.Name, least, there, [.. others.Where(static f => !f.IsAtTip).Select(static f => f.Name)]);
+            : new RollingRestartWaitReason(
+                node.Name, least, there, [.. others.Where(static f => !f.IsAtTip).Select(static f => f.Name)]);
     }
 
     private void Set(string name, RollingRestartStage stage, Instant now, int? exitCode = null)
     {
-        State = State! with { Nodes = [.. State.Nodes.Select(n => n.Name == name ? new RollingRestartNode(name, stage, exitCode) : n)] };
+        State = State! with
+        {
+            Nodes = [.. State.Nodes.Select(n => n.Name == name ? new RollingRestartNode(name, stage, exitCode) : n)]
+        };
         _timers[name] = new StageTimer(now);
     }
 

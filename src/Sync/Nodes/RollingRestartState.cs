@@ -35,9 +35,10 @@ public sealed record RollingRestartOptions
 
 /// <summary>A node in a turn.</summary>
 /// <param name="ExitCode">What its script ended with; null if it has not.</param>
-public sealed record RollingRestartNode(string Name, RollingRestartStage Stage = RollingRestartStage.Waiting, int? ExitCode = null)
+public sealed record RollingRestartNode(
+    string Name, RollingRestartStage Stage = RollingRestartStage.Waiting, int? ExitCode = null)
 {
-    /// <summary>True from the word to balancers until it is back.</summary>
+    /// <summary>True from the start of draining until the node has recovered.</summary>
     public bool IsOut => Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
 
     /// <summary>True if nobody goes after this one.</summary>

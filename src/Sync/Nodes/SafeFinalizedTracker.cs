@@ -24,7 +24,8 @@ internal sealed class SafeFinalizedTracker
     public ulong? HeightToConfirm(BlockId head, in NodeSyncTarget tip, Instant now)
     {
         if (Highest(head, tip) is not { } block || block == _confirmed) return null;
-        if (block == _lacked && now - _lackedAt < RetryDelay || block == _refused && now - _refusedAt < RejectedRetryDelay) return null;
+        if (block == _lacked && now - _lackedAt < RetryDelay || block == _refused && now - _refusedAt < RejectedRetryDelay)
+            return null;
         _requested = block;
         return block.Number;
     }

@@ -28,7 +28,8 @@ public sealed class StuckClientRestartPolicy(IReadOnlyDictionary<string, Instant
     public string? Current(IReadOnlyList<FleetNode> fleet, Instant now)
     {
         foreach (FleetNode node in fleet.Where(static f => f.IsAtTarget)) _recovered.Add(node.Name);
-        return Restarts.Where(r => IsWithin(r.Value, RecoveryTimeout, now) && !_recovered.Contains(r.Key)).Select(static r => r.Key)
+        return Restarts.Where(r => IsWithin(r.Value, RecoveryTimeout, now) && !_recovered.Contains(r.Key))
+            .Select(static r => r.Key)
             .FirstOrDefault();
     }
 

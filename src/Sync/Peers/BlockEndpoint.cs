@@ -1,15 +1,16 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>An RPC endpoint that is asked for the blocks of one chain. Each block is checked, so nobody needs to trust
-/// it.</summary>
-/// <param name="Url">Where: http, https, ws or wss. A user and password in it are sent as such.</param>
-/// <param name="Order">When it is asked, compared with the peers.</param>
-/// <param name="Headers">Headers that each request carries.</param>
+/// <summary>
+/// An RPC endpoint that serves the blocks of one chain. Each block is verified, so the endpoint need not be trusted.
+/// </summary>
+/// <param name="Url">An http, https, ws or wss URL. A user name and password in it are sent as credentials.</param>
+/// <param name="Order">Its precedence relative to peers.</param>
+/// <param name="Headers">Headers sent with each request.</param>
 public sealed record BlockEndpoint(Uri Url, PeerPreference Order, IReadOnlyList<(string Name, string Value)> Headers)
 {
-    /// <summary>Its name among the peers.</summary>
+    /// <summary>The endpoint's peer key.</summary>
     public PeerKey Key { get; } = EndpointKey.Of(Url);
 
-    /// <summary>Its address for people. A path or a user is often a secret, and is left out.</summary>
+    /// <summary>The address for display. The path and user info are omitted, because they often contain secrets.</summary>
     public string Address { get; } = Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 }

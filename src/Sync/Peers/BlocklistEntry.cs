@@ -1,20 +1,21 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>A peer or a network in an <see cref="ClusterBlocklist"/>.</summary>
-/// <param name="Subject">Peer id or network, as text.</param>
-/// <param name="IsPeer">Which of the two.</param>
-/// <param name="Until">When it ends; null for until further notice.</param>
-/// <param name="From">Addresses kept out on account of a peer.</param>
-/// <param name="ByOperator">False for a ban.</param>
-/// <param name="Version">Version of the book that brought it.</param>
-/// <param name="Sequence">Number of the notice that told it; 0 for a network.</param>
+/// <summary>A peer or a network in the <see cref="ClusterBlocklist"/>.</summary>
+/// <param name="Subject">The peer ID or network, as a string.</param>
+/// <param name="IsPeer">True for a peer, false for a network.</param>
+/// <param name="Until">When the entry expires; null for never.</param>
+/// <param name="From">IP addresses that are blocked together with the peer.</param>
+/// <param name="ByOperator">True for an operator's block, false for an automatic ban.</param>
+/// <param name="Version">The blocklist version that added the entry.</param>
+/// <param name="Sequence">Sequence number of the update that reported it; 0 for a network.</param>
 public sealed record BlocklistEntry(
-    string Subject, bool IsPeer, DateTimeOffset? Until, IReadOnlyList<string> From, bool ByOperator, long Version = 0, long Sequence = 0)
+    string Subject, bool IsPeer, DateTimeOffset? Until, IReadOnlyList<string> From,
+    bool ByOperator, long Version = 0, long Sequence = 0)
 {
-    /// <summary>Whether its end has come.</summary>
+    /// <summary>Returns true if the entry has expired.</summary>
     public bool HasEnded(DateTimeOffset now) => Until <= now;
 
-    /// <summary>Whether another one says the same to those who obey it.</summary>
+    /// <summary>Returns true if the other entry has the same effect.</summary>
     public bool IsEquivalentTo(BlocklistEntry other) =>
         Until == other.Until && ByOperator == other.ByOperator && From.SequenceEqual(other.From, StringComparer.Ordinal);
 }

@@ -1,26 +1,31 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Limits of what all silos keep out together.</summary>
+/// <summary>Limits for the cluster-wide blocklist.</summary>
 public sealed record BlocklistOptions
 {
-    /// <summary>Networks that operators block at runtime; one more is refused.</summary>
+    /// <summary>Maximum number of networks that operators can block at runtime. Further ones are rejected.</summary>
     public int BlockedNetworksMax { get; init; } = 4_096;
 
-    /// <summary>Banned and blocked peers that every silo keeps out; of more, the one whose ban ends first is kept out only by the
-    /// silo that holds its grain.</summary>
+    /// <summary>
+    /// Maximum number of banned and blocked peers in the list. Beyond it, the peer whose ban ends first is blocked only on the
+    /// silo that hosts its grain.
+    /// </summary>
     public int BannedPeersMax { get; init; } = 1_024;
 
-    /// <summary>Bans and their ends are written down, and told to the silos, at most this often, however many there are; what
-    /// operators decide is not held up.</summary>
+    /// <summary>
+    /// Minimum interval at which bans and their removals are persisted and published to the silos. Operator decisions are not
+    /// delayed.
+    /// </summary>
     public static readonly TimeSpan BanWritePeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often each silo asks for what changed: what is written is in force everywhere within this time and a
-    /// call.</summary>
+    /// <summary>
+    /// Interval at which each silo polls for changes. A persisted change takes effect everywhere within this time plus one call.
+    /// </summary>
     public static readonly TimeSpan AccessReadPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>Longest wait for that answer; without one the silo keeps what it knows and asks again.</summary>
+    /// <summary>Timeout for that poll. On a timeout, the silo keeps its current list and polls again.</summary>
     public static readonly TimeSpan AccessReadTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A silo that did not ask for this long is not there, as far as <c>opp2p_self</c> tells.</summary>
+    /// <summary>A silo that has not polled for this long is omitted from <c>opp2p_self</c>.</summary>
     public static readonly TimeSpan SiloSilenceMax = TimeSpan.FromSeconds(10);
 }

@@ -1,9 +1,9 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Token buckets by key; the one not used for longest is forgotten first. Not thread-safe.</summary>
-/// <typeparam name="TKey">What they are known by.</typeparam>
-/// <param name="rate">Tokens per second of each, above 0 and finite.</param>
-/// <param name="burst">Tokens each holds when full, 1 or more.</param>
+/// <summary>Token buckets by key, with LRU eviction. Not thread-safe.</summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <param name="rate">Tokens per second for each bucket, positive and finite.</param>
+/// <param name="burst">Capacity of each bucket, at least 1.</param>
 public sealed class BucketTable<TKey>(double rate, int burst, int max)
     where TKey : notnull
 {
@@ -11,7 +11,7 @@ public sealed class BucketTable<TKey>(double rate, int burst, int max)
 
     public int Count => _buckets.Count;
 
-    /// <summary>The key's bucket, a full one if it is not known.</summary>
+    /// <summary>Returns the key's bucket, creating a full one if necessary.</summary>
     public TokenBucket Get(TKey key, TimeSpan now)
     {
         if (_buckets.TryGet(key, out TokenBucket? known)) return known;

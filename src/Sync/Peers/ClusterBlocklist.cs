@@ -1,41 +1,45 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Whom all silos keep out. A version tells each silo what changed since it last asked.</summary>
+/// <summary>The cluster-wide blocklist. It is versioned, so each silo can fetch only the changes since its last poll.</summary>
 /// <remarks>
-/// Each entry carries the version that brought it. Of removed entries only the version of the last removal is kept: a silo that
-/// has not heard of it gets all entries anew, which is rare. An entry that ends by itself is no change, since its end was told
-/// with it. Versions are milliseconds since 1970, or one more than the last. So a book restored from a backup does not give a
-/// version out twice. Not thread-safe.
+/// Each entry carries the version that added it. For removals, only the version of the latest one is kept: a silo that has not
+/// seen it receives the full list, which is rare. Expiry is not a change, because each entry includes its end time. A version is
+/// the Unix time in milliseconds, or the previous version plus one, so a list restored from a backup never reuses a version. Not
+/// thread-safe.
 /// </remarks>
-/// <param name="version">Version of the restored entries, 0 for a new book.</param>
+/// <param name="version">Version of the restored entries; 0 for a new list.</param>
 public sealed class ClusterBlocklist(BlocklistOptions options, long version, IEnumerable<BlocklistEntry> entries)
 {
-    /// <summary>A notice that is so far behind, in milliseconds, comes from a grain whose clock was set back.</summary>
+    /// <summary>
+    /// An update that is at least this many milliseconds behind is not stale, but comes from a grain whose clock was set back.
+    /// </summary>
     private const long StaleWindowMax = 30_000;
 
     private readonly Dictionary<string, BlocklistEntry> _entries = entries.ToDictionary(e => e.Subject, StringComparer.Ordinal);
-    private long _removedAt = version;   // who heard what before the restart is not known
+    private long _removedAt = version;   // which removals the silos saw before the restart is unknown
 
-    /// <summary>Rises with each change; 0 for a book in which nothing was ever written.</summary>
+    /// <summary>Increases with each change; 0 if the list has never been written.</summary>
     public long Version { get; private set; } = version;
 
-    /// <summary>What must outlive the process.</summary>
+    /// <summary>The state to persist.</summary>
     public IReadOnlyCollection<BlocklistEntry> Entries => _entries.Values;
 
-    /// <summary>What somebody who knows a version must hear.</summary>
-    /// <param name="known">That version, 0 for none.</param>
-    /// <returns>Entries, and whether they are all there are.</returns>
+    /// <summary>Returns the changes since a version.</summary>
+    /// <param name="known">The caller's version; 0 for none.</param>
+    /// <returns>The entries, and whether they are the complete list.</returns>
     public (bool IsWhole, IReadOnlyList<BlocklistEntry> Entries) Since(long known, DateTimeOffset now)
     {
         bool isComplete = known < _removedAt || known > Version;
-        return known == Version ? (false, []) : (isComplete, [.. _entries.Values.Where(e => (isComplete || e.Version > known) && !e.HasEnded(now))]);
+        return known == Version
+            ? (false, [])
+            : (isComplete, [.. _entries.Values.Where(e => (isComplete || e.Version > known) && !e.HasEnded(now))]);
     }
 
-    /// <summary>What is said of a peer or a network, or null.</summary>
+    /// <summary>Returns the entry for a peer or a network, or null.</summary>
     public BlocklistEntry? Find(string subject) => _entries.GetValueOrDefault(subject);
 
-    /// <summary>Keeps a network out; what was said of it before is replaced.</summary>
-    /// <returns>False if there is no room for it.</returns>
+    /// <summary>Blocks a network, replacing any existing entry for it.</summary>
+    /// <returns>False if the list is full.</returns>
     public bool TryBlockNetwork(string network, DateTimeOffset? until, DateTimeOffset now)
     {
         BlocklistEntry block = new(network, IsPeer: false, until, [], ByOperator: true);
@@ -45,13 +49,13 @@ public sealed class ClusterBlocklist(BlocklistOptions options, long version, IEn
         return true;
     }
 
-    /// <summary>Takes the block of a network back.</summary>
-    /// <returns>False if there was none.</returns>
+    /// <summary>Unblocks a network.</summary>
+    /// <returns>False if it was not blocked.</returns>
     public bool UnblockNetwork(string network, DateTimeOffset now) =>
         _entries.TryGetValue(network, out BlocklistEntry? known) && !known.IsPeer && Remove(known, now);
 
-    /// <summary>A peer is kept out, or its ban or block changed.</summary>
-    /// <returns>False if there is no room for it: then others are kept out longer than it would be.</returns>
+    /// <summary>Adds or updates a peer's ban or block.</summary>
+    /// <returns>False if the list is full of entries that last at least as long.</returns>
     public bool TryBlockPeer(BlocklistEntry peer, DateTimeOffset now)
     {
         BlocklistEntry? known = _entries.GetValueOrDefault(peer.Subject);
@@ -73,13 +77,15 @@ public sealed class ClusterBlocklist(BlocklistOptions options, long version, IEn
         return true;
     }
 
-    /// <summary>A peer is neither banned nor blocked.</summary>
+    /// <summary>Removes a peer's ban or block.</summary>
     public void UnblockPeer(string peer, long sequence, DateTimeOffset now)
     {
-        if (_entries.TryGetValue(peer, out BlocklistEntry? known) && known.IsPeer && !IsStale(known, sequence)) Remove(known, now);
+        if (_entries.TryGetValue(peer, out BlocklistEntry? known) && known.IsPeer && !IsStale(known, sequence))
+            Remove(known, now);
     }
 
-    private static bool IsStale(BlocklistEntry known, long sequence) => sequence < known.Sequence && known.Sequence - sequence < StaleWindowMax;
+    private static bool IsStale(BlocklistEntry known, long sequence) =>
+        sequence < known.Sequence && known.Sequence - sequence < StaleWindowMax;
 
     private int Count(bool isPeer, DateTimeOffset now)
     {
@@ -87,7 +93,8 @@ public sealed class ClusterBlocklist(BlocklistOptions options, long version, IEn
         return _entries.Values.Count(e => e.IsPeer == isPeer);
     }
 
-    private void Put(BlocklistEntry entry, DateTimeOffset now) => _entries[entry.Subject] = entry with { Version = NextVersion(now) };
+    private void Put(BlocklistEntry entry, DateTimeOffset now) =>
+        _entries[entry.Subject] = entry with { Version = NextVersion(now) };
 
     private bool Remove(BlocklistEntry entry, DateTimeOffset now)
     {

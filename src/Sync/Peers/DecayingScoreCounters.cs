@@ -3,22 +3,23 @@ namespace OpSync.Sync.Peers;
 /// <summary>What a response counted as. The names are those of op-node's peer scores.</summary>
 internal enum ScoreCounter
 {
-    /// <summary>A well-formed block of the height asked for.</summary>
+    /// <summary>A well-formed block at the requested height.</summary>
     ValidResponses,
 
-    /// <summary>No block, and no proof of a lie.</summary>
+    /// <summary>No block, but no proof of misbehavior.</summary>
     ResponseErrors,
 
     /// <summary>A payload that is proven to be wrong.</summary>
     RejectedPayloads,
 }
 
-/// <summary>How often a peer's responses were valid, errors or rejected payloads. The counts halve with time.</summary>
-/// <remarks>Rejected payloads are also counted by the rules of the chain that they were judged by: if those rules prove wrong,
-/// the count is taken back.</remarks>
+/// <summary>Counts a peer's valid responses, errors and rejected payloads, with exponential decay.</summary>
+/// <remarks>
+/// Rejected payloads are also counted per set of chain rules, so that they can be subtracted if those rules turn out to be wrong.
+/// </remarks>
 internal sealed class DecayingScoreCounters
 {
-    /// <summary>Chains whose rules are remembered. The one noted longest ago is forgotten first.</summary>
+    /// <summary>Maximum number of chains whose rules are tracked. The oldest entry is evicted first.</summary>
     private const int RulesMax = 64;
 
     /// <summary>A count below this is 0 (op-node p2p/app_params.go, decay to zero).</summary>
@@ -34,36 +35,37 @@ internal sealed class DecayingScoreCounters
         set => _counts[(int)counter] = value;
     }
 
-    /// <summary>By which rules payloads were judged, chain by chain.</summary>
+    /// <summary>For each chain, the rules under which payloads were validated.</summary>
     public IReadOnlyList<ChainRulesPenalties> Rules => _rules;
 
-    /// <summary>Counts one more.</summary>
-    /// <param name="max">The count does not pass this.</param>
-    /// <returns>What was added: less than 1 if the count is full.</returns>
+    /// <summary>Increments a counter.</summary>
+    /// <param name="max">Upper bound for the counter.</param>
+    /// <returns>The amount added, which is less than 1 at the upper bound.</returns>
     public double Add(ScoreCounter counter, double max)
     {
-        double added = Math.Min(1, max - this[counter]);   // and not the difference of sums, which is only nearly 1
+        double added = Math.Min(1, max - this[counter]);   // computed directly, because a difference of sums has rounding error
         this[counter] += added;
         return added;
     }
 
-    /// <summary>Notes that some rejected payloads were judged by the present rules of a chain.</summary>
+    /// <summary>Attributes rejected payloads to a chain's current rules.</summary>
     public void Attribute(ulong chainId, double rejected)
     {
         int index = Find(chainId);
         if (index >= 0) _rules[index] = _rules[index] with { Lies = _rules[index].Lies + rejected };
     }
 
-    /// <summary>Notes the rules of a chain. If they differ from those before, what was rejected by those does not count any
-    /// more.</summary>
-    /// <returns>Rejected payloads that now count otherwise; null if these rules were noted before.</returns>
+    /// <summary>
+    /// Records a chain's rules. If they changed, the payloads rejected under the previous rules no longer count.
+    /// </summary>
+    /// <returns>The count of rejected payloads that were attributed or cleared; null if the rules are unchanged.</returns>
     public double? SetRules(ulong chainId, string rules, out bool isFirst)
     {
         int index = Find(chainId);
         isFirst = index < 0;
         if (isFirst)
         {
-            // What was rejected before any rules were noted counts as judged by the first ones noted.
+            // Payloads rejected before any rules were recorded are attributed to the first rules.
             double unknown = _rules.Count == 0 ? this[ScoreCounter.RejectedPayloads] : 0;
             if (_rules.Count == RulesMax) _rules.RemoveAt(0);
             _rules.Add(new ChainRulesPenalties(chainId, rules, unknown));
@@ -77,14 +79,14 @@ internal sealed class DecayingScoreCounters
         return before.Lies;
     }
 
-    /// <summary>Forgets all rejected payloads.</summary>
+    /// <summary>Clears the count of rejected payloads.</summary>
     public void ClearRejected()
     {
         this[ScoreCounter.RejectedPayloads] = 0;
         for (int i = 0; i < _rules.Count; i++) _rules[i] = _rules[i] with { Lies = 0 };
     }
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Applies the decay for the elapsed time.</summary>
     public void Decay(TimeSpan passed)
     {
         double others = Math.Pow(0.5, passed / PeerPolicyOptions.OtherHalfLife);
@@ -98,7 +100,7 @@ internal sealed class DecayingScoreCounters
         }
     }
 
-    /// <summary>Takes over what was persisted.</summary>
+    /// <summary>Restores the persisted state.</summary>
     public void Restore(IReadOnlyList<ChainRulesPenalties>? rules) => _rules.AddRange((rules ?? []).TakeLast(RulesMax));
 
     private static double ToZero(double count) => count < DecayToZero ? 0 : count;

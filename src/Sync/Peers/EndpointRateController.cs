@@ -1,45 +1,50 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>How fast one RPC endpoint is called, and how many calls go in one request. Both follow what it grants.</summary>
+/// <summary>Adapts the call rate and the batch size for one RPC endpoint to its rate limit.</summary>
 /// <remarks>
-/// A provider grants so many calls a second, and often a second's worth at once. It refuses the rest, call by call or the whole
-/// request, and rarely says when to come back. So the limit is counted:
+/// A provider allows a number of calls per second, often with a burst of one second's worth. It rejects the excess, per call or
+/// per batch, and rarely gives a retry delay. The limit is therefore estimated from the accepted calls:
 /// <code>
-/// nothing refused yet     as fast as the options allow
-/// first refusal           what was granted by then was a full bucket and what it was filled with
-/// later refusals          what was granted since the last one
-/// no refusal              a little more each second, while it is used
-/// nothing granted at all  smaller requests, after pauses that double
+/// no rejection yet      as fast as the options allow
+/// first rejection       the calls accepted so far equal a full bucket plus its refill
+/// later rejections      the calls accepted since the previous rejection
+/// no rejection          slightly more each second, while the limit is in use
+/// nothing accepted      smaller batches, with exponential backoff
 /// </code>
 /// Not thread-safe.
 /// </remarks>
 public sealed class EndpointRateController
 {
-    /// <summary>Calls in the first request. A provider with a small allowance loses no more than that on headers.</summary>
+    /// <summary>Number of calls in the first batch. Header requests waste at most this much of a small provider quota.</summary>
     public const int CallsFirst = 32;
 
-    /// <summary>A limited endpoint gets requests of this part of a second's calls: whoever counts requests counts few.</summary>
+    /// <summary>
+    /// Number of batches per second for a rate-limited endpoint. It is low, because some providers limit requests rather than
+    /// calls.
+    /// </summary>
     public const int RequestsPerSecond = 4;
 
-    /// <summary>Growth in a second after the first refusal: the bucket may have been smaller than a second's worth.</summary>
+    /// <summary>
+    /// Growth per second after the first rejection. It is high, because the bucket may have held less than one second's worth.
+    /// </summary>
     private const double GrowthFirst = 0.5;
 
     /// <summary>Growth in a second once the limit was confirmed.</summary>
     private const double GrowthGentle = 0.03;
 
-    /// <summary>A refusal takes at least this part off the limit.</summary>
+    /// <summary>Minimum fraction by which a rejection reduces the limit.</summary>
     private const double RefusedCut = 0.04;
 
-    /// <summary>A limit is in use if this part of it was granted.</summary>
+    /// <summary>The limit counts as in use if this fraction of it was consumed.</summary>
     private const double UsedMin = 0.8;
 
-    /// <summary>Calls without a problem after which larger requests are tried again, if one was refused for its size.</summary>
+    /// <summary>After a batch was rejected for its size, a larger one is tried once per this many successful requests.</summary>
     private const int AcceptedBeforeGrowth = 100;
 
-    /// <summary>What was granted in less time says nothing.</summary>
+    /// <summary>Minimum measurement period for a rate estimate.</summary>
     private static readonly TimeSpan CountMin = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>After so long without a call the provider's bucket is taken to be full.</summary>
+    /// <summary>After this much idle time, the provider's bucket is assumed to be full.</summary>
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(100);
@@ -55,7 +60,7 @@ public sealed class EndpointRateController
     private bool _wasTooMany;
     private double _growth = GrowthFirst;
 
-    // What was granted since a moment when the provider's bucket was full, or empty.
+    // Calls accepted since the provider's bucket was last known to be full or empty.
     private long _granted;
     private TimeSpan _countedFrom;
     private bool _wasFull = true;
@@ -73,7 +78,7 @@ public sealed class EndpointRateController
         _rateMax = options.Rate ?? options.RateMax;
         _isConfigured = options.Rate is not null;
 
-        // A configured rate counts for each call: no request has more than a second's worth.
+        // A configured rate applies per call, so no batch exceeds one second's worth.
         _callsLargest = (int)Math.Clamp(_rateMax, 1, RpcEndpointLimits.CallsMax);
         _callsMax = Math.Min(CallsFirst, _callsLargest);
         _bucket = new TokenBucket(_rateMax, _callsLargest, now);
@@ -81,20 +86,19 @@ public sealed class EndpointRateController
         Limit = options.Rate;
     }
 
-    /// <summary>Calls per second that are configured, or that the endpoint was found to grant; null while it has refused
-    /// none.</summary>
+    /// <summary>The configured or estimated limit in calls per second; null while the endpoint has rejected no calls.</summary>
     public double? Limit { get; private set; }
 
-    /// <summary>How long the endpoint is left alone.</summary>
+    /// <summary>Returns the remaining backoff.</summary>
     public TimeSpan BackoffLeft(TimeSpan now) => _backoffUntil > now ? _backoffUntil - now : TimeSpan.Zero;
 
-    /// <summary>Most calls in one request.</summary>
+    /// <summary>Maximum number of calls per batch.</summary>
     public int CallsMax => Limit is { } limit ? (int)Math.Clamp(limit / RequestsPerSecond, 1, _callsMax) : _callsMax;
 
-    /// <summary>Takes the right to make calls, ahead of time if need be.</summary>
-    /// <param name="calls">1 or more. What is beyond a second's worth is not waited for.</param>
-    /// <param name="waitMax">A longer wait fails.</param>
-    /// <param name="wait">Time to wait before the calls are made, or after which to ask again.</param>
+    /// <summary>Reserves calls, possibly for a later time.</summary>
+    /// <param name="calls">At least 1. Calls beyond one second's worth add no wait.</param>
+    /// <param name="waitMax">The reservation fails if the wait would be longer.</param>
+    /// <param name="wait">The delay before making the calls or, on failure, before trying again.</param>
     public bool TryReserve(int calls, TimeSpan waitMax, TimeSpan now, out TimeSpan wait)
     {
         wait = BackoffLeft(now);
@@ -105,20 +109,21 @@ public sealed class EndpointRateController
         return true;
     }
 
-    /// <summary>A request was answered.</summary>
-    /// <param name="refused">Those that were refused for the endpoint's rate.</param>
-    /// <param name="retryAfter">When to come back, if the endpoint says so; else zero.</param>
-    /// <param name="sentAt">When the request was sent.</param>
+    /// <summary>Handles the response to a batch.</summary>
+    /// <param name="refused">Number of calls rejected by the endpoint's rate limit.</param>
+    /// <param name="retryAfter">The retry delay that the endpoint requested, or zero.</param>
+    /// <param name="sentAt">When the batch was sent.</param>
     public void OnResponse(int calls, int refused, TimeSpan retryAfter, TimeSpan sentAt, TimeSpan now)
     {
         _granted += calls - refused;
         if (refused < calls) _emptyInRow = 0;
         if (retryAfter > TimeSpan.Zero) _backoffUntil = now + retryAfter;
         if (refused == 0) OnGranted(calls, now);
-        else if (sentAt > _refusedAt) OnRefused(calls, refused, now);   // what was sent before that met the same limit
+        // Requests sent before the last rejection hit the same limit.
+        else if (sentAt > _refusedAt) OnRefused(calls, refused, now);
     }
 
-    /// <summary>A request was refused since it had too many calls, or since the answer would be too large.</summary>
+    /// <summary>Handles a batch that was rejected because it had too many calls or its response would be too large.</summary>
     public void OnTooMany(int calls)
     {
         _wasTooMany = true;
@@ -127,7 +132,7 @@ public sealed class EndpointRateController
 
     private void OnGranted(int calls, TimeSpan now)
     {
-        // What was refused once may have been a bad moment: now and then a larger request is tried.
+        // The rejection may have been transient, so occasionally try a larger batch.
         _accepted++;
         bool mayGrow = _wasTooMany ? _accepted % AcceptedBeforeGrowth == 0 : calls >= _callsMax;
         if (mayGrow) _callsMax = Math.Min(_callsLargest, _callsMax * 2);
@@ -143,7 +148,7 @@ public sealed class EndpointRateController
         double seconds = (now - _countedFrom).TotalSeconds;
         if (refused == calls && _granted == 0)
         {
-            // Perhaps the request was larger than all that is ever granted at once, or the allowance of the day is used up.
+            // The batch may exceed the provider's burst size, or the daily quota may be exhausted.
             _wasTooMany = true;
             _callsMax = Math.Max(1, Math.Min(_callsMax, calls / 4));
             TimeSpan backoff = InitialBackoff * (1 << Math.Min(_emptyInRow++, 10));
@@ -152,7 +157,7 @@ public sealed class EndpointRateController
             return;
         }
 
-        // Nothing is left there now. What was saved up here would be refused.
+        // The provider's bucket is empty, so discard the local tokens, which would be rejected.
         _bucket.TryTake(_bucket.Available(now), now);
         if (!_wasFull && seconds < CountMin.TotalSeconds) return;
         double counted = _granted / (_wasFull ? 1 + seconds : seconds);
@@ -164,7 +169,7 @@ public sealed class EndpointRateController
     private void SetLimit(double limit, TimeSpan now)
     {
         limit = Math.Clamp(limit, Math.Min(1, _rateMax), _rateMax);
-        Limit = limit < _rateMax || _isConfigured ? limit : null;   // what it refused was a bad moment
+        Limit = limit < _rateMax || _isConfigured ? limit : null;   // back at the maximum: the rejection was transient
         _bucket.SetRate(limit, now, (int)Math.Min(limit, _callsLargest));
     }
 

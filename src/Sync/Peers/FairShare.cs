@@ -1,51 +1,57 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Shares what a peer can take between those who want it, by weight. Not thread-safe.</summary>
+/// <summary>Divides a peer's request capacity among claimants by weight. Not thread-safe.</summary>
 /// <remarks>
-/// Stride scheduling: a claimant that is given n requests moves ahead by n / weight, and the next request goes to the one
-/// furthest behind. Nobody waits in a queue. A claimant that got less than it wanted is remembered for a while, and its share is
-/// kept until it asks again. So an urgent claim overtakes at once, and each claim gets its share however many others ask.
-///
-/// Of a crowd, most ask in vain (<see cref="PeerRequester.IsUnproductive"/>). So whoever gets something goes first:
+/// Uses stride scheduling: a claimant that is granted n requests advances by n / weight, and the next request goes to the
+/// claimant furthest behind. There is no queue. A claimant that got less than it wanted has its share reserved for a while, until
+/// it tries again. An urgent claim therefore overtakes immediately, and no claim starves.
+/// When there are many claimants, most receive no blocks from the peer (<see cref="PeerRequester.IsUnproductive"/>), so
+/// productive ones go first:
 /// <code>
-/// gets something       by weight, as above
-/// is new               unless it is urgent: beside those, one request after three of theirs, for all newcomers together
-/// asks in vain         beside any others, one after sixteen of theirs: enough to notice once there is something
+/// productive     by weight, as above
+/// new            unless urgent: all together get 1 request per 3 of the productive claimants
+/// unproductive   1 request per 16 of the others: enough to detect when blocks become available
 /// </code>
 /// </remarks>
 internal sealed class FairShare
 {
-    /// <summary>Claimants remembered. The one that asked longest ago is forgotten first, which costs it nothing but its
-    /// place.</summary>
+    /// <summary>
+    /// Maximum number of claimants tracked. The least recently active one is evicted, and loses only its position.
+    /// </summary>
     public const int ClaimantsMax = 256;
 
-    /// <summary>Priorities beyond this, up or down, count as this: so a claim gets at least 1/256 of what another gets.</summary>
+    /// <summary>
+    /// Priorities are clamped to plus or minus this value, so a claim gets at least 1/256 of what any other gets.
+    /// </summary>
     public const int PriorityMax = 2;
 
-    /// <summary>Those who ask in vain get one request after so many of the others.</summary>
+    /// <summary>Unproductive claimants get one request per this many requests of the others.</summary>
     private const int LastOneIn = 16;
 
-    /// <summary>Newcomers get one request after so many of those who get something.</summary>
+    /// <summary>New claimants get one request per this many requests of productive claimants.</summary>
     private const int NewOneIn = 3;
 
-    /// <summary>Turns that newcomers save up: so many get their first request at once.</summary>
+    /// <summary>Burst allowance for new claimants: this many can get their first request immediately.</summary>
     private const int NewTurnsMax = 8;
 
-    /// <summary>Where others want something too, a newcomer gets no more at first: what comes of it shows whether there is
-    /// anything for it.</summary>
+    /// <summary>
+    /// Maximum initial grant for a new claimant under contention. The outcome shows whether the peer has blocks for it.
+    /// </summary>
     private const int FirstMax = 1;
 
-    /// <summary>The share of a claimant is kept this much longer than it was told to wait. One who asked so lately is still
-    /// there.</summary>
+    /// <summary>
+    /// A claimant's share stays reserved for this long beyond its retry delay. A claimant that made a request within this time
+    /// counts as active.
+    /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(250);
 
     private readonly Dictionary<string, Claimant> _claimants = [];
     private readonly List<Claimant> _competitors = [];
     private double _pass;
-    private int _sinceLast;   // requests of others since one who asks in vain got one
-    private int _forNew = NewTurnsMax * NewOneIn;   // requests of those who get something, less those that newcomers' turns took
+    private int _sinceLast;   // requests of others since an unproductive claimant last got one
+    private int _forNew = NewTurnsMax * NewOneIn;   // credit earned by productive claimants' requests and spent by new claimants
 
-    /// <summary>Who goes first; see the remarks of the class.</summary>
+    /// <summary>Scheduling class, in order of precedence; see the class remarks.</summary>
     private enum Rank
     {
         Served,
@@ -53,11 +59,11 @@ internal sealed class FairShare
         InVain,
     }
 
-    /// <summary>How many requests the claimant may make now.</summary>
-    /// <param name="wanted">How many it wants.</param>
-    /// <param name="tokens">How many the rate allows.</param>
-    /// <param name="freeSlots">How many may be open besides those that are.</param>
-    /// <returns>Never more than wanted, or than there is room for. One more than the rate allows, at most.</returns>
+    /// <summary>Returns how many requests the claimant may send immediately.</summary>
+    /// <param name="wanted">Number of requests wanted.</param>
+    /// <param name="tokens">Number that the rate limit allows.</param>
+    /// <param name="freeSlots">Number of free in-flight slots.</param>
+    /// <returns>At most the wanted number and the free slots, and at most one more than the rate limit allows.</returns>
     public int Grant(in PeerRequester requester, int wanted, int tokens, int freeSlots, TimeSpan now)
     {
         int available = Math.Min(tokens, freeSlots);
@@ -74,11 +80,11 @@ internal sealed class FairShare
             other.Simulated = (other.Pass, other.Shortfall);
         }
 
-        // To keep a token for a newcomer until it comes would hold the others up. So it gets one in advance.
+        // Reserving a token for a new claimant would delay the others, so it borrows one in advance.
         bool isPossible = wanted > 0 && (self.Rank == Rank.New ? freeSlots : available) > 0;
         if (isOutranked) return isPossible && TryTakeTurn(self) ? Count(1) : 0;
 
-        // A pause saves nothing up, and requests that nobody else wanted cost nothing.
+        // Idle time earns no credit, and uncontended requests cost nothing.
         if (self.Pass < _pass) self.Pass = _pass;
         if (_competitors.Count == 0)
         {
@@ -110,14 +116,14 @@ internal sealed class FairShare
             if (self.Rank != Rank.InVain) _sinceLast = Math.Min(LastOneIn, _sinceLast + granted);
             if (self.Rank == Rank.Served) _forNew = Math.Min(NewTurnsMax * NewOneIn, _forNew + granted);
             if (granted == 0) return 0;
-            if (self.Rank == Rank.New) self.Rank = Rank.InVain;   // until something comes of it
+            if (self.Rank == Rank.New) self.Rank = Rank.InVain;   // until it receives a block
             self.IsNew = false;
             return granted;
         }
     }
 
-    /// <summary>Whether a claimant may ask for something small besides its requests. No share is kept for that.</summary>
-    /// <param name="isSpare">True if what it takes is there.</param>
+    /// <summary>Returns true if a claimant may send a small auxiliary request. No share is reserved for these.</summary>
+    /// <param name="isSpare">True if a token is available.</param>
     public bool AllowsAuxiliary(string requester, bool isSpare, TimeSpan now)
     {
         if (!isSpare) return false;
@@ -126,15 +132,17 @@ internal sealed class FairShare
         return !isOutranked || TryTakeLowestTurn();
     }
 
-    /// <summary>How many others like it wait, if the claimant is new or asks in vain. Of a crowd nobody needs to come back
-    /// soon.</summary>
+    /// <summary>
+    /// For a new or unproductive claimant, returns how many others of its class are waiting. The more there are, the longer its
+    /// retry delay can be.
+    /// </summary>
     public int CountWaiting(in PeerRequester requester, TimeSpan now)
     {
         Claimant self = Find(requester, now);
         return self.Rank == Rank.Served ? 0 : _claimants.Values.Count(c => c != self && c.Rank == self.Rank && c.IsWaiting(now));
     }
 
-    /// <summary>Remembers what the claimant did not get, and until when that is kept.</summary>
+    /// <summary>Records the claimant's unmet demand and how long it stays reserved.</summary>
     public void RecordShortfall(in PeerRequester requester, int shortfall, TimeSpan retryAfter, TimeSpan now)
     {
         Claimant self = Find(requester, now);
@@ -142,7 +150,7 @@ internal sealed class FairShare
         self.Until = now + retryAfter + Grace;
     }
 
-    /// <summary>Whether it is the turn of one who stands back.</summary>
+    /// <summary>Takes a turn for a lower-class claimant, if one is due.</summary>
     private bool TryTakeTurn(Claimant self)
     {
         if (self.Rank == Rank.InVain) return TryTakeLowestTurn();
@@ -158,7 +166,9 @@ internal sealed class FairShare
         return true;
     }
 
-    /// <summary>The rival whose next request would end first, if that is before <paramref name="finish"/>.</summary>
+    /// <summary>
+    /// Returns the competitor whose next request would finish first, if that is before <paramref name="finish"/>.
+    /// </summary>
     private Claimant? Next(double finish)
     {
         Claimant? first = null;
@@ -182,7 +192,9 @@ internal sealed class FairShare
             _claimants.Add(requester.Id, claimant = new Claimant { RequestedAt = now, Pass = _pass });
         }
 
-        int priority = requester.IsUnproductive ? requester.Priority - PeerRequester.LowestPriority + PriorityMax : requester.Priority;
+        int priority = requester.IsUnproductive
+            ? requester.Priority - PeerRequester.LowestPriority + PriorityMax
+            : requester.Priority;
         claimant.Rank = !requester.IsUnproductive || (claimant.IsNew && priority > 0) ? Rank.Served
             : claimant.IsNew ? Rank.New : Rank.InVain;
         claimant.Stride = Math.Pow(4, -Math.Clamp(priority, -PriorityMax, PriorityMax));
@@ -191,10 +203,10 @@ internal sealed class FairShare
 
     private sealed class Claimant
     {
-        /// <summary>Weight, inverted: how far one request moves it ahead.</summary>
+        /// <summary>The inverse of the weight: how far one request advances the claimant.</summary>
         public double Stride;
 
-        /// <summary>True until it has got a request.</summary>
+        /// <summary>True until its first request is granted.</summary>
         public bool IsNew = true;
 
         public Rank Rank;
@@ -204,10 +216,10 @@ internal sealed class FairShare
         public TimeSpan RequestedAt;
         public (double Pass, int Lacks) Simulated;
 
-        /// <summary>True if it got less than it wanted, and may come back.</summary>
+        /// <summary>Returns true if it has unmet demand and may still retry.</summary>
         public bool IsWaiting(TimeSpan now) => Shortfall > 0 && Until > now;
 
-        /// <summary>True if it waits, or asked a moment ago.</summary>
+        /// <summary>Returns true if it is waiting or made a request very recently.</summary>
         public bool IsActive(TimeSpan now) => IsWaiting(now) || now - RequestedAt < Grace;
     }
 }

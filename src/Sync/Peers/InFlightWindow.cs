@@ -1,25 +1,27 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>How many requests a peer may have open. Not thread-safe.</summary>
+/// <summary>Adapts the limit on in-flight requests to one peer. Not thread-safe.</summary>
 /// <remarks>
 /// <code>
-/// answer while all were in use    one more
-/// timeout                         two fewer, and no growth for a while
-/// refusal                         a quarter fewer, and no growth for a while
-/// answer after silence            as many as at first
+/// response while all slots were in use    +1
+/// timeout                                 -2, and no growth for a while
+/// rejection                               -25%, and no growth for a while
+/// response after being unresponsive       back to at least the initial limit
 /// </code>
 /// </remarks>
-/// <param name="start">Limit at first, 1 or more.</param>
+/// <param name="start">The initial limit, at least 1.</param>
 internal sealed class InFlightWindow(int start, int max)
 {
-    /// <summary>What a timeout takes off.</summary>
+    /// <summary>Reduction of the limit after a timeout.</summary>
     public const int ShrinkBy = 2;
 
-    /// <summary>No growth for this long after a timeout or a refusal, and no further shrinking after a timeout: requests open
-    /// together time out together.</summary>
+    /// <summary>
+    /// For this long, the limit does not grow after a timeout or rejection, and does not shrink again after a timeout, because
+    /// concurrent requests time out together.
+    /// </summary>
     public static readonly TimeSpan Freeze = TimeSpan.FromSeconds(5);
 
-    /// <summary>Refusals this close together are one.</summary>
+    /// <summary>Rejections within this interval count as one.</summary>
     public static readonly TimeSpan RefusedMerge = TimeSpan.FromSeconds(1);
 
     private readonly int _start = Math.Clamp(start, 1, max);
@@ -29,15 +31,17 @@ internal sealed class InFlightWindow(int start, int max)
     private bool _full;
     private bool _silent;
 
-    /// <summary>Requests that may be open, 1 or more.</summary>
+    /// <summary>Maximum number of in-flight requests, at least 1.</summary>
     public int Limit { get; private set; } = Math.Clamp(start, 1, max);
 
-    /// <summary>Notes how many are open now that a wish was granted.</summary>
+    /// <summary>Records the number of in-flight requests after a grant.</summary>
     public void OnAdmitted(int open) => _full = open >= Limit;
 
-    /// <summary>An answer came.</summary>
-    /// <param name="ceiling">No growth beyond this for now.</param>
-    /// <param name="floor">The peer can surely use this many: the limit grows up to that even after a timeout.</param>
+    /// <summary>Handles a response.</summary>
+    /// <param name="ceiling">Current upper bound for growth.</param>
+    /// <param name="floor">
+    /// Concurrency that the peer can certainly use. The limit grows to this value even after a timeout.
+    /// </param>
     public void OnResponse(int ceiling, TimeSpan now, int floor = 0)
     {
         if (_silent && Limit < _start) Limit = _start;
@@ -46,9 +50,11 @@ internal sealed class InFlightWindow(int start, int max)
         if (_full && mayGrow && Limit < Math.Min(max, ceiling)) Limit++;
     }
 
-    /// <summary>A request timed out.</summary>
-    /// <param name="floor">The limit does not shrink below this: 0 for a silent peer, else what its rate can use. Otherwise one
-    /// slow answer in ten would stop all the others.</param>
+    /// <summary>Handles a timeout.</summary>
+    /// <param name="floor">
+    /// Lower bound for the limit: 0 for an unresponsive peer, otherwise what its rate can use. Without it, 1 slow response in 10
+    /// would throttle all the others.
+    /// </param>
     public void OnTimeout(TimeSpan now, int floor)
     {
         _silent |= floor == 0;
@@ -57,7 +63,7 @@ internal sealed class InFlightWindow(int start, int max)
         Limit = Math.Max(Math.Max(1, Math.Min(floor, Limit)), Limit - ShrinkBy);
     }
 
-    /// <summary>The peer did not take a request, or broke it off: perhaps it has too many of ours.</summary>
+    /// <summary>Handles a request that the peer rejected or aborted, which may mean that it has too many in flight.</summary>
     public void OnRefused(TimeSpan now)
     {
         _refusedUntil = now + Freeze;

@@ -3,10 +3,10 @@ namespace OpSync.Sync.Peers;
 /// <summary>A decision about a peer. Values are persisted in ledgers.</summary>
 public enum LedgerAction : byte
 {
-    /// <summary>The line is an outcome.</summary>
+    /// <summary>The entry records an outcome, not a decision.</summary>
     None = 0,
 
-    /// <summary>Its lies banned it.</summary>
+    /// <summary>The peer was banned for misbehavior.</summary>
     Banned = 1,
 
     /// <summary>An operator blocked it.</summary>
@@ -18,9 +18,9 @@ public enum LedgerAction : byte
     /// <summary>An operator protected it from bans.</summary>
     Protected = 4,
 
-    /// <summary>An operator took the protection back.</summary>
+    /// <summary>An operator removed the protection.</summary>
     Unprotected = 5,
 
-    /// <summary>The rules of a chain changed: what was charged by the former ones is forgotten.</summary>
+    /// <summary>A chain's rules changed, and the penalties under the previous rules were cleared.</summary>
     RulesChanged = 6,
 }

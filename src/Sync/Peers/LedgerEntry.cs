@@ -1,12 +1,13 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>One line of a peer's ledger. The same thing happening again within a minute adds to the line.</summary>
-/// <param name="When">Wall time of the first.</param>
-/// <param name="Outcome">What happened; 0 where <paramref name="Act"/> says it.</param>
-/// <param name="Amount">What it did to the score at that time; decays afterwards.</param>
-/// <param name="Act">What was decided about the peer, if the line is a decision.</param>
-public sealed record LedgerEntry(DateTimeOffset When, FetchOutcome Outcome, double Amount, int Count = 1, LedgerAction Act = LedgerAction.None)
+/// <summary>An entry in a peer's ledger. Repeats of the same outcome within a minute are merged into it.</summary>
+/// <param name="When">Wall-clock time of the first occurrence.</param>
+/// <param name="Outcome">The outcome; 0 if <paramref name="Act"/> is set.</param>
+/// <param name="Amount">The change in score at that time, which decays afterwards.</param>
+/// <param name="Act">The decision about the peer, if the entry records one.</param>
+public sealed record LedgerEntry(
+    DateTimeOffset When, FetchOutcome Outcome, double Amount, int Count = 1, LedgerAction Act = LedgerAction.None)
 {
-    /// <summary>What happened, in a word.</summary>
+    /// <summary>The name of the outcome or decision.</summary>
     public string Reason => Act == LedgerAction.None ? Outcome.ToString() : Act.ToString();
 }

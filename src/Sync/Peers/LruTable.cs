@@ -2,10 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace OpSync.Sync.Peers;
 
-/// <summary>A bounded number of things by key; the one not used for longest is forgotten first. Not thread-safe.</summary>
-/// <typeparam name="TKey">What they are known by.</typeparam>
-/// <typeparam name="TValue">What is remembered.</typeparam>
-/// <param name="max">Things remembered, 1 or more.</param>
+/// <summary>A bounded LRU cache. Not thread-safe.</summary>
+/// <typeparam name="TKey">The key type.</typeparam>
+/// <typeparam name="TValue">The value type.</typeparam>
+/// <param name="max">Maximum number of entries, at least 1.</param>
 public sealed class LruTable<TKey, TValue>(int max)
     where TKey : notnull
 {
@@ -14,7 +14,7 @@ public sealed class LruTable<TKey, TValue>(int max)
 
     public int Count => _nodes.Count;
 
-    /// <summary>Looks something up, which is a use of it.</summary>
+    /// <summary>Gets a value and marks it as most recently used.</summary>
     public bool TryGet(TKey key, [MaybeNullWhen(false)] out TValue value)
     {
         value = default;
@@ -25,7 +25,7 @@ public sealed class LruTable<TKey, TValue>(int max)
         return true;
     }
 
-    /// <summary>Remembers something, in place of what was known by its key.</summary>
+    /// <summary>Adds or replaces the value for a key.</summary>
     public void Set(TKey key, TValue value)
     {
         if (_nodes.Remove(key, out LinkedListNode<(TKey Key, TValue Value)>? before))

@@ -1,8 +1,10 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>How long a peer is kept away: by its lies, or by an operator's word.</summary>
-/// <remarks>A lie always costs a rest, and enough of them a ban. Both are kept as time left, so that a jump of the wall clock
-/// cannot stretch them.</remarks>
+/// <summary>Tracks a peer's cooldown and ban for misbehavior, and any block by an operator.</summary>
+/// <remarks>
+/// Each offense causes a cooldown, and repeated offenses cause a ban. Both are tracked as remaining time, so that a wall-clock
+/// jump cannot extend them.
+/// </remarks>
 internal sealed class PeerBans(PeerPolicyOptions options)
 {
     private DateTimeOffset _wall;
@@ -10,13 +12,13 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     private TimeSpan _sinceBan = TimeSpan.MaxValue;
     private DateTimeOffset _blockedUntil = DateTimeOffset.MinValue;
 
-    /// <summary>Bans so far. Each is twice as long as the one before, while that is remembered.</summary>
+    /// <summary>Number of bans so far. Each is twice as long as the previous one, until the history expires.</summary>
     public int Bans { get; private set; }
 
-    /// <summary>Time left of the rest after a lie.</summary>
+    /// <summary>Remaining cooldown after misbehavior.</summary>
     public TimeSpan CooldownLeft { get; private set; }
 
-    /// <summary>The lie that the rest or the ban is for; null if that is not known.</summary>
+    /// <summary>The misbehavior that caused the cooldown or ban; null if unknown.</summary>
     public ProvenMisbehavior? Offense { get; private set; }
 
     /// <summary>An operator protects the peer from bans.</summary>
@@ -25,10 +27,10 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     /// <summary>An operator blocks the peer.</summary>
     public bool IsBlocked => _blockedUntil > _wall;
 
-    /// <summary>True if the peer may not be asked at all.</summary>
+    /// <summary>True if the peer is banned or blocked.</summary>
     public bool IsExcluded => _banLeft > TimeSpan.Zero || IsBlocked;
 
-    /// <summary>True if it rests or is banned for a lie.</summary>
+    /// <summary>True if the peer is in cooldown or banned for misbehavior.</summary>
     public bool IsPenalized => CooldownLeft > TimeSpan.Zero || _banLeft > TimeSpan.Zero;
 
     /// <summary>Time left of the ban or of the block, whichever is longer.</summary>
@@ -42,11 +44,12 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     }
 
     /// <summary>End of the ban or of the block, whichever is later; null if there is none.</summary>
-    public DateTimeOffset? ExcludedUntil => !IsExcluded ? null : _blockedUntil > _wall + _banLeft ? _blockedUntil : _wall + _banLeft;
+    public DateTimeOffset? ExcludedUntil =>
+        !IsExcluded ? null : _blockedUntil > _wall + _banLeft ? _blockedUntil : _wall + _banLeft;
 
-    /// <summary>The peer lied.</summary>
-    /// <param name="misbehavior">How; null if that is not known.</param>
-    /// <param name="isBanned">Whether it lied often enough for a ban.</param>
+    /// <summary>Applies the sanction for proven misbehavior.</summary>
+    /// <param name="misbehavior">The offense; null if unknown.</param>
+    /// <param name="isBanned">True if the peer has reached the ban threshold.</param>
     public PeerSanction OnMisbehavior(ProvenMisbehavior? misbehavior, bool isBanned)
     {
         Offense = misbehavior;
@@ -67,7 +70,7 @@ internal sealed class PeerBans(PeerPolicyOptions options)
     /// <summary>An operator blocks the peer until a time.</summary>
     public void Block(DateTimeOffset until) => _blockedUntil = until;
 
-    /// <summary>An operator ends the block, the ban and the rest after a lie.</summary>
+    /// <summary>Lifts the block, the ban and the misbehavior cooldown at an operator's request.</summary>
     public void Unblock()
     {
         _blockedUntil = DateTimeOffset.MinValue;
@@ -75,8 +78,8 @@ internal sealed class PeerBans(PeerPolicyOptions options)
         (_banLeft, CooldownLeft, Offense) = (TimeSpan.Zero, TimeSpan.Zero, null);
     }
 
-    /// <summary>An operator protects the peer, or not any more.</summary>
-    /// <returns>True if that is a change.</returns>
+    /// <summary>Sets or removes an operator's protection.</summary>
+    /// <returns>True if the value changed.</returns>
     public bool SetProtected(bool on)
     {
         if (on == IsProtected) return false;
@@ -84,15 +87,15 @@ internal sealed class PeerBans(PeerPolicyOptions options)
         return true;
     }
 
-    /// <summary>The lies were none: it is as if there had been no rest and no ban for them.</summary>
+    /// <summary>Reverts the cooldown and ban, because the peer turned out not to have misbehaved.</summary>
     public void RevertPenalties()
     {
         if (_banLeft > TimeSpan.Zero) Bans--;
         (_banLeft, CooldownLeft, Offense) = (TimeSpan.Zero, TimeSpan.Zero, null);
     }
 
-    /// <summary>Lets wall time pass.</summary>
-    /// <param name="passed">Time since the last call; zero or less if the clock went back.</param>
+    /// <summary>Advances wall-clock time.</summary>
+    /// <param name="passed">Time since the last call; zero or negative if the clock was set back.</param>
     public void Advance(DateTimeOffset wall, TimeSpan passed)
     {
         _wall = wall;
@@ -104,7 +107,7 @@ internal sealed class PeerBans(PeerPolicyOptions options)
         _sinceBan = afterBan < TimeSpan.MaxValue - _sinceBan ? _sinceBan + afterBan : TimeSpan.MaxValue;
     }
 
-    /// <summary>Takes over what was persisted, as of the time when that was written.</summary>
+    /// <summary>Restores the persisted state, as of the time when it was written.</summary>
     public void Restore(PeerState state)
     {
         _wall = state.UpdatedAt;
@@ -123,7 +126,7 @@ internal sealed class PeerBans(PeerPolicyOptions options)
         }
     }
 
-    /// <summary>Adds what must outlive the process.</summary>
+    /// <summary>Adds the ban fields to the state to persist.</summary>
     public PeerState Persist(PeerState state) => state with
     {
         RestingUntil = CooldownLeft > TimeSpan.Zero ? _wall + CooldownLeft : null,

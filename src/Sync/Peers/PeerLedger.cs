@@ -1,9 +1,9 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>What a peer did and what was decided about it, line by line, and how often each outcome occurred.</summary>
+/// <summary>Logs a peer's request outcomes and the decisions about it, and counts each outcome.</summary>
 internal sealed class PeerLedger
 {
-    /// <summary>The same outcome within this time adds to the last line.</summary>
+    /// <summary>A repeat of the same outcome within this time is merged into the last entry.</summary>
     private static readonly TimeSpan MergeWindow = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<FetchOutcome, long> _outcomes = [];
@@ -12,11 +12,11 @@ internal sealed class PeerLedger
     /// <summary>How often each outcome was reported or proven. A copy.</summary>
     public IReadOnlyDictionary<FetchOutcome, long> Outcomes => new Dictionary<FetchOutcome, long>(_outcomes);
 
-    /// <summary>The lines, oldest first. A copy.</summary>
+    /// <summary>A copy of the entries, oldest first.</summary>
     public IReadOnlyList<LedgerEntry> Entries => [.. _entries];
 
-    /// <summary>Notes an outcome.</summary>
-    /// <param name="amount">What it added to the score.</param>
+    /// <summary>Records an outcome.</summary>
+    /// <param name="amount">Its contribution to the score.</param>
     public void Record(FetchOutcome outcome, double amount, DateTimeOffset wall)
     {
         _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
@@ -27,22 +27,23 @@ internal sealed class PeerLedger
             Add(new LedgerEntry(wall, outcome, amount));
     }
 
-    /// <summary>Notes a decision.</summary>
+    /// <summary>Records a decision.</summary>
     public void Record(LedgerAction act, DateTimeOffset wall) => Add(new LedgerEntry(wall, 0, 0, 1, act));
 
-    /// <summary>Takes over what was persisted.</summary>
+    /// <summary>Restores the persisted state.</summary>
     public void Restore(PeerState state)
     {
         foreach ((FetchOutcome outcome, long count) in state.Outcomes) _outcomes[outcome] = count;
         _entries.AddRange(state.Ledger.TakeLast(PeerPolicy.LedgerMax));
     }
 
-    /// <summary>A full ledger loses its oldest harmless line first.</summary>
+    /// <summary>Adds an entry. A full ledger evicts its oldest harmless entry first.</summary>
     private void Add(LedgerEntry line)
     {
         if (_entries.Count == PeerPolicy.LedgerMax)
         {
-            int harmless = _entries.FindIndex(entry => entry.Act == LedgerAction.None && !SyncPeerScorer.IsRejected(entry.Outcome));
+            int harmless = _entries.FindIndex(
+                entry => entry.Act == LedgerAction.None && !SyncPeerScorer.IsRejected(entry.Outcome));
             _entries.RemoveAt(Math.Max(0, harmless));
         }
 

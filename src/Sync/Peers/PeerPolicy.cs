@@ -3,44 +3,52 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Peers;
 
-/// <summary>What one peer may be asked, and what its answers do to its standing.</summary>
+/// <summary>Decides which requests one peer may receive, and how its responses affect its score and ban status.</summary>
 /// <remarks>
-/// Rates, requests in flight and short rests run on the monotonic clock. Scores, bans and the rest after a lie outlive the
-/// process, so they run on the wall clock; if that goes back, no time has passed. Score and ban decay while nobody looks:
-/// everything is worked out from the time passed. The score is the <see cref="SyncPeerScorer"/>'s, the bans are those of
-/// <see cref="PeerBans"/>. Not thread-safe.
+/// Rates, in-flight requests and short cooldowns use the monotonic clock. Scores, bans and the misbehavior cooldown survive a
+/// restart, so they use the wall clock; if it is set back, no time passes. Decay is computed lazily from the elapsed time.
+/// <see cref="SyncPeerScorer"/> computes the score, and <see cref="PeerBans"/> tracks the bans. Not thread-safe.
 /// </remarks>
 public sealed class PeerPolicy
 {
-    /// <summary>Lines kept in the ledger.</summary>
+    /// <summary>Maximum number of ledger entries.</summary>
     public const int LedgerMax = 64;
 
-    /// <summary>Charges held back. Of more, the oldest one is dropped: a peer that is put aside soon sends no more than a
-    /// few.</summary>
+    /// <summary>
+    /// Maximum number of pending penalties; beyond it, the oldest is dropped. A suspect peer is suspended quickly, so it causes
+    /// only a few.
+    /// </summary>
     public const int PendingPenaltiesMax = 16;
 
-    /// <summary>A peer that says it is asked too fast is left alone for as long as four tokens take: a second, by
-    /// default.</summary>
+    /// <summary>Token debt after a rate limit response: 4 tokens, which is 1 second by default.</summary>
     private const int RateLimitedDebt = 4;
 
-    /// <summary>A request that failed costs twice as much as one that was answered: the peer is asked more slowly.</summary>
+    /// <summary>
+    /// Token debt after a failed request, which thus costs twice as much as a successful one and slows the request rate.
+    /// </summary>
     private const int ErrorDebt = 1;
 
-    /// <summary>So many failures tell that a server is asked too fast: an op-node server beyond its limits fails one after the
-    /// other (op-node p2p/sync.go). Single ones are streams that were reset.</summary>
+    /// <summary>
+    /// This many failures indicate that the request rate is too high: an op-node server over its limits fails request after
+    /// request (op-node p2p/sync.go). Isolated failures are stream resets.
+    /// </summary>
     private const double FailuresMin = 3;
 
-    /// <summary>An answer makes up for this part of a failure.</summary>
+    /// <summary>Each response reduces the failure count by this amount.</summary>
     private const double FailureDecay = 1.0 / 8;
 
-    /// <summary>Questions open at a time that are not for blocks, over all ranges. An OpSync fails those beyond 64 requests of a
-    /// peer.</summary>
+    /// <summary>
+    /// Maximum number of in-flight auxiliary (non-block) requests, across all ranges. An OpSync server fails requests beyond 64
+    /// per peer.
+    /// </summary>
     private const int AuxiliaryMax = 16;
 
-    /// <summary>Of a crowd that gets nothing, one comes back after this time,</summary>
+    /// <summary>
+    /// Retry delay per waiting unproductive requester, so that about one of them retries in each such interval.
+    /// </summary>
     private static readonly TimeSpan ContendedRetry = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>and each of them after this time at the latest.</summary>
+    /// <summary>Maximum retry delay for an unproductive requester.</summary>
     private static readonly TimeSpan ContendedRetryMax = TimeSpan.FromSeconds(1);
 
     private readonly PeerPolicyOptions _options;
@@ -62,9 +70,10 @@ public sealed class PeerPolicy
     private long _requests;
     private long _bytes;
 
-    /// <summary>A policy for a peer, known or new.</summary>
-    /// <param name="restored">What was persisted, or null. Another version counts as nothing; values out of bounds are
-    /// cut.</param>
+    /// <summary>Creates the policy for a new or known peer.</summary>
+    /// <param name="restored">
+    /// The persisted state, or null. State of another version is ignored, and out-of-range values are clamped.
+    /// </param>
     public PeerPolicy(PeerPolicyOptions options, PeerState? restored, DateTimeOffset wall, TimeSpan now)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -79,30 +88,32 @@ public sealed class PeerPolicy
         Advance(wall);
     }
 
-    /// <summary>Who may be asked: a ban or a block says nobody.</summary>
+    /// <summary>True if the peer is banned or blocked, and may receive no requests.</summary>
     public bool IsExcluded => _bans.IsExcluded;
 
-    /// <summary>Charges that wait for a block to be accepted at their height, oldest first.</summary>
+    /// <summary>Penalties that are pending until a block is accepted at their height, oldest first.</summary>
     public IReadOnlyList<PendingPenalty> PendingPenalties => _pendingPenalties;
 
-    /// <summary>What the next answer may take.</summary>
+    /// <summary>Timeout for the next response.</summary>
     public ReplyTimeout Timeout => _rateController.Timeout;
 
-    /// <summary>The peer turned out to be another OpSync, which may grant more than op-node does, or not.</summary>
+    /// <summary>Sets whether the peer is another OpSync instance, which may allow a higher rate than op-node.</summary>
     public void SetMayGrantMore(bool on) => _rateController.SetMayGrantMore(on);
 
-    /// <summary>Takes over the limit that was found where the peer is called: only of one that says its limits.</summary>
+    /// <summary>Applies the rate limit that the transport detected. Only affects a peer that reports its limits.</summary>
     /// <param name="limit">Requests per second; null for none.</param>
     public void SetLimit(double? limit, TimeSpan now)
     {
         if (_options.SaysLimits) _rateController.SetLimit(limit, now);
     }
 
-    /// <summary>Asks for requests. What is granted counts as in flight until it is reported.</summary>
-    /// <param name="wanted">Requests wished, 0 or more.</param>
-    /// <param name="open">Requests open right now, from whoever holds the connection. It is ahead of the reports: a caller that
-    /// already has its answer is not refused for it. Null counts what was granted and not reported.</param>
-    /// <param name="claim">On whose behalf. Null shares with nobody.</param>
+    /// <summary>Admits requests. Granted requests count as in flight until their outcome is reported.</summary>
+    /// <param name="wanted">Number of requests wanted, 0 or more.</param>
+    /// <param name="open">
+    /// The in-flight count from the connection's owner. It is more current than the reports, so a completed request does not
+    /// block its caller. Null uses the number granted but not yet reported.
+    /// </param>
+    /// <param name="claim">The requester. Null if the peer is not shared.</param>
     public RequestGrant Admit(int wanted, TimeSpan now, DateTimeOffset wall, int? open = null, PeerRequester? claim = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(wanted);
@@ -126,24 +137,31 @@ public sealed class PeerPolicy
 
         RequestGrant grant = granted == wanted ? new RequestGrant(granted, TimeSpan.Zero, null)
             : freeSlots <= tokens ? new RequestGrant(granted, _rateController.RoundTrip, RefusalReason.InFlightFull)
-            : new RequestGrant(granted, Longer(_rateController.WaitForNext(now), _rateController.RoundTrip, tokens > granted), RefusalReason.RateLimited);
-        bool isReserved = requester.IsUnproductive && Math.Min(freeSlots, tokens) > 0;   // what is there is for others
-        TimeSpan retryDelay = isReserved ? ContendedRetryMax : Min(ContendedRetry * _shares.CountWaiting(requester, now), ContendedRetryMax);
+            : new RequestGrant(
+                granted, Longer(_rateController.WaitForNext(now), _rateController.RoundTrip, tokens > granted),
+                RefusalReason.RateLimited);
+        // The available capacity is reserved for others.
+        bool isReserved = requester.IsUnproductive && Math.Min(freeSlots, tokens) > 0;
+        TimeSpan retryDelay = isReserved
+            ? ContendedRetryMax
+            : Min(ContendedRetry * _shares.CountWaiting(requester, now), ContendedRetryMax);
         if (granted == 0 && grant.RetryAfter < retryDelay) grant = grant with { RetryAfter = retryDelay };
         _shares.RecordShortfall(requester, wanted - granted, grant.RetryAfter, now);
         if (grant.Reason == RefusalReason.RateLimited) _rateController.OnLimited();
         return grant;
 
-        // What is kept for others is there already: the wait for the next token would be none.
+        // Tokens reserved for others are already in the bucket, so the wait for the next token would be zero.
         static TimeSpan Longer(TimeSpan wait, TimeSpan other, bool kept) => kept && other > wait ? other : wait;
     }
 
-    /// <summary>Asks for a question of a range that is not for blocks, such as one for headers. The peer counts it against the
-    /// same rate. Who gets blocks may always ask: it needs few. From many that get none, such questions would use up what others
-    /// need.</summary>
+    /// <summary>
+    /// Admits a range's auxiliary (non-block) request, such as one for headers, which the peer counts against the same rate
+    /// limit. A range that is receiving blocks needs few of these and takes precedence. Unproductive ranges are throttled,
+    /// because many of them could use up the capacity that others need.
+    /// </summary>
     /// <param name="requester">The <see cref="PeerRequester.Id"/> of the range.</param>
-    /// <param name="open">Such questions that are open.</param>
-    /// <returns>Zero if it may be asked, else the time after which to try again.</returns>
+    /// <param name="open">Number of auxiliary requests in flight.</param>
+    /// <returns>Zero if the request may be sent, otherwise the retry delay.</returns>
     public TimeSpan AdmitAuxiliary(string requester, int open, TimeSpan now, DateTimeOffset wall)
     {
         Advance(wall);
@@ -157,18 +175,25 @@ public sealed class PeerPolicy
         return TimeSpan.Zero;
     }
 
-    /// <summary>A request ended.</summary>
-    /// <param name="elapsed">Time it took; of good answers a moving average is kept. Zero if it was not measured: then nothing is
-    /// learned from it of the peer's speed.</param>
-    /// <param name="firstByte">Time to the first byte of the answer; zero if not known.</param>
-    /// <param name="late">It was reported as timed out before, and this is what came of it then.</param>
-    /// <param name="chainId">Chain of the block asked for; 0 where it is not told.</param>
-    /// <param name="gap">Of malformed bytes: what speaks for wrong rules and against a lie. Then the charge is held back.</param>
-    /// <param name="awaitsProof">Of a good answer: whether it is the right block is not known yet. It counts once
-    /// <see cref="CreditVerified"/> says so.</param>
-    /// <returns>What changed.</returns>
+    /// <summary>Reports the outcome of a request.</summary>
+    /// <param name="elapsed">
+    /// The response time, which feeds a moving average for good responses. Zero if not measured, which leaves the speed estimates
+    /// unchanged.
+    /// </param>
+    /// <param name="firstByte">Time to the first byte; zero if unknown.</param>
+    /// <param name="late">True if this is the final outcome of a request that was already reported as timed out.</param>
+    /// <param name="chainId">Chain of the requested block; 0 if unspecified.</param>
+    /// <param name="gap">
+    /// For a malformed response: a mismatch that suggests wrong local rules rather than misbehavior. The penalty is then
+    /// deferred.
+    /// </param>
+    /// <param name="awaitsProof">
+    /// For a good response: true if the block is not verified yet. It is credited by <see cref="CreditVerified"/>.
+    /// </param>
+    /// <returns>The resulting sanction.</returns>
     public PeerSanction Report(
-        FetchOutcome outcome, int bytes, TimeSpan elapsed, TimeSpan now, DateTimeOffset wall, TimeSpan firstByte = default, bool late = false,
+        FetchOutcome outcome, int bytes, TimeSpan elapsed, TimeSpan now,
+        DateTimeOffset wall, TimeSpan firstByte = default, bool late = false,
         ulong chainId = 0, ulong number = 0, ChainRulesMismatch? gap = null, bool awaitsProof = false)
     {
         if (!late) _inFlight.TryDequeue(out _);
@@ -181,7 +206,8 @@ public sealed class PeerPolicy
 
         _bytes += Math.Max(0, bytes);
         bool responded = outcome is FetchOutcome.Good or FetchOutcome.NotFound or FetchOutcome.Malformed;
-        if (responded && elapsed > TimeSpan.Zero) _rateController.OnResponse(firstByte > TimeSpan.Zero ? firstByte : elapsed, elapsed, bytes, now);
+        if (responded && elapsed > TimeSpan.Zero)
+            _rateController.OnResponse(firstByte > TimeSpan.Zero ? firstByte : elapsed, elapsed, bytes, now);
         if (responded) _failures = Math.Max(0, _failures - FailureDecay);
         bool isTooFast = outcome == FetchOutcome.RateLimited && !_options.SaysLimits;
         if (!late && (isTooFast || (outcome == FetchOutcome.Failed && ++_failures >= FailuresMin)))
@@ -193,8 +219,8 @@ public sealed class PeerPolicy
         if (outcome == FetchOutcome.Good) _replyTime = _replyTime is { } known ? known + (elapsed - known) / 8 : elapsed;
         if (outcome is FetchOutcome.Good or FetchOutcome.NotFound) _timeoutsInRow = 0;
 
-        // It lives: there is no more reason to leave it alone. What a late request cost was counted when it was late. An answer that comes
-        // all the same gives the extra tokens back, or whoever is only slow now and then would be asked too little.
+        // The peer is alive, so end its timeout cooldown. A late request was already penalized when it timed out. If its response
+        // still arrives, refund the extra token; otherwise a peer that is only occasionally slow would be underused.
         if (responded) (_cooldownUntil, _respondedAt) = (TimeSpan.MinValue, now);
         if (late && responded) _rateController.Refund(now);
         if (late && !SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
@@ -211,21 +237,21 @@ public sealed class PeerPolicy
         bool respondsToOthers = _respondedAt > now - elapsed;
         _rateController.OnTimeout(now, respondsToOthers);
 
-        // A peer that answered others meanwhile is busy and not gone: fewer requests at a time help, a pause does not.
+        // A peer that responded to other requests is busy, not gone. Lower concurrency helps it; a cooldown does not.
         return respondsToOthers ? sanction : Worse(sanction, OnTimeout(now));
     }
 
-    /// <summary>Blocks that it gave are on the chain, and stored.</summary>
+    /// <summary>Credits the peer for blocks that have been verified and stored.</summary>
     public void CreditVerified(int blocks, DateTimeOffset wall)
     {
         Advance(wall);
         for (int i = 0; i < blocks; i++) _ledger.Record(FetchOutcome.Good, _scorer.OnValidResponse(), _wall);
     }
 
-    /// <summary>A fault was proven after the answer had been reported.</summary>
+    /// <summary>Penalizes a fault that was proven after the response had been reported.</summary>
     /// <param name="outcome"><see cref="FetchOutcome.HashMismatch"/> or <see cref="FetchOutcome.Malformed"/>.</param>
-    /// <param name="chainId">Chain of the block; 0 where it is not told.</param>
-    /// <returns>What changed.</returns>
+    /// <param name="chainId">Chain of the block; 0 if unspecified.</param>
+    /// <returns>The resulting sanction.</returns>
     public PeerSanction Penalize(FetchOutcome outcome, TimeSpan now, DateTimeOffset wall, ulong chainId = 0, ulong number = 0)
     {
         if (!SyncPeerScorer.IsRejected(outcome))
@@ -233,31 +259,37 @@ public sealed class PeerPolicy
         return Record(outcome, now, wall, chainId == 0 ? null : new ProvenMisbehavior(chainId, number, outcome));
     }
 
-    /// <summary>The peer sent another block than a range trusts, at a height that is final: the charge waits until the final
-    /// block is known here.</summary>
+    /// <summary>
+    /// Records a block that conflicts with a range's trusted hash at a finalized height. The penalty is deferred until the
+    /// finalized block is known locally.
+    /// </summary>
     public void DeferPenalty(ulong chainId, BlockId sent) => Defer(PendingPenalty.Of(chainId, sent));
 
-    /// <summary>A block was accepted at a height of a chain: charges that were held back there are made or dropped.</summary>
-    /// <param name="accepted">The final block of that height.</param>
-    /// <returns>What changed.</returns>
+    /// <summary>Applies or drops the pending penalties at a height where a block has been accepted.</summary>
+    /// <param name="accepted">The finalized block at that height.</param>
+    /// <returns>The resulting sanction.</returns>
     public PeerSanction ResolvePending(ulong chainId, BlockId accepted, TimeSpan now, DateTimeOffset wall)
     {
         PeerSanction worst = PeerSanction.None;
-        foreach (PendingPenalty pending in _pendingPenalties.Where(h => h.ChainId == chainId && h.Number == accepted.Number).ToArray())
+        foreach (PendingPenalty pending in _pendingPenalties.Where(h => h.ChainId == chainId && h.Number == accepted.Number)
+            .ToArray())
         {
             _pendingPenalties.Remove(pending);
             if (!pending.IsProvenBy(accepted.Hash)) continue;
             FetchOutcome outcome = pending.Hash.Length > 0 ? FetchOutcome.HashMismatch : FetchOutcome.Malformed;
-            worst = Worse(worst, Record(outcome, now, wall, new ProvenMisbehavior(chainId, pending.Number, outcome, pending.Gap)));
+            worst = Worse(
+                worst, Record(outcome, now, wall, new ProvenMisbehavior(chainId, pending.Number, outcome, pending.Gap)));
         }
 
         return worst;
     }
 
-    /// <summary>Notes by which rules the answers of a chain are judged from now on. If they differ from those before, all that
-    /// was charged by those is forgotten, with the rest and the ban that came of it. What an operator decided stays.</summary>
-    /// <param name="rules">Fingerprint of its rules.</param>
-    /// <returns>Whether there is anything to write down.</returns>
+    /// <summary>
+    /// Records the rules under which a chain's responses are validated. If the rules changed, clears the penalties under the
+    /// previous rules and the resulting cooldown and ban. Operator decisions are kept.
+    /// </summary>
+    /// <param name="rules">Fingerprint of the chain rules.</param>
+    /// <returns>True if the state must be persisted.</returns>
     public bool SetRules(ulong chainId, string rules, DateTimeOffset wall)
     {
         Advance(wall);
@@ -265,14 +297,15 @@ public sealed class PeerPolicy
         if (isFirst) return rejected > 0;
         bool anyPending = _pendingPenalties.RemoveAll(h => h.ChainId == chainId) > 0;
         if (rejected == 0) return anyPending;
-        if (_counters[ScoreCounter.RejectedPayloads] == 0 || _bans.Offense is null || _bans.Offense.ChainId == chainId) _bans.RevertPenalties();
+        if (_counters[ScoreCounter.RejectedPayloads] == 0 || _bans.Offense is null || _bans.Offense.ChainId == chainId)
+            _bans.RevertPenalties();
         _pardons++;
         _ledger.Record(LedgerAction.RulesChanged, _wall);
         return true;
     }
 
-    /// <summary>An operator's word: nothing is to do with this peer. Stronger than a protection.</summary>
-    /// <param name="until">End, or null for until further notice.</param>
+    /// <summary>Blocks the peer at an operator's request. This overrides a protection.</summary>
+    /// <param name="until">When the block expires; null for never.</param>
     public void Block(DateTimeOffset? until, DateTimeOffset wall)
     {
         Advance(wall);
@@ -280,7 +313,9 @@ public sealed class PeerPolicy
         _ledger.Record(LedgerAction.Blocked, _wall);
     }
 
-    /// <summary>An operator's word: the ban, the block and the rest after a lie are over, and the lies forgiven.</summary>
+    /// <summary>
+    /// At an operator's request, lifts the ban, the block and the misbehavior cooldown, and clears the penalties.
+    /// </summary>
     public void Unblock(DateTimeOffset wall)
     {
         Advance(wall);
@@ -291,14 +326,14 @@ public sealed class PeerPolicy
         _ledger.Record(LedgerAction.Unblocked, _wall);
     }
 
-    /// <summary>An operator's word: the peer is rested instead of banned from now on, or not any more.</summary>
+    /// <summary>Sets or removes an operator's protection. A protected peer gets a cooldown instead of a ban.</summary>
     public void Protect(bool on, DateTimeOffset wall)
     {
         Advance(wall);
         if (_bans.SetProtected(on)) _ledger.Record(on ? LedgerAction.Protected : LedgerAction.Unprotected, _wall);
     }
 
-    /// <summary>What must outlive the process.</summary>
+    /// <summary>The state to persist.</summary>
     public PeerState Persist() => _bans.Persist(new PeerState
     {
         UpdatedAt = _wall,
@@ -316,7 +351,7 @@ public sealed class PeerPolicy
         Pardons = _pardons,
     });
 
-    /// <summary>A snapshot for people.</summary>
+    /// <summary>Returns a snapshot for display.</summary>
     public PeerSnapshot Snapshot(TimeSpan now, DateTimeOffset wall)
     {
         Advance(wall);
@@ -344,13 +379,16 @@ public sealed class PeerPolicy
         };
     }
 
-    /// <summary>Requests that were open together time out together: only the first of them makes the rest grow.</summary>
+    /// <summary>
+    /// Starts the cooldown after a timeout. Concurrent requests time out together, so only the first one increases the backoff.
+    /// </summary>
     private PeerSanction OnTimeout(TimeSpan now)
     {
         if (_cooldownUntil > now) return PeerSanction.None;
         double factor = Math.Pow(2, Math.Min(_timeoutsInRow++, 30));
         TimeSpan cooldown = PeerPolicyOptions.TimeoutCooldownFirst * factor;
-        _cooldownUntil = now + (cooldown < PeerPolicyOptions.TimeoutCooldownMax ? cooldown : PeerPolicyOptions.TimeoutCooldownMax);
+        _cooldownUntil =
+            now + (cooldown < PeerPolicyOptions.TimeoutCooldownMax ? cooldown : PeerPolicyOptions.TimeoutCooldownMax);
         return PeerSanction.CooledDown;
     }
 
@@ -360,7 +398,7 @@ public sealed class PeerPolicy
         return cooldown > _bans.CooldownLeft ? cooldown : _bans.CooldownLeft;
     }
 
-    /// <summary>Scores an outcome, and draws the consequences if it proves a lie.</summary>
+    /// <summary>Scores an outcome, and applies a sanction if it proves misbehavior.</summary>
     private PeerSanction Record(FetchOutcome outcome, TimeSpan now, DateTimeOffset wall, ProvenMisbehavior? misbehavior)
     {
         Advance(wall);
@@ -369,13 +407,14 @@ public sealed class PeerPolicy
         _ledger.Record(outcome, _scorer.On(outcome, misbehavior?.ChainId ?? 0), _wall);
         if (!SyncPeerScorer.IsRejected(outcome)) return PeerSanction.None;
 
-        bool isBanned = _counters[ScoreCounter.RejectedPayloads] > _options.BanLies - 1 || _scorer.ScoreForBan < _options.BanScore;
+        bool isBanned = _counters[ScoreCounter.RejectedPayloads] > _options.BanLies - 1
+            || _scorer.ScoreForBan < _options.BanScore;
         PeerSanction sanction = _bans.OnMisbehavior(misbehavior, isBanned);
         if (sanction == PeerSanction.Banned) _ledger.Record(LedgerAction.Banned, _wall);
         return sanction;
     }
 
-    /// <summary>Holds a charge back until it is known who is wrong.</summary>
+    /// <summary>Defers a penalty until it is known whether the peer is at fault.</summary>
     private void Defer(PendingPenalty penalty)
     {
         if (_pendingPenalties.Contains(penalty)) return;
@@ -383,7 +422,7 @@ public sealed class PeerPolicy
         _pendingPenalties.Add(penalty);
     }
 
-    /// <summary>Lets wall time pass.</summary>
+    /// <summary>Advances wall-clock time.</summary>
     private void Advance(DateTimeOffset wall)
     {
         TimeSpan passed = wall - _wall;

@@ -1,24 +1,25 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>How fast one peer is asked, how much at once, and how long its answers may take. All three follow what it
-/// answers.</summary>
+/// <summary>Adapts one peer's request rate, concurrency and timeout to its responses.</summary>
 /// <remarks>
 /// <code>
 /// tokens    requests per second    <see cref="TokenBucket"/>, at the rate found by <see cref="RateLearner"/>
-/// window    requests open          <see cref="InFlightWindow"/>
-/// timer     time for one answer    <see cref="ReplyTimeoutEstimator"/>
+/// window    in-flight requests     <see cref="InFlightWindow"/>
+/// timer     response timeout       <see cref="ReplyTimeoutEstimator"/>
 /// </code>
 /// </remarks>
 internal sealed class PeerRateController
 {
-    /// <summary>Advice to a caller who met a full peer: about a round trip, at most this.</summary>
+    /// <summary>Maximum retry delay when the peer has no free slot. The actual delay is about one round trip.</summary>
     private static readonly TimeSpan InFlightRetry = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>With a rate that is learned, no more is open than the rate can use while an answer takes this long. More would
-    /// only wait at the server, and hold up its other askers there.</summary>
+    /// <summary>
+    /// With a learned rate, concurrency is limited to what the rate can use at this response time. More requests would only queue
+    /// at the server and delay its other clients.
+    /// </summary>
     private static readonly TimeSpan InFlightReach = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Half of what was learned of a server's rate is forgotten after this time: its other askers come and go.</summary>
+    /// <summary>Half-life of a learned rate, because the server's other clients change over time.</summary>
     private static readonly TimeSpan RateHalfLife = TimeSpan.FromHours(1);
 
     private readonly PeerPolicyOptions _options;
@@ -40,25 +41,25 @@ internal sealed class PeerRateController
     /// <summary>Requests per second.</summary>
     public double Rate => _bucket.Rate;
 
-    /// <summary>The rate that was found; null if none is learned.</summary>
+    /// <summary>The learned rate; null if rate learning is disabled.</summary>
     public double? LearnedRate => _learner?.Rate;
 
     /// <summary>Tokens left, below 0 in debt.</summary>
     public double Tokens => _bucket.Level;
 
-    /// <summary>Requests that may be open.</summary>
+    /// <summary>Maximum number of in-flight requests.</summary>
     public int InFlightMax => _window.Limit;
 
-    /// <summary>What the next answer may take.</summary>
+    /// <summary>Timeout for the next response.</summary>
     public ReplyTimeout Timeout => _timer.Current;
 
-    /// <summary>When to ask a full peer again: after about a round trip.</summary>
+    /// <summary>Retry delay when the peer has no free slot: about one round trip.</summary>
     public TimeSpan RoundTrip => _timer.Smoothed is { } known && known < InFlightRetry ? known : InFlightRetry;
 
-    /// <summary>The peer turned out to be another OpSync, which may grant more than op-node does, or not.</summary>
+    /// <summary>Sets whether the peer is another OpSync instance, which may allow a higher rate than op-node.</summary>
     public void SetMayGrantMore(bool on) => _learner?.SetMax(on ? PeerPolicyOptions.LearnedRateMax : _options.Rate);
 
-    /// <summary>Takes over the limit that was found where the server is called.</summary>
+    /// <summary>Applies the rate limit that the transport detected.</summary>
     /// <param name="limit">Requests per second; null for none.</param>
     public void SetLimit(double? limit, TimeSpan now)
     {
@@ -69,31 +70,33 @@ internal sealed class PeerRateController
     /// <summary>Requests that the rate allows now.</summary>
     public int Available(TimeSpan now) => _bucket.Available(now);
 
-    /// <summary>Time until the rate allows the next request; of a server that takes several at once, the next few.</summary>
+    /// <summary>
+    /// Returns the time until the rate allows the next request, or the next few for a server that accepts batches.
+    /// </summary>
     public TimeSpan WaitForNext(TimeSpan now)
     {
         double some = _options.SaysLimits ? _bucket.Rate / EndpointRateController.RequestsPerSecond : 1;
         return _bucket.WaitFor((int)Math.Clamp(some, 1, (_bucket.Burst + 1) / 2), now);
     }
 
-    /// <summary>Requests are made.</summary>
-    /// <param name="count">How many. What exceeds <see cref="Available"/> is owed.</param>
+    /// <summary>Consumes tokens for requests that are being sent.</summary>
+    /// <param name="count">Number of requests. Any excess over <see cref="Available"/> becomes token debt.</param>
     public void Take(int count, int open, TimeSpan now)
     {
         if (!_bucket.TryTake(count, now)) _bucket.Owe(count, now);
         _window.OnAdmitted(open);
     }
 
-    /// <summary>A request was not made after all.</summary>
+    /// <summary>Reverts the accounting for a request that was never sent.</summary>
     public void Refund(TimeSpan now) => _bucket.Refund(1, now);
 
-    /// <summary>Leaves the peer alone for as long as some tokens take.</summary>
+    /// <summary>Adds token debt, which delays further requests to the peer.</summary>
     public void Owe(int tokens, TimeSpan now) => _bucket.Owe(tokens, now);
 
-    /// <summary>The rate held a request back: there is a use for a higher one.</summary>
+    /// <summary>Records that the rate limit delayed a request, so a higher rate would be useful.</summary>
     public void OnLimited() => _learner?.OnLimited();
 
-    /// <summary>The peer answered.</summary>
+    /// <summary>Handles a response.</summary>
     /// <param name="firstByte">Time to the first byte.</param>
     /// <param name="elapsed">Time to the last byte.</param>
     public void OnResponse(TimeSpan firstByte, TimeSpan elapsed, int bytes, TimeSpan now)
@@ -111,7 +114,7 @@ internal sealed class PeerRateController
         _window.OnResponse(ceiling, now, Useful(TimeSpan.Zero));
     }
 
-    /// <summary>The peer is asked too fast.</summary>
+    /// <summary>Handles a sign that the request rate is too high for the peer.</summary>
     public void OnRefused(TimeSpan now)
     {
         _window.OnRefused(now);
@@ -119,31 +122,37 @@ internal sealed class PeerRateController
         FollowRate(now);
     }
 
-    /// <summary>A request took too long.</summary>
-    /// <param name="respondsToOthers">Whether the peer answered other requests meanwhile: then it keeps as many as its rate can
-    /// use.</param>
+    /// <summary>Handles a timeout.</summary>
+    /// <param name="respondsToOthers">
+    /// True if the peer responded to other requests in the meantime. It then keeps the concurrency that its rate can use.
+    /// </param>
     public void OnTimeout(TimeSpan now, bool respondsToOthers)
     {
         _timer.OnTimeout();
         _window.OnTimeout(now, respondsToOthers ? Useful(TimeSpan.Zero) : 0);
     }
 
-    /// <summary>The rate found before, as far as it may still hold: half of its difference from the usual one is forgotten in
-    /// each <see cref="RateHalfLife"/>.</summary>
+    /// <summary>
+    /// Returns the previously learned rate, decayed toward the default with a half-life of <see cref="RateHalfLife"/>.
+    /// </summary>
     private static double? KnownRate(PeerState? state, double start, DateTimeOffset wall) =>
         state is { Version: PeerState.CurrentVersion, Rate: { } rate } && rate > 0 && double.IsFinite(rate)
             ? start + ((rate - start) * Math.Pow(0.5, Since(state, wall) / RateHalfLife))
             : null;
 
-    /// <summary>The tokens of before the restart, and those that came back since: the server remembers what it was
-    /// asked.</summary>
+    /// <summary>
+    /// Returns the tokens from before the restart plus the refill since, because the server's own bucket was not reset.
+    /// </summary>
     private static double? KnownTokens(PeerState? state, double rate, DateTimeOffset wall) =>
         state is { Version: PeerState.CurrentVersion } ? state.Tokens + (rate * Since(state, wall).TotalSeconds) : null;
 
     private static TimeSpan Since(PeerState state, DateTimeOffset wall) =>
         wall > state.UpdatedAt ? wall - state.UpdatedAt : TimeSpan.Zero;
 
-    /// <summary>Requests that the rate can use while the quickest answer takes so long, or <paramref name="least"/>.</summary>
+    /// <summary>
+    /// Returns the concurrency that the rate can use at the minimum known response time, or at <paramref name="least"/> if that
+    /// is longer.
+    /// </summary>
     private int Useful(TimeSpan least)
     {
         TimeSpan latency = _learner is not null && _learner.Base > least ? _learner.Base : least;

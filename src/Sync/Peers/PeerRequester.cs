@@ -1,22 +1,26 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>On whose behalf a peer is asked.</summary>
-/// <param name="Id">The range, unique over all chains.</param>
-/// <param name="Priority">Greater is more urgent; each step is worth four times the share, two steps up or down at most, but for
-/// <see cref="LowestPriority"/>.</param>
+/// <summary>Identifies the range on whose behalf requests are sent to a peer.</summary>
+/// <param name="Id">The range's ID, unique across chains.</param>
+/// <param name="Priority">
+/// Higher is more urgent. Each step multiplies the share by 4, up to 2 steps in either direction, except for
+/// <see cref="LowestPriority"/>.
+/// </param>
 public readonly record struct PeerRequester(string Id, int Priority = 0)
 {
-    /// <summary>Priorities up to here are of those who ask in vain: they get what the others leave.</summary>
+    /// <summary>Priorities at or below this value mark unproductive requesters, which get only leftover capacity.</summary>
     public const int LowestPriority = -1_000_000;
 
-    /// <summary>True for one who asks in vain.</summary>
+    /// <summary>True if the requester is receiving no blocks.</summary>
     public bool IsUnproductive => Priority <= LowestPriority;
 
-    /// <summary>The priority of who gets nothing, or has got nothing yet. Its first request counts as urgent as it would be
-    /// otherwise.</summary>
+    /// <summary>
+    /// Returns the priority for a requester that is receiving no blocks or has received none yet. Its first request keeps the
+    /// original priority.
+    /// </summary>
     public static int UnproductivePriority(int priority) =>
         LowestPriority - FairShare.PriorityMax + Math.Clamp(priority, -FairShare.PriorityMax, FairShare.PriorityMax);
 
-    /// <summary>For callers that share with nobody.</summary>
+    /// <summary>The requester for callers that do not share the peer.</summary>
     public static PeerRequester Sole => new("");
 }

@@ -1,13 +1,13 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>What a report changed in the standing of a peer. A greater value is worse.</summary>
+/// <summary>The sanction that a report caused for a peer. A higher value is more severe.</summary>
 public enum PeerSanction : byte
 {
     None = 0,
 
-    /// <summary>It rests now: no new work for a while.</summary>
+    /// <summary>The peer is in cooldown and gets no new requests for a while.</summary>
     CooledDown = 1,
 
-    /// <summary>It is banned now: disconnect, and write the ban down at once.</summary>
+    /// <summary>The peer is banned: disconnect it and persist the ban immediately.</summary>
     Banned = 2,
 }

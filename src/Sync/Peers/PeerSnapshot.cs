@@ -1,19 +1,19 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>A peer's standing for people and for the API.</summary>
+/// <summary>A peer's score and status, for display and for the API.</summary>
 public sealed record PeerSnapshot
 {
-    /// <summary>Score now: 0.5 per good answer (10 at most count), -1 per error (9 at most), -20 per lie, decaying.</summary>
+    /// <summary>The current decayed score: 0.5 per good response (up to 10), -1 per error (up to 9), -20 per offense.</summary>
     public required double Score { get; init; }
 
-    /// <summary>Decayed count of timeouts and failed answers; 9 at most.</summary>
+    /// <summary>Decayed count of timeouts and failed responses, at most 9.</summary>
     public required double Errors { get; init; }
 
     /// <summary>End of the ban or of the operator's block, whichever is later; <see cref="DateTimeOffset.MaxValue"/> for a block
     /// without end; or null.</summary>
     public required DateTimeOffset? BannedUntil { get; init; }
 
-    /// <summary>End of a rest, or null.</summary>
+    /// <summary>End of the cooldown, or null.</summary>
     public required DateTimeOffset? CooldownUntil { get; init; }
 
     /// <summary>Whether an operator blocked it.</summary>
@@ -28,22 +28,22 @@ public sealed record PeerSnapshot
     /// <summary>Requests granted and not reported yet.</summary>
     public required int InFlight { get; init; }
 
-    /// <summary>Requests that may be open now.</summary>
+    /// <summary>The current limit on in-flight requests.</summary>
     public required int InFlightLimit { get; init; }
 
-    /// <summary>Requests per second it is asked at most now.</summary>
+    /// <summary>The current rate limit in requests per second.</summary>
     public required double Rate { get; init; }
 
-    /// <summary>What its next answer may take.</summary>
+    /// <summary>Timeout for the next response.</summary>
     public required ReplyTimeout Timeout { get; init; }
 
-    /// <summary>Requests granted since the peer is known.</summary>
+    /// <summary>Total number of requests granted for this peer.</summary>
     public required long Requests { get; init; }
 
-    /// <summary>Payload bytes received since the peer is known.</summary>
+    /// <summary>Total payload bytes received from this peer.</summary>
     public required long Bytes { get; init; }
 
-    /// <summary>Moving average of the time a good answer took, weight 1/8; null before the first since the start.</summary>
+    /// <summary>Moving average (weight 1/8) of the time for a good response; null until the first one since startup.</summary>
     public required TimeSpan? ReplyTime { get; init; }
 
     /// <summary>How often each outcome was reported or proven.</summary>
@@ -52,11 +52,12 @@ public sealed record PeerSnapshot
     /// <summary>The ledger, newest first.</summary>
     public required IReadOnlyList<LedgerEntry> Ledger { get; init; }
 
-    /// <summary>The lie that its rest or its ban is for, in words that follow its name; empty if there is none.</summary>
+    /// <summary>
+    /// The offense that caused the cooldown or ban, as a phrase that follows the peer's name; empty if there is none.
+    /// </summary>
     public string Offense { get; init; } = "";
 
-    /// <summary>How often its lies were forgiven: by an operator, or since the rules of a chain turned out to be
-    /// others.</summary>
+    /// <summary>Number of times that the peer's penalties were cleared, by an operator or by a change of chain rules.</summary>
     public long Pardons { get; init; }
 
     /// <summary>How often an outcome was reported or proven.</summary>

@@ -1,26 +1,26 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>What a peer's policy remembers over a restart. Plain data for JSON.</summary>
+/// <summary>The persisted state of a peer's policy. Plain data, serialized as JSON.</summary>
 public sealed record PeerState
 {
-    /// <summary>The only version there is.</summary>
+    /// <summary>The current and only format version.</summary>
     public const int CurrentVersion = 1;
 
     public int Version { get; init; } = CurrentVersion;
 
-    /// <summary>Wall time at which the counters had these values.</summary>
+    /// <summary>Wall-clock time at which the counters had these values.</summary>
     public DateTimeOffset UpdatedAt { get; init; }
 
-    /// <summary>Decayed count of good answers.</summary>
+    /// <summary>Decayed count of good responses.</summary>
     public double Valid { get; init; }
 
-    /// <summary>Decayed count of timeouts and failed answers.</summary>
+    /// <summary>Decayed count of timeouts and failed responses.</summary>
     public double Errors { get; init; }
 
-    /// <summary>Decayed count of lies.</summary>
+    /// <summary>Decayed count of proven offenses (rejected payloads).</summary>
     public double Lies { get; init; }
 
-    /// <summary>End of the rest after a lie, or null.</summary>
+    /// <summary>End of the misbehavior cooldown, or null.</summary>
     public DateTimeOffset? RestingUntil { get; init; }
 
     /// <summary>End of the ban, or null.</summary>
@@ -32,16 +32,16 @@ public sealed record PeerState
     /// <summary>An operator protects it from bans.</summary>
     public bool Protected { get; init; }
 
-    /// <summary>Bans so far. While they are remembered, the next one is twice as long as the last.</summary>
+    /// <summary>Number of bans so far. Until the history expires, each ban is twice as long as the previous one.</summary>
     public int Bans { get; init; }
 
     /// <summary>End of the last ban, after which <see cref="PeerPolicyOptions.BanHistoryRetention"/> runs; or null.</summary>
     public DateTimeOffset? LastBanEnd { get; init; }
 
-    /// <summary>Requests per second that it was found to grant; null if that was not learned.</summary>
+    /// <summary>The learned rate in requests per second; null if none was learned.</summary>
     public double? Rate { get; init; }
 
-    /// <summary>Requests of its burst that were left, below 0 in debt; null if unknown.</summary>
+    /// <summary>Tokens left in the bucket, negative in debt; null if unknown.</summary>
     public double? Tokens { get; init; }
 
     public long Requests { get; init; }
@@ -55,15 +55,15 @@ public sealed record PeerState
     /// <summary>The ledger, oldest first.</summary>
     public IReadOnlyList<LedgerEntry> Ledger { get; init; } = [];
 
-    /// <summary>Charges held back, oldest first. Null in what was written before there were any, as are the rules.</summary>
+    /// <summary>Pending penalties, oldest first. Like the rules, null in documents written by older versions.</summary>
     public IReadOnlyList<PendingPenalty>? Held { get; init; }
 
-    /// <summary>The rules by which it was judged, chain by chain.</summary>
+    /// <summary>For each chain, the rules under which the peer's responses were validated.</summary>
     public IReadOnlyList<ChainRulesPenalties>? Rules { get; init; }
 
-    /// <summary>What its rest or its ban is for; null if that is not known.</summary>
+    /// <summary>The misbehavior that caused the cooldown or ban; null if unknown.</summary>
     public ProvenMisbehavior? Lie { get; init; }
 
-    /// <summary>How often its lies were forgiven.</summary>
+    /// <summary>Number of times that the peer's penalties were cleared.</summary>
     public long Pardons { get; init; }
 }

@@ -1,65 +1,72 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Finds the rate that a server grants, from how late its answers come and from its refusals. Not thread-safe.</summary>
+/// <summary>Estimates a server's rate limit from its response latency and its rejections. Not thread-safe.</summary>
 /// <remarks>
-/// An op-node server throttles by delay: a request above the rate waits for its token, up to 20 s (op-node p2p/sync.go). A queue
-/// at the server gains nothing and is refused in the end, so the rate settles just below the point where one forms. It is judged
-/// in rounds:
+/// An op-node server throttles by delay: a request above the rate waits up to 20 s for its token (op-node p2p/sync.go). Queueing
+/// at the server gains nothing and eventually causes rejections, so the rate settles just below the point where a queue forms. It
+/// is evaluated in rounds:
 /// <code>
-/// even the quickest answer of the round came late    the server throttles: a little less than what was delivered
-/// the rate held requests back                        it grows
-/// else                                               it stays
+/// even the fastest response of the round was late    the server is throttling: cut to just below the delivered rate
+/// the local rate limit delayed requests              increase the rate
+/// otherwise                                          no change
 /// </code>
-/// Late is half a token more than the quickest answer known. Late answers beside a quick one are noise.
+/// A response is late if it takes half a token interval longer than the fastest known response. Late responses in a round that
+/// also has a fast one are noise.
 /// </remarks>
 internal sealed class RateLearner
 {
-    /// <summary>Lowest rate, requests per second: a server shared by forty still gives that (20/s over all askers).</summary>
+    /// <summary>Minimum rate in requests per second. A server with 40 clients still allows this (20/s in total).</summary>
     public const double RateMin = 0.5;
 
-    /// <summary>A cut settles at this part of what was delivered.</summary>
+    /// <summary>A cut sets the rate to this fraction of the delivered rate.</summary>
     public const double SettleAt = 0.97;
 
-    /// <summary>A refusal cuts to this part of the rate.</summary>
+    /// <summary>A rejection cuts the rate to this fraction.</summary>
     public const double RefusedCut = 0.7;
 
-    /// <summary>Growth per round below a rate that is known to be granted or was cut once.</summary>
+    /// <summary>Growth per round after a cut, or while the rate is below the initial rate.</summary>
     public const double GrowthGentle = 0.02;
 
-    /// <summary>Growth per round while nothing spoke against a faster one.</summary>
+    /// <summary>Growth per round while there has been no sign of throttling.</summary>
     public const double GrowthFirst = 0.25;
 
     /// <summary>Queueing at the server that counts as throttling, in tokens.</summary>
     private const double DelayTokens = 0.5;
 
-    /// <summary>If the queue is short, the rate is cut to no less than this part, however little was delivered: answers may be
-    /// slow for other reasons.</summary>
+    /// <summary>
+    /// If the queue is short, the rate is cut to no less than this fraction, however little was delivered, because responses may
+    /// be slow for other reasons.
+    /// </summary>
     private const double ShallowCut = 0.9;
 
-    /// <summary>A queue of so many tokens is believed after one round, a shorter one after two in a row, since chance does not
-    /// last.</summary>
+    /// <summary>
+    /// A queue of more than this many tokens counts as throttling after one round. A shorter one needs two consecutive rounds, to
+    /// rule out noise.
+    /// </summary>
     private const double SureTokens = 2;
 
-    /// <summary>Answers in a round, at least.</summary>
+    /// <summary>Minimum number of responses per round.</summary>
     private const int RoundResponsesMin = 8;
 
-    /// <summary>Tokens left out once per <see cref="BaseWindow"/>. That empties any queue, which could otherwise pass for the
-    /// normal delay.</summary>
+    /// <summary>
+    /// Tokens skipped once per <see cref="BaseWindow"/> to drain any queue, which could otherwise be mistaken for the base
+    /// latency.
+    /// </summary>
     private const int DrainTokens = 2;
 
-    /// <summary>Differences below this are the network's.</summary>
+    /// <summary>Smaller differences in latency are network jitter.</summary>
     private static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(20);
 
     /// <summary>A round takes at least this long.</summary>
     private static readonly TimeSpan RoundMin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Refusals this close together are one.</summary>
+    /// <summary>Rejections within this interval count as one.</summary>
     private static readonly TimeSpan RefusedMerge = TimeSpan.FromSeconds(2);
 
-    /// <summary>No growth for this long after a refusal.</summary>
+    /// <summary>The rate does not grow for this long after a rejection.</summary>
     private static readonly TimeSpan RefusedHold = TimeSpan.FromSeconds(20);
 
-    /// <summary>The quickest answer is remembered for one to two of these: routes change.</summary>
+    /// <summary>The minimum latency expires after one to two of these periods, because routes change.</summary>
     private static readonly TimeSpan BaseWindow = TimeSpan.FromMinutes(5);
 
     private readonly double _start;
@@ -78,10 +85,12 @@ internal sealed class RateLearner
     private TimeSpan _mergeUntil = TimeSpan.MinValue;
     private TimeSpan _holdUntil = TimeSpan.MinValue;
 
-    /// <param name="start">Rate to begin with: what any server is taken to grant.</param>
-    /// <param name="max">Highest rate to try.</param>
-    /// <param name="known">Rate found at an earlier time; null if none. A lower one holds until answers speak for more. A higher
-    /// one is only tried: see <see cref="SetMax"/>.</param>
+    /// <param name="start">The initial rate, which any server is assumed to allow.</param>
+    /// <param name="max">The highest rate to try.</param>
+    /// <param name="known">
+    /// A previously learned rate, or null. A lower one applies until responses justify more. A higher one is only a hint: see
+    /// <see cref="SetMax"/>.
+    /// </param>
     public RateLearner(double start, double max, TimeSpan now, double? known = null)
     {
         _start = start;
@@ -92,17 +101,18 @@ internal sealed class RateLearner
         _roundStart = _baseSince = now;
     }
 
-    /// <summary>Requests per second to make at most.</summary>
+    /// <summary>The current rate limit in requests per second.</summary>
     public double Rate { get; private set; }
 
-    /// <summary>Quickest answer known; zero before the first.</summary>
+    /// <summary>The minimum known latency; zero before the first response.</summary>
     public TimeSpan Base => Quickest is { } known && known < TimeSpan.MaxValue ? known : TimeSpan.Zero;
 
     private TimeSpan Quickest => _baseNow < _baseBefore ? _baseNow : _baseBefore;
 
-    /// <summary>The peer turned out to be of a kind that may grant more, or not. If it once granted more than the start, half of
-    /// the difference is tried at once and the rest as answers allow, since its limits or its other askers may have
-    /// changed.</summary>
+    /// <summary>
+    /// Sets the maximum rate once the kind of peer is known. If the peer previously allowed more than the initial rate, half of
+    /// the difference is applied immediately and the remainder gradually, because its limits or its load may have changed.
+    /// </summary>
     public void SetMax(double max)
     {
         _max = Math.Max(_start, max);
@@ -110,12 +120,12 @@ internal sealed class RateLearner
         Rate = Math.Min(Rate, _max);
     }
 
-    /// <summary>The rate held a request back: there is a use for a higher one.</summary>
+    /// <summary>Records that the rate limit delayed a request, so a higher rate would be useful.</summary>
     public void OnLimited() => _roundLimited = true;
 
-    /// <summary>An answer came.</summary>
-    /// <param name="latency">To its first byte.</param>
-    /// <returns>Tokens to leave out, so that a queue at the server empties; usually 0.</returns>
+    /// <summary>Handles a response.</summary>
+    /// <param name="latency">Time to the first byte.</param>
+    /// <returns>Tokens to skip so that the server's queue drains; usually 0.</returns>
     public int OnResponse(TimeSpan latency, TimeSpan now)
     {
         int owed = 0;
@@ -135,7 +145,7 @@ internal sealed class RateLearner
         return _roundResponses < RoundResponsesMin || taken < RoundMin ? owed : owed + EndRound(taken, now);
     }
 
-    /// <summary>The server refused for its rate, or failed in a way that may mean that.</summary>
+    /// <summary>Handles a rate limit rejection, or a failure that may be one.</summary>
     public void OnRefused(TimeSpan now)
     {
         if (now < _mergeUntil) return;
@@ -151,15 +161,14 @@ internal sealed class RateLearner
         double tokens = delay.TotalSeconds * Rate;
         int owed = 0;
 
-        // If the answers of a round differ by as much, the delay of the quickest may be chance.
+        // If the latencies in the round vary by as much as the delay, the delay may be noise.
         TimeSpan spread = (_roundSum / _roundResponses) - _roundQuickest;
         bool late = tokens > DelayTokens && delay > DelayMin && delay > spread;
         bool throttled = late && (_roundBeforeLate || tokens > SureTokens);
         _roundBeforeLate = late;
         if (throttled)
         {
-            // If we asked for less than the rate, what was delivered says nothing about the server's limit: then the cut is
-            // small.
+            // If demand was below the rate, the delivered rate does not reflect the server's limit, so the cut is bounded.
             double delivered = _roundResponses / taken.TotalSeconds;
             double least = tokens <= SureTokens ? Rate * ShallowCut : _roundLimited ? 0 : Rate / 2;
             Cut(Math.Max(least, Math.Min(Rate, delivered)) * SettleAt);

@@ -1,31 +1,37 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Works out how long to wait for a peer, from what its answers took. Not thread-safe.</summary>
-/// <remarks>The time to the first byte is smoothed as in RFC 6298. The time for the bytes is added, at the speed measured. Each
-/// request has a stream of its own, so even an answer that came too late is a sound sample. Answers share the peer's line and
-/// differ much in size. So each gets at least the time that the slowest of the last ones took for its bytes; otherwise a run of
-/// large blocks on a slow line would time out as a whole.</remarks>
+/// <summary>Estimates a peer's response timeout from its previous response times. Not thread-safe.</summary>
+/// <remarks>
+/// The time to the first byte is smoothed as in RFC 6298, and the transfer time at the measured throughput is added. Each request
+/// has its own stream, so even a response that arrives after its timeout is a valid sample. Responses share the peer's bandwidth
+/// and vary widely in size, so each gets at least the slowest recent transfer time. Otherwise a run of large blocks on a slow
+/// link would all time out.
+/// </remarks>
 internal sealed class ReplyTimeoutEstimator
 {
     /// <summary>Shortest wait for a first byte (RFC 6298, section 2.4).</summary>
     public static readonly TimeSpan LatencyMin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Speed assumed until one is measured, bytes per second: 1 MiB still fits into op-node's 10 s.</summary>
+    /// <summary>
+    /// Assumed throughput in bytes per second until it is measured. At this speed, 1 MiB fits within op-node's 10 s.
+    /// </summary>
     public const double BytesPerSecondUnknown = 128 << 10;
 
     /// <summary>Lower bound of the deviation's share (RFC 6298, clock granularity).</summary>
     private static readonly TimeSpan DeviationMin = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Answers smaller than this tell nothing of the speed.</summary>
+    /// <summary>Minimum response size for a throughput sample.</summary>
     private const int SpeedSampleMin = 16 << 10;
 
-    /// <summary>An answer may take this many times as long as its size and the measured speed say.</summary>
+    /// <summary>Safety factor for the transfer time computed from the size and the measured throughput.</summary>
     private const double SpeedMargin = 2;
 
-    /// <summary>The slowest answer's time for its bytes is forgotten by this share with each further answer.</summary>
+    /// <summary>Fraction by which the slowest transfer time decays with each response.</summary>
     private const double BodyDecay = 1.0 / 64;
 
-    /// <summary>The next answer gets this many times as long: it may be larger, or share the line with one more.</summary>
+    /// <summary>
+    /// Safety factor for the slowest transfer time: the next response may be larger, or share the link with one more.
+    /// </summary>
     private const double BodyMargin = 1.5;
 
     /// <summary>Doublings after timeouts in a row; more would reach op-node's deadline anyway.</summary>
@@ -37,10 +43,10 @@ internal sealed class ReplyTimeoutEstimator
     private TimeSpan _slowestBody;
     private int _backoff;
 
-    /// <summary>Smoothed time to the first byte; null before the first answer.</summary>
+    /// <summary>Smoothed time to the first byte; null before the first response.</summary>
     public TimeSpan? Smoothed => _smoothed;
 
-    /// <summary>What the next request may take.</summary>
+    /// <summary>Timeout for the next request.</summary>
     public ReplyTimeout Current
     {
         get
@@ -54,9 +60,9 @@ internal sealed class ReplyTimeoutEstimator
         }
     }
 
-    /// <summary>An answer came.</summary>
-    /// <param name="firstByte">Time to its first byte.</param>
-    /// <param name="elapsed">Time to its end.</param>
+    /// <summary>Adds the sample from a response.</summary>
+    /// <param name="firstByte">Time to the first byte.</param>
+    /// <param name="elapsed">Time to the last byte.</param>
     public void OnResponse(TimeSpan firstByte, TimeSpan elapsed, int bytes)
     {
         _backoff = 0;
@@ -80,6 +86,6 @@ internal sealed class ReplyTimeoutEstimator
         _bytesPerSecond = _bytesPerSecond > 0 ? _bytesPerSecond + ((speed - _bytesPerSecond) / 8) : speed;
     }
 
-    /// <summary>No answer came in time.</summary>
+    /// <summary>Increases the backoff after a timeout.</summary>
     public void OnTimeout() => _backoff = Math.Min(_backoff + 1, BackoffMax);
 }

@@ -1,25 +1,27 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Limits towards one RPC endpoint. The rest is as for any peer.</summary>
+/// <summary>Limits for one RPC endpoint. All other settings are the same as for a peer.</summary>
 public sealed record RpcEndpointLimits
 {
-    /// <summary>Calls per second, above 0; null to find out what the endpoint grants.</summary>
+    /// <summary>Calls per second, above 0; null to detect the endpoint's limit.</summary>
     public double? Rate { get; init; }
 
-    /// <summary>Calls per second to an endpoint that refuses none.</summary>
+    /// <summary>Calls per second for an endpoint that rejects none.</summary>
     public double RateMax { get; init; } = 5_000;
 
-    /// <summary>Most calls in one request. A header takes 2 kB and the hashes of its transactions.</summary>
+    /// <summary>Maximum number of calls per batch. Each header takes 2 kB plus its transaction hashes.</summary>
     public const int CallsMax = 256;
 
-    /// <summary>Blocks asked for at a time.</summary>
+    /// <summary>Maximum number of in-flight block requests.</summary>
     public int InFlightMax { get; init; } = 128;
 
-    /// <summary>Limits for what readers ask: receipts, proofs, old transactions. They are counted apart, so that whoever reads
-    /// much takes nothing from the blocks. A configured rate gets a quarter on top.</summary>
+    /// <summary>
+    /// Limits for requests on behalf of API clients: receipts, proofs and old transactions. They have a separate budget, an
+    /// additional quarter of the rate, so that heavy reads cannot slow down block sync.
+    /// </summary>
     public RpcEndpointLimits OfReaders => this with { Rate = Rate / 4, RateMax = RateMax / 4 };
 
-    /// <summary>The policy for an endpoint.</summary>
+    /// <summary>Derives the policy for an endpoint.</summary>
     /// <param name="peers">The policy for peers.</param>
     public PeerPolicyOptions Over(PeerPolicyOptions peers)
     {

@@ -1,15 +1,16 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>Scores a peer by its responses, as op-node's scorer of the same name does.</summary>
+/// <summary>Scores a peer by its responses, like op-node's scorer of the same name.</summary>
 /// <remarks>
 /// <code>
-/// verdict             weight   counted   outcomes
-/// valid response       +0.5       10     a good block
-/// response error       -1          9     timeout, failed answer
-/// rejected payload    -20         20     malformed bytes, or another block than the chain has
-/// none                                   no such block, refusal for its rate, protocol not spoken, our own fault
+/// counter             weight   cap   outcomes
+/// valid response       +0.5     10   a good block
+/// response error       -1        9   timeout, failed response
+/// rejected payload    -20       20   malformed bytes, or a block that conflicts with the chain
+/// none                               not found, rate limited, unsupported protocol, local fault
 /// </code>
-/// Weights and limits are op-node's (op-node p2p/app_params.go). An error proves no malice, so it never counts towards a ban.
+/// The weights and caps are op-node's (op-node p2p/app_params.go). An error does not prove misbehavior, so it never counts toward
+/// a ban.
 /// </remarks>
 internal sealed class SyncPeerScorer(DecayingScoreCounters counters)
 {
@@ -24,17 +25,20 @@ internal sealed class SyncPeerScorer(DecayingScoreCounters counters)
     /// <summary>The score now.</summary>
     public double Score => ScoreForBan + (counters[ScoreCounter.ResponseErrors] * ResponseErrorWeight);
 
-    /// <summary>The score without what proves no malice.</summary>
+    /// <summary>The score without response errors, which do not prove misbehavior.</summary>
     public double ScoreForBan =>
-        (counters[ScoreCounter.ValidResponses] * ValidResponseWeight) + (counters[ScoreCounter.RejectedPayloads] * RejectedPayloadWeight);
+        (counters[ScoreCounter.ValidResponses] * ValidResponseWeight)
+        + (counters[ScoreCounter.RejectedPayloads] * RejectedPayloadWeight);
 
-    /// <summary>The verdict on an outcome; null if it says nothing of the peer.</summary>
+    /// <summary>Returns the counter for an outcome; null if the outcome does not affect the score.</summary>
     public static ScoreCounter? CounterFor(FetchOutcome outcome) => outcome switch
     {
         FetchOutcome.Good => ScoreCounter.ValidResponses,
         FetchOutcome.Timeout or FetchOutcome.Failed => ScoreCounter.ResponseErrors,
         FetchOutcome.Malformed or FetchOutcome.HashMismatch => ScoreCounter.RejectedPayloads,
-        FetchOutcome.NotFound or FetchOutcome.RateLimited or FetchOutcome.Unsupported or FetchOutcome.OurFault or FetchOutcome.NotAsked => null,
+        FetchOutcome.NotFound or FetchOutcome.RateLimited or FetchOutcome.Unsupported
+        or FetchOutcome.OurFault or FetchOutcome.NotAsked =>
+            null,
         _ => throw new ArgumentOutOfRangeException(nameof(outcome), outcome, "Not an outcome."),
     };
 
@@ -42,9 +46,9 @@ internal sealed class SyncPeerScorer(DecayingScoreCounters counters)
     public static bool IsRejected(FetchOutcome outcome) => CounterFor(outcome) == ScoreCounter.RejectedPayloads;
 
     /// <summary>Scores an outcome.</summary>
-    /// <param name="outcome">What became of a request.</param>
-    /// <param name="chainId">The chain by whose rules a payload was judged; 0 if that is not known.</param>
-    /// <returns>What that added to the score.</returns>
+    /// <param name="outcome">The outcome of a request.</param>
+    /// <param name="chainId">The chain whose rules were used to validate the payload; 0 if unknown.</param>
+    /// <returns>The change in score.</returns>
     public double On(FetchOutcome outcome, ulong chainId) => CounterFor(outcome) switch
     {
         ScoreCounter.ValidResponses => OnValidResponse(),
@@ -53,13 +57,13 @@ internal sealed class SyncPeerScorer(DecayingScoreCounters counters)
         _ => 0,
     };
 
-    /// <summary>The peer gave a good block.</summary>
+    /// <summary>Scores a good block.</summary>
     public double OnValidResponse() => counters.Add(ScoreCounter.ValidResponses, ValidResponsesMax) * ValidResponseWeight;
 
-    /// <summary>The peer gave no block, for a reason that proves no fault.</summary>
+    /// <summary>Scores a failed request that does not prove misbehavior.</summary>
     public double OnResponseError() => counters.Add(ScoreCounter.ResponseErrors, ResponseErrorsMax) * ResponseErrorWeight;
 
-    /// <summary>The peer gave a payload that is proven to be wrong.</summary>
+    /// <summary>Scores a payload that is proven to be invalid.</summary>
     public double OnRejectedPayload(ulong chainId)
     {
         double added = counters.Add(ScoreCounter.RejectedPayloads, RejectedPayloadsMax);
@@ -67,7 +71,7 @@ internal sealed class SyncPeerScorer(DecayingScoreCounters counters)
         return added * RejectedPayloadWeight;
     }
 
-    /// <summary>Takes over what was persisted. Values out of bounds are cut.</summary>
+    /// <summary>Restores the persisted counters. Out-of-range values are clamped.</summary>
     public void Restore(PeerState state)
     {
         counters[ScoreCounter.ValidResponses] = Within(state.Valid, ValidResponsesMax);

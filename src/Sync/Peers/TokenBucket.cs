@@ -1,14 +1,16 @@
 namespace OpSync.Sync.Peers;
 
-/// <summary>A token bucket with time passed in. Starts full, fills evenly, and may be in debt.</summary>
+/// <summary>
+/// A token bucket that receives the time as a parameter. It starts full, refills continuously, and may go into debt.
+/// </summary>
 /// <remarks>
-/// Semantics of golang.org/x/time/rate, because that is what an op-node asks and serves with: a reservation takes its tokens now
-/// and says how long to wait for them; more tokens than the burst are never granted; a wait beyond a limit fails at once and
-/// takes nothing. Time that goes back counts as no time. Not thread-safe.
+/// Follows the semantics of golang.org/x/time/rate, which op-node uses as both client and server. A reservation takes its tokens
+/// immediately and returns the time to wait. More tokens than the burst are never granted. A reservation that would wait too long
+/// fails immediately and takes nothing. If time goes backwards, no time passes. Not thread-safe.
 /// </remarks>
 public sealed class TokenBucket
 {
-    /// <summary>A token that lacks less than this is whole: rounding must not cost the caller another wait.</summary>
+    /// <summary>Tolerance for a full token, so that rounding errors do not cause an extra wait.</summary>
     private const double Epsilon = 1e-6;
 
     private double _tokens;
@@ -19,7 +21,8 @@ public sealed class TokenBucket
     /// <param name="tokens">What is in it, up to one burst above or below 0; null if it is full.</param>
     public TokenBucket(double rate, int burst, TimeSpan now, double? tokens = null)
     {
-        if (!(rate > 0) || !double.IsFinite(rate)) throw new ArgumentOutOfRangeException(nameof(rate), rate, "Above 0 and finite.");
+        if (!(rate > 0) || !double.IsFinite(rate))
+            throw new ArgumentOutOfRangeException(nameof(rate), rate, "Above 0 and finite.");
         ArgumentOutOfRangeException.ThrowIfLessThan(burst, 1);
         Rate = rate;
         Burst = burst;
@@ -33,10 +36,10 @@ public sealed class TokenBucket
     /// <summary>Tokens it holds when full.</summary>
     public int Burst { get; private set; }
 
-    /// <summary>Tokens when it was last looked at; below 0 in debt.</summary>
+    /// <summary>Tokens at the last update; negative in debt.</summary>
     public double Level => _tokens;
 
-    /// <summary>Whole tokens that can be taken now; 0 in debt.</summary>
+    /// <summary>Returns the number of full tokens available; 0 in debt.</summary>
     public int Available(TimeSpan now)
     {
         Advance(now);
@@ -47,13 +50,16 @@ public sealed class TokenBucket
     /// <param name="count">0 or more.</param>
     public bool TryTake(int count, TimeSpan now) => TryReserve(count, now, TimeSpan.Zero, out _);
 
-    /// <summary>Takes tokens, ahead of time if need be, and tells how long to wait before acting.</summary>
+    /// <summary>Reserves tokens, in advance if necessary, and returns how long to wait before acting.</summary>
     /// <param name="count">0 or more.</param>
-    /// <param name="waitMax">A longer wait fails.</param>
-    /// <param name="wait">Time to wait; on failure the time after which the same call would succeed, or
-    /// <see cref="TimeSpan.MaxValue"/> if it never will.</param>
-    /// <returns>False, with nothing taken, if the wait would be too long or <paramref name="count"/> is above the
-    /// burst.</returns>
+    /// <param name="waitMax">The reservation fails if the wait would be longer.</param>
+    /// <param name="wait">
+    /// Time to wait. On failure, the time after which the same call would succeed, or <see cref="TimeSpan.MaxValue"/> if it never
+    /// will.
+    /// </param>
+    /// <returns>
+    /// False, with nothing reserved, if the wait would be too long or <paramref name="count"/> exceeds the burst.
+    /// </returns>
     public bool TryReserve(int count, TimeSpan now, TimeSpan waitMax, out TimeSpan wait)
     {
         wait = WaitFor(count, now);
@@ -77,7 +83,7 @@ public sealed class TokenBucket
         return lacking <= Epsilon ? TimeSpan.Zero : Ticks(Math.Ceiling(lacking / Rate * TimeSpan.TicksPerSecond));
     }
 
-    /// <summary>Takes tokens that were never granted: the cost of an error. Debt is at most one burst.</summary>
+    /// <summary>Deducts tokens unconditionally, for example as the cost of an error. Debt is capped at one burst.</summary>
     public void Owe(int count, TimeSpan now)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
@@ -90,14 +96,15 @@ public sealed class TokenBucket
     /// <param name="burst">Tokens that it holds from now on, 1 or more; null for as many as before.</param>
     public void SetRate(double rate, TimeSpan now, int? burst = null)
     {
-        if (!(rate > 0) || !double.IsFinite(rate)) throw new ArgumentOutOfRangeException(nameof(rate), rate, "Above 0 and finite.");
+        if (!(rate > 0) || !double.IsFinite(rate))
+            throw new ArgumentOutOfRangeException(nameof(rate), rate, "Above 0 and finite.");
         Advance(now);
         Rate = rate;
         Burst = Math.Max(1, burst ?? Burst);
         _tokens = Math.Min(_tokens, Burst);
     }
 
-    /// <summary>Gives back tokens that were reserved and not used.</summary>
+    /// <summary>Refunds tokens that were reserved but not used.</summary>
     public void Refund(int count, TimeSpan now)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);

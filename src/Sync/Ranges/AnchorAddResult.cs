@@ -1,20 +1,20 @@
 namespace OpSync.Sync.Ranges;
 
-/// <summary>What the book did with an anchor.</summary>
+/// <summary>The result of adding an anchor.</summary>
 public enum AnchorAddResult
 {
-    /// <summary>New: it is an anchor now.</summary>
+    /// <summary>The anchor is new and was added.</summary>
     Added,
 
-    /// <summary>Known: the same hash stood there, whose rank is now the higher of the two.</summary>
+    /// <summary>The same hash was already present, and has the higher of the two ranks.</summary>
     Confirmed,
 
-    /// <summary>A higher rank replaced another hash of a lower one. A contradiction to be reported.</summary>
+    /// <summary>The anchor replaced a different hash of lower rank. The conflict must be reported.</summary>
     Repointed,
 
-    /// <summary>Refused: another hash of equal or higher rank stands there. A contradiction to be reported.</summary>
+    /// <summary>Rejected: the height has a different hash of equal or higher rank. The conflict must be reported.</summary>
     Contradicted,
 
-    /// <summary>Refused: as many anchors as are kept outrank it or lie above it.</summary>
+    /// <summary>Rejected: the set is full of anchors with a higher rank or height.</summary>
     Full,
 }

@@ -4,11 +4,11 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Decides who is wrong where peers disagree with the anchor: they or the anchor.</summary>
-/// <remarks>As long as it is open, several peers are asked for the anchor's height at once.</remarks>
+/// <summary>When peers disagree with the anchor, decides whether the peers or the anchor are wrong.</summary>
+/// <remarks>While this is undecided, the anchor's height is requested from several peers concurrently.</remarks>
 internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttribution faults)
 {
-    /// <summary>Peers named in a text, at most.</summary>
+    /// <summary>Maximum number of peers listed in a message.</summary>
     private const int NamesMax = 8;
 
     private readonly AnchorMismatchVotes _votes = new();
@@ -16,16 +16,16 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
     private readonly RequestWindow _window = range.Requests.Window;
     private bool _isUnconfirmed;
 
-    /// <summary>True if some peer disagrees with the anchor, and it is not decided who is wrong.</summary>
+    /// <summary>True if a peer disagrees with the anchor and the disagreement is unresolved.</summary>
     public bool IsOpen => _votes.Any;
 
-    /// <summary>True once all that can be asked have named another hash, until somebody confirms the anchor.</summary>
+    /// <summary>True once all usable peers have been tried without confirming the anchor, until one does.</summary>
     public bool IsUnconfirmed => _isUnconfirmed && range.Cursor == 0;
 
-    /// <summary>Known peers that cannot be asked now and may be later: resting, or being dialled.</summary>
+    /// <summary>Known peers that are temporarily unavailable: in cooldown, or being dialed.</summary>
     public IReadOnlyList<PeerKey> Awaited { get; set; } = [];
 
-    /// <summary>When time alone may decide.</summary>
+    /// <summary>When the next grace period expires.</summary>
     public TimeSpan NextDue
     {
         get
@@ -37,16 +37,17 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         }
     }
 
-    /// <summary>A peer names another hash at the anchor's height.</summary>
-    /// <param name="isDeferred">The block does not fit the rules of the chain either. Then the peer's own policy holds the charge
-    /// back.</param>
+    /// <summary>Records that a peer served a different hash at the anchor's height.</summary>
+    /// <param name="isDeferred">
+    /// True if the block also violates the chain rules, so that the peer's policy defers the penalty.
+    /// </param>
     public void OnMismatch(Hash32 hash, PeerKey peer, bool isDeferred = false)
     {
         _votes.Add(hash, peer, range.Now, isDeferred);
         _window.IsFirstDisputed = true;
     }
 
-    /// <summary>A block with the anchor's hash was seen: whoever named another hash lied.</summary>
+    /// <summary>Handles a block with the anchor's hash: penalizes every peer that served a different one.</summary>
     public void Confirm()
     {
         ulong height = range.HeightAt(0);
@@ -60,8 +61,8 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         _window.IsFirstDisputed = _isUnconfirmed = false;
     }
 
-    /// <summary>Decides, once some peer disagrees, whether the anchor is at fault.</summary>
-    /// <returns>If it is: why, in words for a person. Otherwise null.</returns>
+    /// <summary>Decides whether the anchor is at fault, once a peer disagrees with it.</summary>
+    /// <returns>A human-readable reason if it is; otherwise null.</returns>
     public string? Evaluate()
     {
         if (range.Cursor > 0 || !IsOpen || !_window.Contains(0)) return null;
@@ -72,12 +73,12 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         bool allTried = _window[0].Open == 0 && !_peers.AnyPresent(_window.Tried(0));
         _isUnconfirmed |= allTried;
 
-        // At once only if all known peers agree. A peer that failed, rests, is busy or is not connected yet gets the time to be
-        // heard. Peers of one subnet are one voice: they cost a liar no more than a process each.
+        // Decide immediately only if all known peers agree. A peer that failed, is in cooldown, is busy or is not yet connected
+        // gets a grace period. Peers in one subnet share one vote, because each costs an attacker only a process.
         int parties = PeerOrigin.CountParties(senders.Select(s => (s, OriginOf(s))));
         bool agreed = parties >= 2 && (waited || (allTried && allResponded && senders.Count == _peers.Count));
 
-        // The word of one peer decides only if no other peer says anything else, and those that failed were asked again.
+        // A single party decides only if no peer reports another hash, and the peers that failed have been retried.
         bool isUncontested = _votes.Votes.Count == 1 && allTried && waited && _window[0].Rounds > 0;
         if (!agreed && !isUncontested) return null;
 
@@ -95,8 +96,7 @@ internal sealed class AnchorMismatchResolver(RangeSyncContext range, FaultAttrib
         return $"The anchor {anchor.Number} is {anchor.Hash}, but {who} {hash}: {names}. {hint}";
     }
 
-    /// <summary>True if a known peer has said nothing of the anchor's height: neither a hash nor that it lacks the
-    /// block.</summary>
+    /// <summary>Returns true if a known peer has returned neither a hash nor "not found" for the anchor's height.</summary>
     private bool AnyPending()
     {
         foreach (ref readonly PeerEntry peer in _peers.Known)

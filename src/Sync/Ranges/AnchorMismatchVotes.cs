@@ -2,31 +2,37 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Who named which other hash at the anchor's height, until it is decided who is wrong: they or the anchor.</summary>
+/// <summary>
+/// Records which peers served which conflicting hash at the anchor's height, until it is decided whether they or the anchor are
+/// wrong.
+/// </summary>
 internal sealed class AnchorMismatchVotes
 {
-    /// <summary>Different hashes remembered. Of more, the one that fewest peers named is dropped, so that liars with a hash each
-    /// cannot drown those that agree.</summary>
+    /// <summary>
+    /// Maximum number of distinct hashes. Beyond it, the hash with the fewest senders is evicted, so that malicious peers with
+    /// one hash each cannot displace peers that agree.
+    /// </summary>
     public const int HashesMax = 256;
 
-    /// <summary>Senders remembered per hash.</summary>
+    /// <summary>Maximum number of senders recorded per hash.</summary>
     public const int SendersMax = 64;
 
     private readonly List<(Hash32 Hash, List<PeerKey> Senders, bool IsHeldBack)> _votes = [];
 
-    /// <summary>True if anybody disagreed.</summary>
+    /// <summary>True if any peer disagreed with the anchor.</summary>
     public bool Any => _votes.Count > 0;
 
     /// <summary>Time of the first disagreement.</summary>
     public TimeSpan Since { get; private set; }
 
-    /// <summary>The answers, for charging; those held back are charged elsewhere.</summary>
+    /// <summary>The votes, used for penalties. Deferred ones are penalized by the peer's policy instead.</summary>
     public IReadOnlyList<(Hash32 Hash, List<PeerKey> Senders, bool IsHeldBack)> Votes => _votes;
 
-    /// <summary>Records an answer. A peer has one voice: what it says last.</summary>
-    /// <param name="hash">The hash it names.</param>
-    /// <param name="isDeferred">The block does not fit the rules of the chain either, so that its policy holds the charge
-    /// back.</param>
+    /// <summary>Records a vote. Only a peer's latest vote counts.</summary>
+    /// <param name="hash">The hash that the peer served.</param>
+    /// <param name="isDeferred">
+    /// True if the block also violates the chain rules, so that the peer's policy defers the penalty.
+    /// </param>
     public void Add(Hash32 hash, PeerKey peer, TimeSpan now, bool isDeferred = false)
     {
         if (!Any) Since = now;
@@ -49,7 +55,7 @@ internal sealed class AnchorMismatchVotes
         _votes.Add((hash, [peer], isDeferred));
     }
 
-    /// <summary>The hash most peers named.</summary>
+    /// <summary>Returns the hash with the most votes.</summary>
     public (Hash32 Hash, List<PeerKey> Senders) Strongest()
     {
         (Hash32 Hash, List<PeerKey> Senders, bool) best = _votes[0];
@@ -61,7 +67,7 @@ internal sealed class AnchorMismatchVotes
         return (best.Hash, best.Senders);
     }
 
-    /// <summary>True if the peer named a hash that is remembered.</summary>
+    /// <summary>Returns true if a vote is recorded for the peer.</summary>
     public bool HasVoted(PeerKey peer) => _votes.Exists(a => a.Senders.Contains(peer));
 
     public void Clear() => _votes.Clear();

@@ -1,18 +1,21 @@
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>The anchors of one chain: at each height at most one, with the highest rank that vouched for it.</summary>
-/// <remarks>Anchors that only a caller vouches for are not kept here. A finalized anchor is never replaced. Beyond
-/// <see cref="AnchorsMax"/> the one that helps least is dropped. Not thread-safe.</remarks>
+/// <summary>The anchors of one chain: at most one per height, with the highest rank that confirmed it.</summary>
+/// <remarks>
+/// Anchors of caller rank are not stored here. A finalized anchor is never replaced. Beyond <see cref="AnchorsMax"/>, the least
+/// useful anchor is evicted. Not thread-safe.
+/// </remarks>
 public sealed class AnchorSet
 {
-    /// <summary>Anchors kept. Beyond it, of the lowest rank the lowest height is dropped.</summary>
+    /// <summary>Maximum number of anchors. Beyond it, the lowest anchor of the lowest rank is evicted.</summary>
     public const int AnchorsMax = 1_024;
 
     private readonly SortedList<ulong, Anchor> _anchors = [];
 
-    /// <summary>A book with what was persisted; entries that contradict earlier ones or carry no rank of the chain are left
-    /// out.</summary>
+    /// <summary>
+    /// Restores persisted anchors. Entries below chain rank, or that lose a conflict with an earlier entry, are skipped.
+    /// </summary>
     public AnchorSet(IEnumerable<Anchor> restored)
     {
         ArgumentNullException.ThrowIfNull(restored);
@@ -22,7 +25,7 @@ public sealed class AnchorSet
         }
     }
 
-    /// <summary>An empty book.</summary>
+    /// <summary>Creates an empty set.</summary>
     public AnchorSet()
         : this([])
     {
@@ -31,12 +34,14 @@ public sealed class AnchorSet
     /// <summary>All anchors, ascending by height.</summary>
     public IReadOnlyList<Anchor> Anchors => [.. _anchors.Values];
 
-    /// <summary>Sets, confirms or contradicts an anchor.</summary>
+    /// <summary>Adds or confirms an anchor, or reports a conflict.</summary>
     /// <param name="anchor">An anchor of chain rank.</param>
-    /// <param name="source">Who says so, for the contradiction.</param>
-    /// <param name="conflict">The evidence, if there was another hash: <c>Expected</c> is the one that stands now,
-    /// <c>Found</c> the one that does not.</param>
-    /// <exception cref="ArgumentException">A caller's anchor, or none.</exception>
+    /// <param name="source">The anchor's origin, for the conflict report.</param>
+    /// <param name="conflict">
+    /// The conflict, if the height had another hash: <c>Expected</c> is the hash that is kept, and <c>Found</c> the one that is
+    /// discarded.
+    /// </param>
+    /// <exception cref="ArgumentException">The anchor is below chain rank.</exception>
     public AnchorAddResult Add(Anchor anchor, string source, out HashConflict? conflict)
     {
         if (!anchor.IsChainRank) throw new ArgumentException($"{anchor.Rank} is no rank of a chain's anchor.", nameof(anchor));
@@ -64,11 +69,13 @@ public sealed class AnchorSet
         return AnchorAddResult.Repointed;
     }
 
-    /// <summary>Forgets the anchor of a height.</summary>
+    /// <summary>Removes the anchor at a height.</summary>
     public void Remove(ulong number) => _anchors.Remove(number);
 
-    /// <summary>The anchor under which a range is best filled: the highest rank, then the nearest, of those at its last height or
-    /// up to <see cref="RangeTarget.AnchorDistanceMax"/> above it; null if there is none.</summary>
+    /// <summary>
+    /// Returns the best anchor for a range, or null: among those at its last height or up to
+    /// <see cref="RangeTarget.AnchorDistanceMax"/> above, the one with the highest rank, and then the nearest.
+    /// </summary>
     public Anchor? Covering(BlockRange range)
     {
         Anchor? best = null;

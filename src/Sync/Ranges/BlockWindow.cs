@@ -3,9 +3,8 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>The blocks of the window: what lies in quarantine for each height, and how many bytes that is.</summary>
-/// <remarks>Its heights are those of the <see cref="RequestWindow"/>, and it tells that window which of them lack a
-/// block.</remarks>
+/// <summary>Tracks the quarantined blocks at each height of the window, and their total size.</summary>
+/// <remarks>It covers the same heights as the <see cref="RequestWindow"/>, and marks there which of them need a block.</remarks>
 internal sealed class BlockWindow(RangeSyncContext range)
 {
     private readonly RequestScheduler _requests = range.Requests;
@@ -19,10 +18,10 @@ internal sealed class BlockWindow(RangeSyncContext range)
     /// <summary>Blocks that are linked and wait for the store.</summary>
     public int Linked { get; private set; }
 
-    /// <summary>The slot of a depth inside. Whoever changes its state calls <see cref="Update"/> afterwards.</summary>
+    /// <summary>The slot at a depth in the window. Call <see cref="Update"/> after changing its state.</summary>
     public ref Slot this[long depth] => ref _slots[(int)depth & (_slots.Length - 1)];
 
-    /// <summary>Says whether the height is to be fetched, after its slot has changed.</summary>
+    /// <summary>Updates whether the height must be fetched, after its slot has changed.</summary>
     public void Update(long depth) => _window.SetNeeded(depth, this[depth].IsNeeded);
 
     /// <summary>Puts a candidate into a slot, which must be open or hold others.</summary>
@@ -35,7 +34,7 @@ internal sealed class BlockWindow(RangeSyncContext range)
         _bytes.Held += block.Size;
     }
 
-    /// <summary>The first candidate of a slot is the right block.</summary>
+    /// <summary>Marks the first candidate of a slot as verified.</summary>
     public void Link(long depth)
     {
         ref Slot slot = ref this[depth];
@@ -57,7 +56,7 @@ internal sealed class BlockWindow(RangeSyncContext range)
         slot.State = next;
     }
 
-    /// <summary>Throws all candidates of a height away. They are not proven wrong.</summary>
+    /// <summary>Discards all candidates at a height. They are not proven wrong.</summary>
     public void DropCandidates(long depth)
     {
         ref Slot slot = ref this[depth];
@@ -69,21 +68,23 @@ internal sealed class BlockWindow(RangeSyncContext range)
         slot.Others = null;
     }
 
-    /// <summary>Throws a candidate away. Taking it out of its slot is left to the caller.</summary>
+    /// <summary>Discards a candidate. The caller must remove it from its slot.</summary>
     public void Drop(long depth, in Candidate candidate)
     {
         range.Out.Reject.Add(new BlockId(range.HeightAt(depth), candidate.Hash));
         Uncount(in candidate);
     }
 
-    /// <summary>A candidate is held no more.</summary>
+    /// <summary>Removes a candidate from the held counters.</summary>
     public void Uncount(in Candidate candidate)
     {
         Held--;
         _bytes.Held -= candidate.Size;
     }
 
-    /// <summary>Throws away what a liar alone sent for a height. It is not proven wrong, so nobody is charged.</summary>
+    /// <summary>
+    /// Discards the candidates at a height that only the given peer sent. They are not proven wrong, so there is no penalty.
+    /// </summary>
     public void DropSentOnlyBy(PeerKey peer, long depth)
     {
         ref Slot slot = ref this[depth];
@@ -107,9 +108,10 @@ internal sealed class BlockWindow(RangeSyncContext range)
         others.RemoveAt(0);
     }
 
-    /// <summary>Gives up held blocks from the bottom of the window until <paramref name="size"/> more bytes fit: those are
-    /// needed last.</summary>
-    /// <param name="from">What is less deep is kept.</param>
+    /// <summary>
+    /// Evicts held blocks from the bottom of the window, which are needed last, until <paramref name="size"/> more bytes fit.
+    /// </summary>
+    /// <param name="from">Blocks at a smaller depth are kept.</param>
     public bool TryFreeBytes(int size, long from)
     {
         for (long depth = _window.Next - 1; depth >= from && !_bytes.HasCapacityFor(size); depth--)
@@ -123,12 +125,14 @@ internal sealed class BlockWindow(RangeSyncContext range)
         return _bytes.HasCapacityFor(size);
     }
 
-    /// <summary>Makes room for a block that the cursor waits for: gives up what is held below it, then what is asked for below
-    /// it. Linked blocks leave by the store only.</summary>
-    /// <returns>False if it must be asked for again once the store has taken some.</returns>
+    /// <summary>
+    /// Frees memory for the cursor's block: evicts held blocks below it, then cancels requests below it. Linked blocks are
+    /// released only by the store.
+    /// </summary>
+    /// <returns>False if the block must be requested again after the store has made progress.</returns>
     public bool TryFreeBytesForCursor(long depth) => TryFreeBytes(0, depth + 1) || _requests.TryFreeBytes(depth);
 
-    /// <summary>Lets durable heights at the top go. If none is left, the window goes on at the cursor.</summary>
+    /// <summary>Removes durable heights from the top. If the window becomes empty, it skips to the cursor.</summary>
     public void Slide()
     {
         while (_window.Base < _window.Next && this[_window.Base].State == SlotState.Durable)

@@ -2,30 +2,33 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Which peers sent blocks that the configured rules of the chain do not admit, until it is known who is wrong: they or
-/// the rules.</summary>
+/// <summary>
+/// Tracks the peers that sent blocks that violate the configured chain rules, until it is known whether the peers or the rules
+/// are wrong.
+/// </summary>
 /// <remarks>
-/// If the trusted hash of the height is known, it decides: a block with that hash is right, whatever the rules say and however
-/// few sent it. If not, several peers that do not depend on each other speak against the rules, while one party alone may as well
-/// be wrong itself. Nobody is charged here: the peers' own policies hold these charges back.
+/// If the height's trusted hash is known, it decides: a block with that hash is correct, regardless of the rules and of how few
+/// peers sent it. Otherwise, several independent peers indicate that the rules are wrong, while a single party may itself be
+/// wrong. No peer is penalized here: the peers' own policies defer these penalties.
 /// </remarks>
-/// <param name="network">The known network whose built-in rules the chain has; null if they come from a rollup file.</param>
+/// <param name="network">The known network whose built-in rules the chain uses; null if they come from a rollup file.</param>
 internal sealed class ChainRulesMismatchDetector(string? network)
 {
-    /// <summary>Peers remembered; of more, nothing is noted until some are forgotten.</summary>
+    /// <summary>Maximum number of peers tracked. Further peers are ignored until entries are removed.</summary>
     private const int PeersMax = 1_024;
 
-    private readonly Dictionary<PeerKey, (ChainRulesMismatch Gap, ulong Lowest)> _last = [];   // what each sent last, and from which height on
+    // Each peer's last mismatch and its lowest height.
+    private readonly Dictionary<PeerKey, (ChainRulesMismatch Gap, ulong Lowest)> _last = [];
     private ChainRulesMismatch? _proven;
 
-    /// <summary>True while a block of the chain is known that the rules do not admit.</summary>
+    /// <summary>True while a trusted block is known to violate the configured rules.</summary>
     public bool IsProven => _proven is not null;
 
-    /// <summary>True if anybody sent such blocks.</summary>
+    /// <summary>True if any peer sent a block that violates the rules.</summary>
     public bool Any => _last.Count > 0;
 
-    /// <summary>Notes what a peer sent.</summary>
-    /// <param name="hasTrustedHash">The block has the trusted hash of its height.</param>
+    /// <summary>Records a mismatch from a peer.</summary>
+    /// <param name="hasTrustedHash">True if the block has the trusted hash of its height.</param>
     public void Add(PeerKey peer, in ChainRulesMismatch mismatch, bool hasTrustedHash)
     {
         bool isKnown = _last.TryGetValue(peer, out (ChainRulesMismatch Gap, ulong Lowest) before);
@@ -34,10 +37,14 @@ internal sealed class ChainRulesMismatchDetector(string? network)
         if (hasTrustedHash) _proven = mismatch;
     }
 
-    /// <summary>What a peer sent last, or null.</summary>
-    public ChainRulesMismatch? Find(PeerKey peer) => _last.TryGetValue(peer, out (ChainRulesMismatch Gap, ulong Lowest) known) ? known.Gap : null;
+    /// <summary>Returns a peer's last mismatch, or null.</summary>
+    public ChainRulesMismatch? Find(PeerKey peer) =>
+        _last.TryGetValue(peer, out (ChainRulesMismatch Gap, ulong Lowest) known) ? known.Gap : null;
 
-    /// <summary>Blocks down to this height were accepted: who sent others was wrong, and the rules are right there.</summary>
+    /// <summary>
+    /// Clears the mismatches at or above a height. Blocks were accepted there, so the rules are correct and those peers were
+    /// wrong.
+    /// </summary>
     public void ClearFrom(ulong height)
     {
         if (_last.Count == 0) return;
@@ -49,9 +56,10 @@ internal sealed class ChainRulesMismatchDetector(string? network)
         if (_proven?.Number >= height) _proven = null;
     }
 
-    /// <summary>Says what is wrong, and which setting is the likely reason; null as long as somebody may still say
-    /// otherwise.</summary>
-    /// <param name="present">Everybody who can be asked.</param>
+    /// <summary>
+    /// Describes the mismatch and the setting that probably causes it. Returns null while another peer may still disprove it.
+    /// </summary>
+    /// <param name="present">All usable peers.</param>
     public string? Explain(IReadOnlyList<(PeerKey Peer, PeerOrigin Origin)> present)
     {
         if (_last.Count == 0) return null;
@@ -67,7 +75,9 @@ internal sealed class ChainRulesMismatchDetector(string? network)
         string text = $"From block {from} on, {who} {Describe(in mismatch)}. {Advise(in mismatch)}";
         if (IsProven) return one ? $"{text} The peer is no liar: its block has the hash that is expected." : text;
         if (senders.Exists(s => s.Origin.IsOperatorConfigured) || PeerOrigin.CountParties(senders) > 1) return text;
-        return one ? $"{text} Or else the peer lies: ask another one." : $"{text} Or else they lie: all are of one subnet, and may be one party. Ask another one.";
+        return one
+            ? $"{text} Or else the peer lies: ask another one."
+            : $"{text} Or else they lie: all are of one subnet, and may be one party. Ask another one.";
     }
 
     private string Describe(in ChainRulesMismatch mismatch) => mismatch.Kind switch
@@ -80,7 +90,9 @@ internal sealed class ChainRulesMismatchDetector(string? network)
         _ => "payloads of a fork that this OpSync does not know",
     };
 
-    /// <summary>The rules as the user knows them, who may never have given a file.</summary>
+    /// <summary>
+    /// Describes the origin of the rules in terms that the user recognizes: they may never have supplied a file.
+    /// </summary>
     private string Rules(string one, string many) =>
         network is null ? $"rollup.json {one}" : $"the built-in times of {network} {many}";
 
@@ -91,7 +103,8 @@ internal sealed class ChainRulesMismatchDetector(string? network)
         ChainRulesMismatchKind.OtherTime when network is not null => "Give --rollup FILE of a node in step.",
         ChainRulesMismatchKind.NewerFork => $"Is `{mismatch.ForkKey}` {(mismatch.IsForkSet ? "too late" : "missing")}?",
         ChainRulesMismatchKind.OlderFork => $"Is `{mismatch.ForkKey}` too early?",
-        ChainRulesMismatchKind.OtherTime when mismatch.BlockTime > 0 => $"Is `block_time` wrong? {mismatch.BlockTime / 1_000.0:0.###} s would fit.",
+        ChainRulesMismatchKind.OtherTime when mismatch.BlockTime > 0 =>
+            $"Is `block_time` wrong? {mismatch.BlockTime / 1_000.0:0.###} s would fit.",
         ChainRulesMismatchKind.OtherTime => "Is `block_time` or `genesis.l2_time` wrong, or is it the file of another chain?",
         _ => "Is there a newer version of OpSync?",
     };

@@ -6,12 +6,12 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Who is wrong, and what follows from it for what else they sent.</summary>
+/// <summary>Attributes faults, and handles the other blocks that a faulty peer sent.</summary>
 /// <remarks>
-/// Whoever sends another hash than a trusted one is of no use to this range, and rests here. It is also accused, and its grain
-/// asks for proof: only a final block is one (<see cref="Anchor.IsProof"/>). Two questions come first, since the fault may be
-/// ours: whether the anchor is wrong (<see cref="AnchorMismatchResolver"/>), and whether the configured rules of the chain are
-/// (<see cref="ChainRulesMismatchDetector"/>).
+/// A peer that sends a block that conflicts with a trusted hash is useless to this range and gets a local cooldown. It is also
+/// reported to its grain, which requires proof, and only a finalized block is proof (<see cref="Anchor.IsProof"/>). The fault may
+/// be local, so two checks come first: whether the anchor is wrong (<see cref="AnchorMismatchResolver"/>), and whether the
+/// configured chain rules are (<see cref="ChainRulesMismatchDetector"/>).
 /// </remarks>
 internal sealed class FaultAttribution
 {
@@ -30,22 +30,22 @@ internal sealed class FaultAttribution
         Rules = new ChainRulesMismatchDetector(range.Network);
     }
 
-    /// <summary>Whether the anchor is wrong.</summary>
+    /// <summary>Decides whether the anchor is wrong.</summary>
     public AnchorMismatchResolver Anchor { get; }
 
-    /// <summary>Whether the configured rules of the chain are wrong.</summary>
+    /// <summary>Decides whether the configured chain rules are wrong.</summary>
     public ChainRulesMismatchDetector Rules { get; }
 
     /// <summary>The wrong hash that a peer sent last for the cursor's height; null if none did.</summary>
     public Hash32? Mismatch => _mismatch is { } known && known.Depth == _range.Cursor ? known.Hash : null;
 
-    /// <summary>A peer sent another hash for the cursor's height than its block must have.</summary>
+    /// <summary>Records an unexpected hash that a peer sent for the cursor's height.</summary>
     public void RecordMismatch(Hash32 hash) => _mismatch = (_range.Cursor, hash);
 
-    /// <summary>True while a peer is not believed, since it lied.</summary>
+    /// <summary>Returns true while a peer is distrusted because it sent a conflicting block.</summary>
     public bool IsPenalized(PeerKey peer) => _peers.TryFind(peer, out int number) && IsPenalized(number);
 
-    /// <summary>A candidate proved wrong: all who sent it are condemned.</summary>
+    /// <summary>Penalizes all senders of a candidate that turned out to be wrong.</summary>
     public void PenalizeSenders(long depth, in Candidate candidate, Hash32 trusted)
     {
         BlockId id = new(_range.HeightAt(depth), candidate.Hash);
@@ -54,24 +54,30 @@ internal sealed class FaultAttribution
         for (int i = 0; i < candidate.OtherSenders?.Count; i++) Penalize(candidate.OtherSenders[i], id, trusted);
     }
 
-    /// <summary>A peer sent a block that does not hang on this range's anchor: it is accused, and this range does not ask it for
-    /// a while.</summary>
-    /// <remarks>If only a caller vouches for the anchor, the caller may be wrong, so nobody is accused. But the peer's other
-    /// blocks are then of no use to the caller and would fill the window, so it is not asked either.</remarks>
+    /// <summary>
+    /// Reports a peer that sent a block that does not link to this range's anchor, and puts it in cooldown for this range.
+    /// </summary>
+    /// <remarks>
+    /// An anchor of caller rank may itself be wrong, so in that case the peer is not reported. It still gets the cooldown,
+    /// because its other blocks are useless to the caller and would fill the window.
+    /// </remarks>
     public void Penalize(PeerKey peer, BlockId sent, Hash32 trusted)
     {
         Anchor anchor = _range.Target.Anchor;
         MisbehaviorReport report = new(peer, FetchOutcome.HashMismatch, sent, trusted);
         if (anchor.IsChainRank && _reported.TryAdd(report)) _range.Out.Penalize.Add(report);
         if (!_peers.TryFind(peer, out int number) || IsPenalized(number)) return;
-        TimeSpan until = After(_range.Now, anchor.IsProof ? RangeSyncOptions.MisbehaviorCooldown : RangeSyncOptions.MismatchCooldown);
+        TimeSpan until = After(
+            _range.Now, anchor.IsProof ? RangeSyncOptions.MisbehaviorCooldown : RangeSyncOptions.MismatchCooldown);
         _peers[number].PenalizedUntil = until;
         _peers.StartCooldown(number, until, RefusalReason.Resting);
         _faultyPeers.Add(number);
     }
 
-    /// <summary>Throws away what else new liars sent, and asks others for what they were asked for. So all their holes are filled
-    /// at once, and not one by one when the cursor comes there.</summary>
+    /// <summary>
+    /// Discards the other blocks from newly penalized peers and reassigns their requests. All resulting gaps are then refetched
+    /// together, instead of one by one as the cursor reaches them.
+    /// </summary>
     public void IsolateFaultyPeers()
     {
         foreach (int faultyPeer in _faultyPeers)
@@ -87,10 +93,11 @@ internal sealed class FaultAttribution
         _faultyPeers.Clear();
     }
 
-    /// <summary>A peer sent a block that the configured rules of the chain do not admit: either the peer is wrong or the rules
-    /// are.</summary>
-    /// <remarks>At the cursor the trusted hash tells. Elsewhere the sender is put aside, so that a liar costs no more than one
-    /// such block. It is asked again for the cursor's height if nobody else is left.</remarks>
+    /// <summary>Handles a block that violates the configured chain rules. Either the peer or the rules are wrong.</summary>
+    /// <remarks>
+    /// At the cursor, the trusted hash decides. At other heights the sender is suspended, so that a malicious peer costs at most
+    /// one such block. It is retried for the cursor's height if no other peer is left.
+    /// </remarks>
     public void OnRulesMismatch(InFlightRequest request, in ChainRulesMismatch mismatch)
     {
         PeerKey sender = _peers[request.PeerIndex].Key;
@@ -104,19 +111,22 @@ internal sealed class FaultAttribution
             return;
         }
 
-        // Another block at the anchor's height speaks against the anchor as well: that question decides.
+        // A different block at the anchor's height is also a vote against the anchor, and that check takes precedence.
         Anchor.OnMismatch(mismatch.Hash, sender, isDeferred: true);
         RecordMismatch(mismatch.Hash);
     }
 
-    /// <summary>Lets peers that were put aside be asked again, if there is nobody else. Those that already sent their block for
-    /// the cursor's height would tell nothing new.</summary>
+    /// <summary>
+    /// Resumes suspended peers if no other peer is available, except those that already sent their block for the cursor's height.
+    /// </summary>
     public void ResumeSuspended()
     {
         if (Rules.Any) _peers.ResumeSuspended(_range.Now, HasSentCursorBlock);
     }
 
-    /// <summary>What is wrong with the rules, in words for a person; null as long as somebody may still say otherwise.</summary>
+    /// <summary>
+    /// Returns a human-readable description of the chain rules mismatch; null while another peer may still disprove it.
+    /// </summary>
     public string? ExplainRules()
     {
         if (!Rules.Any || (Anchor.IsOpen && !Rules.IsProven)) return null;

@@ -4,7 +4,7 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Moves the cursor down: over blocks whose hash the block above names, and over what the store holds.</summary>
+/// <summary>Moves the cursor down over blocks that match their child's parent hash, and over stored runs.</summary>
 internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks, Promotions promotions, FaultAttribution faults)
 {
     private readonly RequestWindow _window = range.Requests.Window;
@@ -12,46 +12,52 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
     private readonly KnownHashes _known = new();
     private SpanSet _withheld = SpanSet.Empty;
 
-    /// <summary>Why the range does not attach to its lower link, in words for a person; null unless that is so.</summary>
+    /// <summary>
+    /// Human-readable reason why the range does not attach to its lower link; null unless it has failed to attach.
+    /// </summary>
     public string? Detached { get; private set; }
 
     /// <summary>True if another range fetches this height.</summary>
     public bool IsWithheld(long depth) =>
         blocks[depth] is { State: SlotState.Open, IsExcluded: true } && _withheld.Covers(range.HeightAt(depth));
 
-    /// <summary>The hash that headers gave a depth, if they did.</summary>
+    /// <summary>Gets the hash that headers provided for a depth, if any.</summary>
     public bool TryGetKnown(long depth, out Hash32 hash) => _known.TryGet(depth, out hash);
 
-    /// <summary>The hash that the block of a depth must have: linked headers name it, or it was promoted and lost. Zero if neither is
-    /// so, and at the anchor's own height, where the anchor may be at fault.</summary>
+    /// <summary>
+    /// Returns the expected block hash at a depth, known from linked headers or from a block that was promoted and lost.
+    /// Otherwise returns zero, as it does at the anchor's height, where the anchor may be wrong.
+    /// </summary>
     public Hash32 GetTrusted(long depth)
     {
         if (blocks[depth].State == SlotState.Lost) return blocks[depth].First.Hash;
         return _known.TryGet(depth, out Hash32 known) ? known : default;
     }
 
-    /// <summary>The store holds an island. Trust enters it at its top only.</summary>
+    /// <summary>Adds a stored run. It can be linked only through its highest block.</summary>
     public void AddRun(BlockRun run)
     {
         BlockRange wanted = range.Target.Range;
         if (range.Cursor == range.End) return;
         if (run.Range.Last > range.HeightAt(range.Cursor) || run.Range.Last < wanted.First) return;
 
-        // Trust would leave such an island below the lower link, where the two cannot be compared.
+        // Such a run's parent hash is below the lower link, so the two could not be compared.
         if (run.Range.First < wanted.First && range.Target.LowerLink is not null) return;
         _runs.Add(run);
         UpdateExclusions(run.Range);
     }
 
-    /// <summary>Other ranges fetch these heights, and no others.</summary>
+    /// <summary>Replaces the set of heights that other ranges fetch.</summary>
     public void SetWithheld(IReadOnlyList<BlockRange> heights)
     {
         _withheld = SpanSet.Of(heights);
         UpdateExclusions(_window.Base, _window.Next);
     }
 
-    /// <summary>Headers link these heights to the anchor: what lies in quarantine there is decided now.</summary>
-    /// <param name="hashes">Hashes from there downwards.</param>
+    /// <summary>
+    /// Records hashes that headers have linked to the anchor, and verifies the quarantined candidates at those heights.
+    /// </summary>
+    /// <param name="hashes">The hashes, in descending order of height.</param>
     public void OnHashesKnown(ulong top, IReadOnlyList<Hash32> hashes)
     {
         for (int i = 0; i < hashes.Count && top >= (ulong)i; i++)
@@ -63,7 +69,7 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
         }
     }
 
-    /// <summary>Moves the cursor down as far as islands and blocks reach.</summary>
+    /// <summary>Moves the cursor down as far as stored runs and received blocks allow.</summary>
     public void Link()
     {
         while (range.Cursor < range.End)
@@ -88,7 +94,7 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
         }
     }
 
-    /// <summary>Lets the window slide, and new heights into it.</summary>
+    /// <summary>Slides the window and admits new heights.</summary>
     public void MoveWindow()
     {
         blocks.Slide();
@@ -101,7 +107,7 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
         }
     }
 
-    /// <summary>Moves the cursor over its height if that is decided, now or before.</summary>
+    /// <summary>Advances the cursor by one height if its block is verified or can be.</summary>
     private bool LinkCursor()
     {
         long cursor = range.Cursor;
@@ -114,7 +120,7 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
         return true;
     }
 
-    /// <summary>A stored island hangs on the cursor: the cursor goes to its lower end.</summary>
+    /// <summary>Moves the cursor past a stored run that links to it.</summary>
     private void Jump(BlockRun run)
     {
         BlockRange wanted = range.Target.Range;
@@ -133,8 +139,8 @@ internal sealed class HashChainLinker(RangeSyncContext range, BlockWindow blocks
         range.ReportConflict(new HashConflict(link.Number, parent, link.Hash, "lower link"));
     }
 
-    /// <summary>Decides the candidates of a height: one is promoted, the others are lies.</summary>
-    /// <returns>True if one of them is right.</returns>
+    /// <summary>Verifies the candidates at a height: promotes the matching one and penalizes the senders of the others.</summary>
+    /// <returns>True if one of them matches.</returns>
     private bool DecideHeld(long depth, Hash32 trusted)
     {
         ref Slot slot = ref blocks[depth];

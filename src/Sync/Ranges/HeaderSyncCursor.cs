@@ -2,18 +2,18 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>How far down the headers of a range have named the hashes of its blocks.</summary>
+/// <summary>Tracks how far down a range's block hashes are known from headers.</summary>
 /// <remarks>
 /// <code>
 ///  anchor        the range's cursor              tail
 ///    [ blocks linked ][ hashes known, no blocks yet ][ next headers ][ ... ]
 /// </code>
-/// Each header names the hash of the block below it. So the next headers are always asked for by a known hash, and whoever gives
-/// others has lied. Nothing of this is stored: after a restart, it begins at the cursor again.
+/// Each header contains its parent's hash. The next headers are therefore always requested by a known hash, and a peer that
+/// returns others has misbehaved. Nothing is persisted: after a restart, header sync starts at the cursor again.
 /// </remarks>
 /// <param name="anchor">The trusted block at the top.</param>
 /// <param name="first">The lowest height of the range.</param>
-/// <param name="stored">What the store holds of it: no headers are needed there.</param>
+/// <param name="stored">The stored runs in the range, which need no headers.</param>
 public sealed class HeaderSyncCursor(BlockId anchor, ulong first, IReadOnlyList<BlockRun> stored)
 {
     /// <summary>Headers in one request.</summary>
@@ -24,9 +24,9 @@ public sealed class HeaderSyncCursor(BlockId anchor, ulong first, IReadOnlyList<
 
     private BlockId _tail = anchor;
 
-    /// <summary>What to ask for next.</summary>
+    /// <summary>Returns the next header request.</summary>
     /// <param name="cursor">The highest block that the range lacks.</param>
-    /// <returns>The first header, and how many from there downwards; null if none are needed now.</returns>
+    /// <returns>The highest header and the count from there downwards; null if no headers are currently needed.</returns>
     public (BlockId From, int Count)? Next(BlockId cursor)
     {
         if (cursor.Number < _tail.Number) MoveTo(cursor.Number, [cursor.Hash]);
@@ -34,8 +34,8 @@ public sealed class HeaderSyncCursor(BlockId anchor, ulong first, IReadOnlyList<
         return (_tail, (int)Math.Min(CountMax, _tail.Number - first));
     }
 
-    /// <summary>Hashes are known.</summary>
-    /// <param name="top">Height of the first; the others follow downwards.</param>
+    /// <summary>Advances the tail past newly known hashes.</summary>
+    /// <param name="top">Height of the first hash; the others follow in descending order.</param>
     public void MoveTo(ulong top, IReadOnlyList<Hash32> hashes)
     {
         _tail = new BlockId(top - (ulong)(hashes.Count - 1), hashes[^1]);

@@ -4,14 +4,16 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>What a range needs done around it: by its grain, and in the simulation. Nobody waits for any of this. What comes of
-/// it is told to the <see cref="RangeRunner"/>, even in the middle of the call.</summary>
+/// <summary>
+/// The side effects that a range needs, implemented by its grain and by the simulation. All calls are fire-and-forget. Results
+/// are reported to the <see cref="RangeRunner"/>, possibly before the call returns.
+/// </summary>
 public interface IRangeRunnerHost
 {
     /// <summary>Monotonic time.</summary>
     TimeSpan Now { get; }
 
-    /// <summary>Has blocks stored that wait in quarantine. <see cref="RangeEvent.PromoteAnswered"/> follows.</summary>
+    /// <summary>Promotes quarantined blocks to the store. <see cref="RangeEvent.PromoteAnswered"/> follows.</summary>
     void Promote(BlockId[] blocks);
 
     /// <summary>Drops a block from quarantine.</summary>
@@ -19,21 +21,23 @@ public interface IRangeRunnerHost
 
     void ReportMisbehavior(MisbehaviorReport report);
 
-    /// <summary>Tells a peer how many of its blocks are proven and stored. If that is lost, its score is lower.</summary>
+    /// <summary>
+    /// Credits a peer for blocks that were verified and stored. If the call is lost, the peer's score is merely lower.
+    /// </summary>
     void CreditVerified(PeerKey peer, int blocks);
 
     /// <summary>Cancels requests at a peer: the given ones, or all of this range for null.</summary>
     void Cancel(PeerKey peer, ulong[]? requestIds);
 
-    /// <summary>Asks a peer for blocks. <see cref="RangeRunner.OnAccepted"/> follows.</summary>
+    /// <summary>Requests blocks from a peer. <see cref="RangeRunner.OnAccepted"/> follows.</summary>
     void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority);
 
     /// <summary>Claims a share of the silo's memory.</summary>
-    /// <param name="held">Bytes that the range has asked for or holds.</param>
-    /// <returns>How much the range has got.</returns>
+    /// <param name="held">Bytes that the range has requested or holds.</param>
+    /// <returns>The granted share.</returns>
     WindowShare Claim(int priority, WindowShare wanted, long held);
 
-    /// <summary>Whatever else follows from a step, before <see cref="Finish"/>.</summary>
+    /// <summary>Handles the remaining results of a step. Called before <see cref="Finish"/>.</summary>
     void OnStepped(RangeCommands done);
 
     void Finish(RangeResult result);

@@ -2,12 +2,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Hashes of heights that headers have linked to the anchor, addressed by depth. They are kept in chunks, so that a long
-/// range needs memory only for what lies ahead of its window.</summary>
+/// <summary>
+/// Block hashes that headers have linked to the anchor, indexed by depth. They are stored in chunks, so that a long range needs
+/// memory only for the heights ahead of its window.
+/// </summary>
 internal sealed class KnownHashes
 {
-    /// <summary>Depths ahead of the window's top for which a hash is kept; what lies deeper is forgotten and told
-    /// again.</summary>
+    /// <summary>
+    /// Maximum distance from the top of the window at which hashes are kept. Deeper ones are dropped and must be delivered again.
+    /// </summary>
     public const int AheadMax = 1 << 18;
 
     private const int ChunkBits = 9;
@@ -19,11 +22,12 @@ internal sealed class KnownHashes
     /// <summary>True if no hash is known.</summary>
     public bool IsEmpty => _chunks.Count == 0;
 
-    /// <summary>Remembers the hash of a depth, unless it is out of bounds.</summary>
+    /// <summary>Stores the hash for a depth, unless the depth is out of bounds.</summary>
     public void Set(long depth, Hash32 hash)
     {
         if (depth < _top || depth - _top >= AheadMax) return;
-        if (!_chunks.TryGetValue(depth >> ChunkBits, out Hash32[]? chunk)) _chunks[depth >> ChunkBits] = chunk = new Hash32[ChunkMask + 1];
+        if (!_chunks.TryGetValue(depth >> ChunkBits, out Hash32[]? chunk))
+            _chunks[depth >> ChunkBits] = chunk = new Hash32[ChunkMask + 1];
         chunk[(int)depth & ChunkMask] = hash;
     }
 
@@ -34,7 +38,7 @@ internal sealed class KnownHashes
         return hash != default;
     }
 
-    /// <summary>Forgets what lies above a depth.</summary>
+    /// <summary>Discards the hashes above a depth.</summary>
     public void Slide(long top)
     {
         if (top >> ChunkBits != _top >> ChunkBits && _chunks.Count > 0)

@@ -2,16 +2,18 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Keeps a repeated message from charging a peer twice for one block.</summary>
+/// <summary>Prevents a duplicate message from penalizing a peer twice for one block.</summary>
 internal sealed class PenaltyDeduplicator
 {
-    /// <summary>Charges remembered; an older one could be repeated only by a message delayed beyond all deadlines.</summary>
+    /// <summary>
+    /// Maximum number of reports tracked. An older one could be repeated only by a message delayed beyond all deadlines.
+    /// </summary>
     private const int Max = 1_024;
 
     private readonly HashSet<MisbehaviorReport> _known = [];
     private readonly Queue<MisbehaviorReport> _order = new();
 
-    /// <summary>True the first time.</summary>
+    /// <summary>Returns true the first time that a report is added.</summary>
     public bool TryAdd(MisbehaviorReport report)
     {
         if (!_known.Add(report)) return false;

@@ -4,41 +4,44 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Takes linked blocks to the store: promotes them, repeats that until the store acknowledges, and counts what is
-/// durable.</summary>
+/// <summary>
+/// Promotes linked blocks to the store, retries until the store acknowledges them, and counts the durable blocks.
+/// </summary>
 internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
 {
-    /// <summary>While the store takes nothing, promotions are repeated after this many times the usual pause.</summary>
+    /// <summary>Multiplier for the promotion retry interval while the store is stalled.</summary>
     private const int SlowFactor = 8;
 
-    /// <summary>A block that went to a store writer and was not acknowledged counts as lost after this time: a silo has died, or
-    /// its store refuses the block. It is longer than a slow store needs for a commit, or blocks would be fetched again just when
-    /// the store has enough to do.</summary>
+    /// <summary>
+    /// A block that was queued with a store writer counts as lost if it is not acknowledged within this time: a silo has died, or
+    /// its store rejects the block. The timeout exceeds a slow store's commit time; otherwise blocks would be refetched just when
+    /// the store is overloaded.
+    /// </summary>
     private static readonly TimeSpan s_queuedMax = TimeSpan.FromSeconds(10);
 
     private readonly RequestScheduler _requests = range.Requests;
     private readonly RequestWindow _window = range.Requests.Window;
     private TimeSpan _due = TimeSpan.MaxValue;
 
-    /// <summary>Heights of the range that are durable.</summary>
+    /// <summary>Number of heights that are durable.</summary>
     public ulong Stored { get; private set; }
 
     /// <summary>When the last block became durable.</summary>
     public TimeSpan? LastStoredAt { get; private set; }
 
-    /// <summary>Durable blocks whose heights keep another block as the canonical one.</summary>
+    /// <summary>Number of durable blocks at heights where another block remains canonical.</summary>
     public ulong NotCanonical { get; private set; }
 
     /// <summary>The highest of them.</summary>
     public BlockId? HighestOther { get; private set; }
 
-    /// <summary>Why the store takes no blocks, in words for a person; null while it does.</summary>
+    /// <summary>Human-readable reason why the store is not accepting blocks; null while it is.</summary>
     public string? StoreStall { get; private set; }
 
-    /// <summary>When the next promotion is to be repeated.</summary>
+    /// <summary>When the next promotion retry is due.</summary>
     public TimeSpan NextDue => blocks.Linked > 0 ? _due : TimeSpan.MaxValue;
 
-    /// <summary>The first candidate of a height is proven: it goes to the store.</summary>
+    /// <summary>Promotes the first candidate at a height, which has been verified.</summary>
     public void Promote(long depth)
     {
         blocks.Link(depth);
@@ -46,8 +49,10 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         Send(depth);
     }
 
-    /// <summary>The first candidate of a height is proven, and the store writer has it already. It is promoted only if no
-    /// acknowledgement comes in time.</summary>
+    /// <summary>
+    /// Waits for the acknowledgment of a verified block that the store writer already has. The block is promoted only if that
+    /// times out.
+    /// </summary>
     public void Await(long depth)
     {
         blocks.Link(depth);
@@ -55,7 +60,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         SetRepeat(depth);
     }
 
-    /// <summary>Repeats promotions that were not acknowledged in time.</summary>
+    /// <summary>Retries the promotions whose acknowledgment is overdue.</summary>
     public void RepeatDue()
     {
         if (range.Now < _due) return;
@@ -68,12 +73,12 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
             else if (slot.PromoteAt < _due) _due = slot.PromoteAt;
         }
 
-        // Promotions fall due one by one. To look through the window for each of them would cost its square.
+        // Promotions become due one by one. Batch them, because scanning the window for each would take quadratic time.
         TimeSpan soonest = After(range.Now, range.Options.PromoteRepeat / 8);
         if (_due < soonest) _due = soonest;
     }
 
-    /// <summary>The quarantine answered a promotion.</summary>
+    /// <summary>Handles the quarantine's response to a promotion.</summary>
     public void OnReply(in PromoteReply reply)
     {
         long depth = range.DepthOf(reply.Block.Number);
@@ -92,7 +97,9 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         blocks.Update(depth);
     }
 
-    /// <summary>The store acknowledged a block. So it takes blocks, whatever a silo said that may be gone by now.</summary>
+    /// <summary>
+    /// Handles a store acknowledgment. It also clears any reported stall, which may have come from a silo that is gone.
+    /// </summary>
     public void OnAck(in StoreAck ack)
     {
         if (StoreStall is not null) OnStoreState(null);
@@ -111,7 +118,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         if (range.Target.Range.Contains(ack.Block.Number)) Stored++;
         if (ack.Conflict is { } other)
         {
-            // They are on one branch, so it is one disagreement: the first height says it all.
+            // These blocks are on one branch, so report the conflict only for the first height.
             if (NotCanonical == 0)
                 range.ReportConflict(new HashConflict(ack.Block.Number, ack.Block.Hash, other, "store"));
             NotCanonical++;
@@ -119,11 +126,12 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
             return;
         }
 
-        range.Out.Stored.Add(new BlockRun(new BlockRange(ack.Block.Number, ack.Block.Number), slot.First.Hash, slot.First.Parent));
+        range.Out.Stored.Add(
+            new BlockRun(new BlockRange(ack.Block.Number, ack.Block.Number), slot.First.Hash, slot.First.Parent));
     }
 
-    /// <summary>The store holds an island that hangs on the cursor: all of it is linked and durable.</summary>
-    /// <param name="to">Depth just below it.</param>
+    /// <summary>Marks all heights of a stored run that links to the cursor as durable.</summary>
+    /// <param name="to">The depth just below the run.</param>
     public void OnRunLinked(BlockRun run, long to)
     {
         BlockRange wanted = range.Target.Range;
@@ -139,7 +147,9 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         range.Out.Stored.Add(run);
     }
 
-    /// <summary>The store stopped or resumed taking blocks. When it resumes, all is promoted again at once.</summary>
+    /// <summary>
+    /// Handles a store that stopped or resumed accepting blocks. On resume, all linked blocks are promoted again immediately.
+    /// </summary>
     /// <param name="reason">Why it stopped, or null.</param>
     public void OnStoreState(string? reason)
     {
@@ -155,7 +165,7 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
         _due = range.Now;
     }
 
-    /// <summary>Joins what became durable in this step into as few islands as possible.</summary>
+    /// <summary>Merges the blocks that became durable in this step into as few runs as possible.</summary>
     public void MergeStored()
     {
         List<BlockRun> stored = range.Out.Stored;
@@ -185,15 +195,15 @@ internal sealed class Promotions(RangeSyncContext range, BlockWindow blocks)
 
     private TimeSpan RepeatAt() => After(range.Now, range.Options.PromoteRepeat * (StoreStall is null ? 1 : SlowFactor));
 
-    /// <summary>Gives up what lies in a slot, since the store turned out to hold the block.</summary>
-    /// <returns>True if the height was counted as stored before.</returns>
+    /// <summary>Releases a slot's contents, because the store already has the block.</summary>
+    /// <returns>True if the height was already counted as stored.</returns>
     private bool Release(long depth)
     {
         blocks.DropCandidates(depth);
         ref Slot slot = ref blocks[depth];
         bool wasDurable = slot.State == SlotState.Durable;
 
-        // The promotion is under way. Whether it arrives or not, the store has the block.
+        // The promotion is in flight. The store has the block whether or not it arrives.
         if (slot.State == SlotState.Linked) range.Out.Reject.Add(new BlockId(range.HeightAt(depth), slot.First.Hash));
         blocks.Unlink(depth, SlotState.Durable);
         return wasDurable;

@@ -4,11 +4,13 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>What the shell must do after a step, in this order: promote, reject, charge, cancel, ask, report.</summary>
-/// <remarks>The lists belong to the core and are valid until its next step.</remarks>
+/// <summary>
+/// The commands that the host must execute after a step, in this order: promote, reject, penalize, cancel, request, report.
+/// </summary>
+/// <remarks>The lists are reused, and are valid until the next step.</remarks>
 public sealed class RangeCommands
 {
-    /// <summary>Blocks proven to be on the chain: to be handed to the store.</summary>
+    /// <summary>Blocks verified to be on the chain, to be passed to the store.</summary>
     public List<BlockId> Promote { get; } = [];
 
     /// <summary>Quarantined blocks that are no longer wanted, proven wrong or not.</summary>
@@ -16,16 +18,16 @@ public sealed class RangeCommands
 
     public List<MisbehaviorReport> Penalize { get; } = [];
 
-    /// <summary>Who sent a block that is proven and stored now, once for each such block.</summary>
+    /// <summary>The senders of newly verified and stored blocks, with one entry per block.</summary>
     public List<PeerKey> Proven { get; } = [];
 
-    /// <summary>Open requests that are not wanted any more: to be reset. What still comes of them is used or dropped.</summary>
+    /// <summary>In-flight requests to cancel. Any responses that still arrive are used or dropped.</summary>
     public List<RequestCancellation> Cancel { get; } = [];
 
-    /// <summary>Requests to make.</summary>
+    /// <summary>Requests to send.</summary>
     public List<RequestBatch> Requests { get; } = [];
 
-    /// <summary>Evidence of disagreement, each reported once.</summary>
+    /// <summary>Hash conflicts, each reported once.</summary>
     public List<HashConflict> Conflicts { get; } = [];
 
     /// <summary>Spans that became durable since the last step that filled this list; disjoint, ascending.</summary>

@@ -3,7 +3,7 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Everything that can happen to a range. The closed list of its inputs.</summary>
+/// <summary>The closed set of input events of a range.</summary>
 public abstract record RangeEvent
 {
     private RangeEvent()
@@ -13,54 +13,65 @@ public abstract record RangeEvent
     /// <summary>Time passed; nothing else happened. Steps are idempotent under extra ticks.</summary>
     public sealed record Tick : RangeEvent;
 
-    /// <summary>The whole set of peers that may be asked, replacing the one before.</summary>
-    /// <param name="Peers">Usable peers, at most <see cref="RequestOptions.PeersMax"/> are kept.</param>
-    /// <param name="PeerProblems">Who may not be asked and why, for a person; empty if nobody is out.</param>
-    /// <param name="Awaited">Known peers that cannot be asked now and may be later: resting, or being dialled. Null for
-    /// none.</param>
-    public sealed record PeersChanged(IReadOnlyList<AvailablePeer> Peers, string PeerProblems = "", IReadOnlyList<PeerKey>? Awaited = null) : RangeEvent;
+    /// <summary>Replaces the entire set of usable peers.</summary>
+    /// <param name="Peers">Usable peers; at most <see cref="RequestOptions.PeersMax"/> are kept.</param>
+    /// <param name="PeerProblems">Human-readable description of which peers are unavailable and why; empty if none are.</param>
+    /// <param name="Awaited">Known peers that are temporarily unavailable: in cooldown, or being dialed. Null for none.</param>
+    public sealed record PeersChanged(
+        IReadOnlyList<AvailablePeer> Peers, string PeerProblems = "", IReadOnlyList<PeerKey>? Awaited = null)
+        : RangeEvent;
 
-    /// <summary>A peer's answer to an <see cref="RequestBatch"/>: which of its items were not taken.</summary>
-    /// <param name="RequestIds">Requests refused; the rest of the ask is in flight.</param>
-    /// <param name="RetryAfter">Not to be asked again before this has passed.</param>
-    public sealed record Refused(PeerKey Peer, IReadOnlyList<ulong> RequestIds, TimeSpan RetryAfter, RefusalReason Reason) : RangeEvent;
+    /// <summary>Reports the items of a <see cref="RequestBatch"/> that the peer did not accept.</summary>
+    /// <param name="RequestIds">The rejected requests. The other requests of the batch are in flight.</param>
+    /// <param name="RetryAfter">Minimum delay before the next request to the peer.</param>
+    public sealed record Refused(PeerKey Peer, IReadOnlyList<ulong> RequestIds, TimeSpan RetryAfter, RefusalReason Reason)
+        : RangeEvent;
 
     /// <summary>Outcomes of requests, in any order; unknown and repeated ones are ignored.</summary>
     public sealed record Replied(IReadOnlyList<FetchReply> Items) : RangeEvent;
 
-    /// <summary>The quarantine's answers to a batch of promotions.</summary>
+    /// <summary>The quarantine's responses to a batch of promotions.</summary>
     public sealed record PromoteAnswered(IReadOnlyList<PromoteReply> Items) : RangeEvent;
 
     /// <summary>Blocks that are durable now, or that the store refused.</summary>
     public sealed record Acknowledged(IReadOnlyList<StoreAck> Items) : RangeEvent;
 
-    /// <summary>Canonical blocks became durable by other means than this range (another range, an import, gossip).</summary>
-    /// <remarks>Trust enters an island at its top only, so one whose top lies above the cursor is ignored. Ask the store for
-    /// islands within the range and no higher than the cursor.</remarks>
+    /// <summary>Canonical blocks were stored by something other than this range: another range, an import or gossip.</summary>
+    /// <remarks>
+    /// A run can be linked only through its highest block, so a run that ends above the cursor is ignored. Query the store for
+    /// runs within the range and no higher than the cursor.
+    /// </remarks>
     public sealed record IslandStored(BlockRun Run) : RangeEvent;
 
-    /// <summary>Headers link heights below the cursor to the anchor: their hashes are trusted as the anchor is.</summary>
-    /// <remarks>The core keeps what lies within <see cref="KnownHashes.AheadMax"/> of its window and forgets the rest.</remarks>
-    /// <param name="Hashes">Hashes from there downwards, without gaps.</param>
+    /// <summary>
+    /// Headers have linked heights below the cursor to the anchor, so their hashes are as trusted as the anchor.
+    /// </summary>
+    /// <remarks>
+    /// The range keeps the hashes within <see cref="KnownHashes.AheadMax"/> of its window and drops the others.
+    /// </remarks>
+    /// <param name="Hashes">The hashes in descending order of height, without gaps.</param>
     public sealed record HashesKnown(ulong Top, IReadOnlyList<Hash32> Hashes) : RangeEvent;
 
-    /// <summary>Heights another range fetches: not to be asked for until released.</summary>
-    /// <param name="Ranges">The whole set, replacing the one before.</param>
+    /// <summary>Heights that another range fetches. They are not requested until they are released.</summary>
+    /// <param name="Ranges">The entire set, which replaces the previous one.</param>
     public sealed record Withheld(IReadOnlyList<BlockRange> Ranges) : RangeEvent;
 
-    /// <summary>The store stopped or resumed taking blocks.</summary>
-    /// <param name="Reason">Words for a person, or null when it takes blocks again.</param>
+    /// <summary>The store stopped or resumed accepting blocks.</summary>
+    /// <param name="Reason">Human-readable reason for the stop, or null on resume.</param>
     public sealed record StoreState(string? Reason) : RangeEvent;
 
-    /// <summary>The owner pauses or resumes the range. Paused, nothing new is asked; what arrives is still used.</summary>
+    /// <summary>
+    /// The owner pauses or resumes the range. A paused range sends no new requests but still processes responses.
+    /// </summary>
     public sealed record Pause(bool On) : RangeEvent;
 
-    /// <summary>The range may ask for more or less than before, within its own options. Blocks that are in memory already may
-    /// stay.</summary>
-    /// <param name="Share">Its part of what all ranges of the silo may hold.</param>
+    /// <summary>
+    /// The range's memory share has changed. Its own limits still apply, and blocks that are already in memory may stay.
+    /// </summary>
+    /// <param name="Share">Its share of the memory for all ranges of the silo.</param>
     public sealed record Room(WindowShare Share) : RangeEvent;
 
-    /// <summary>Another peer is to be asked first for everything, while it answers.</summary>
+    /// <summary>Sets the peer to use first for all heights, as long as it responds.</summary>
     public sealed record Preferred(PeerKey Peer) : RangeEvent;
 
     /// <summary>The range ends by itself at this time, unless it has ended before.</summary>
@@ -71,7 +82,7 @@ public abstract record RangeEvent
     /// <param name="Result"><see cref="RangeResult.Cancelled"/> or <see cref="RangeResult.DeadlinePassed"/>.</param>
     public sealed record Cancel(RangeResult Result = RangeResult.Cancelled) : RangeEvent;
 
-    /// <summary>The chain has left the anchor: the range ends.</summary>
-    /// <param name="Reason">In words for a person.</param>
+    /// <summary>The anchor was reorged out, which ends the range.</summary>
+    /// <param name="Reason">Human-readable reason.</param>
     public sealed record AnchorLeft(string Reason) : RangeEvent;
 }

@@ -1,31 +1,35 @@
 namespace OpSync.Sync.Ranges;
 
-/// <summary>What an open range wants.</summary>
-/// <param name="Priority">Greater is more urgent.</param>
-/// <param name="IsPaused">While paused, it fetches nothing and waits for nobody.</param>
+/// <summary>The demand of an open range.</summary>
+/// <param name="Priority">Higher is more urgent.</param>
+/// <param name="IsPaused">A paused range fetches nothing and waits for no other range.</param>
 public sealed record RangeDemand(string Id, RangeTarget Target, int Priority, bool IsPaused)
 {
     /// <summary>The heights up to its anchor.</summary>
     public BlockRange Heights { get; } = new(Target.Range.First, Target.Anchor.Number);
 
-    /// <summary>True if one of the two may wait for blocks of the other.</summary>
-    /// <remarks>Both use the chain's anchors or name the same anchor block. So no range waits for blocks that its own anchor
-    /// might not confirm.</remarks>
+    /// <summary>Returns true if one of the two ranges may wait for blocks from the other.</summary>
+    /// <remarks>
+    /// Both must have anchors of chain rank, or the same anchor block, so that no range waits for blocks that its own anchor
+    /// might not confirm.
+    /// </remarks>
     public bool Shares(RangeDemand other) =>
         !IsPaused && !other.IsPaused && Heights.Overlaps(other.Heights)
         && ((Target.Anchor.IsChainRank && other.Target.Anchor.IsChainRank) || Target.Anchor.Block == other.Target.Anchor.Block);
 }
 
-/// <summary>Who fetches which heights among the open ranges of a chain, so that what several want is fetched once: a range leaves
-/// to an earlier one what that one wants too.</summary>
+/// <summary>
+/// Assigns overlapping heights among a chain's open ranges, so that each is fetched once: a range leaves shared heights to the
+/// earlier range.
+/// </summary>
 /// <remarks>
 /// <code>
 /// wanted by A (earlier)      [==============]
 /// wanted by B                       [==============]
-/// B fetches                                 [======]     and finds the rest in the store
+/// B fetches                                 [======]     and finds the others in the store
 /// </code>
-/// Ranges with an anchor of the chain come before those that have theirs from a caller, however old these are: a caller's blocks
-/// are shown to nobody else, and peers that lie to it are not charged.
+/// Ranges with an anchor of chain rank precede those with a caller's anchor, regardless of age, because a caller's blocks are not
+/// visible to other ranges, and peers that send it wrong blocks are not penalized.
 /// </remarks>
 /// <param name="open">The open ranges, the earliest first.</param>
 public sealed class RangeOverlapAssignment(IEnumerable<RangeDemand> open)
@@ -40,7 +44,9 @@ public sealed class RangeOverlapAssignment(IEnumerable<RangeDemand> open)
     public IEnumerable<RangeDemand> Behind(string id) =>
         Find(id) is var at and >= 0 ? _ranges.Skip(at + 1).Where(r => r.Shares(_ranges[at])) : [];
 
-    /// <summary>The heights that a range must not ask for: <see cref="RangeEvent.Withheld"/>. They may overlap.</summary>
+    /// <summary>
+    /// Returns the heights that a range must not request, for <see cref="RangeEvent.Withheld"/>. The spans may overlap.
+    /// </summary>
     public BlockRange[] WithheldFrom(RangeDemand range) => [.. Before(range.Id).Select(r => new BlockRange(
         Math.Max(r.Heights.First, range.Heights.First), Math.Min(r.Heights.Last, range.Heights.Last)))];
 

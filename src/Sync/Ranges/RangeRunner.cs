@@ -4,34 +4,34 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Feeds a <see cref="RangeSync"/> with events, and has its commands carried out in batches.</summary>
-/// <remarks>There is no await here, so nothing can come between a step and its commands.</remarks>
+/// <summary>Feeds events to a <see cref="RangeSync"/> and executes its commands in batches.</summary>
+/// <remarks>Nothing is awaited, so no other work can interleave between a step and its commands.</remarks>
 public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
 {
     /// <summary>Granularity of the core's deadlines: <see cref="Tick"/> is called this often.</summary>
     public static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Most promotions whose answers come back as one event.</summary>
+    /// <summary>Maximum number of promotions per batch. Their responses arrive as one event.</summary>
     private const int PromoteBatchMax = 64;
 
-    /// <summary>An id that the core gives to no request.</summary>
+    /// <summary>An ID that is never assigned to a request.</summary>
     private const ulong NoRequest = 0;
 
-    /// <summary>Peers hear this often how many of their blocks are proven.</summary>
+    /// <summary>Interval at which peers are credited for their verified blocks.</summary>
     private static readonly TimeSpan ProvenPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly Queue<RangeEvent> _events = new();   // bounded by what the current step calls and tells
+    private readonly Queue<RangeEvent> _events = new();   // bounded by the calls that the current step makes
     private readonly HashSet<PeerKey> _requestedPeers = [];
-    private readonly Dictionary<PeerKey, int> _proven = [];   // blocks of each peer, since it was told
+    private readonly Dictionary<PeerKey, int> _proven = [];   // verified blocks per peer since the last report
     private TimeSpan _provenReportedAt;
     private TimeSpan _wakeAt;
     private WindowShare _share;
     private bool _isStepping;
 
-    /// <summary>How urgent the range is beside others; greater is more urgent.</summary>
+    /// <summary>Priority relative to other ranges; higher is more urgent.</summary>
     public int Priority { get; set; }
 
-    /// <summary>The highest block that is trusted and not there yet.</summary>
+    /// <summary>The highest block whose hash is trusted but that has not arrived.</summary>
     public BlockId? Cursor => core.CursorBlock;
 
     /// <summary>How it ended; <see cref="RangeResult.None"/> while it runs.</summary>
@@ -39,9 +39,11 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
 
     public RangeStatus Status => core.GetStatus(host.Now);
 
-    /// <summary>Hands the core one event and has its commands carried out.</summary>
-    /// <remarks>If a call is answered at once, its event comes in the middle of a step. It waits in a queue until the step ends,
-    /// since the step still reads the core's lists.</remarks>
+    /// <summary>Processes one event and executes the resulting commands.</summary>
+    /// <remarks>
+    /// A call that completes synchronously raises its event during the step. That event is queued until the step ends, because
+    /// the step is still reading the command lists.
+    /// </remarks>
     public void Step(RangeEvent input)
     {
         _events.Enqueue(input);
@@ -57,7 +59,7 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
         }
     }
 
-    /// <summary>Does what is due.</summary>
+    /// <summary>Runs the periodic work that is due.</summary>
     public void Tick()
     {
         if (core.Result != RangeResult.None) return;
@@ -67,7 +69,7 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
         if (host.Now - _provenReportedAt >= ProvenPeriod) ReportProven();
     }
 
-    /// <summary>A peer has taken the first of the items that it was asked for.</summary>
+    /// <summary>Reports how many leading items of a batch the peer accepted.</summary>
     public void OnAccepted(PeerKey peer, BlockRequest[] items, int accepted, TimeSpan retryAfter, RefusalReason reason)
     {
         if (accepted >= items.Length) return;
@@ -75,14 +77,18 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
         Step(new RangeEvent.Refused(peer, refused, retryAfter, reason));
     }
 
-    /// <summary>Requests ended.</summary>
-    /// <param name="isCurrent">False if a former activation made the requests. Their blocks are as good as any, but this one may
-    /// use their ids for other requests.</param>
+    /// <summary>Reports request outcomes.</summary>
+    /// <param name="isCurrent">
+    /// False if a previous activation sent the requests. Their blocks are still usable, but this activation may have reused their
+    /// IDs.
+    /// </param>
     public void OnReplies(IReadOnlyList<FetchReply> replies, bool isCurrent) => Step(new RangeEvent.Replied(isCurrent
         ? replies
         : [.. replies.Where(static r => r.Outcome == FetchOutcome.Good).Select(static r => r with { RequestId = NoRequest })]));
 
-    /// <summary>Gives up what the range holds and asks for. Another activation goes on with what is stored.</summary>
+    /// <summary>
+    /// Releases the range's quarantined blocks and cancels its requests. Another activation resumes from the stored blocks.
+    /// </summary>
     public void Abandon()
     {
         foreach (BlockId block in core.Step(new RangeEvent.Cancel(), host.Now).Reject) host.Reject(block);
@@ -94,7 +100,7 @@ public sealed class RangeRunner(RangeSync core, IRangeRunnerHost host)
         RangeCommands todo = core.Step(input, host.Now);
         _wakeAt = todo.WakeAt;
 
-        // Store first, ask second: a crash in between repeats a request and loses no block.
+        // Store first, then request: a crash in between repeats a request but loses no block.
         foreach (BlockId[] batch in todo.Promote.Chunk(PromoteBatchMax)) host.Promote(batch);
         foreach (BlockId block in todo.Reject) host.Reject(block);
         foreach (MisbehaviorReport report in todo.Penalize) host.ReportMisbehavior(report);

@@ -2,7 +2,7 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>A snapshot of a range for people and for the API.</summary>
+/// <summary>A status snapshot of a range, for display and for the API.</summary>
 public sealed record RangeStatus
 {
     public required BlockRange Range { get; init; }
@@ -16,8 +16,10 @@ public sealed record RangeStatus
     /// <summary>The trusted hash of <see cref="Cursor"/>.</summary>
     public required Hash32 CursorHash { get; init; }
 
-    /// <summary>Bytes expected of open requests. With <see cref="QuarantinedBytes"/> at most
-    /// <see cref="OpSync.Sync.Fetching.RequestOptions.WindowBytesMax"/> and one block of the largest size.</summary>
+    /// <summary>
+    /// Bytes expected from in-flight requests. Together with <see cref="QuarantinedBytes"/>, at most
+    /// <see cref="OpSync.Sync.Fetching.RequestOptions.WindowBytesMax"/> plus one block of the maximum size.
+    /// </summary>
     public required long InFlightBytes { get; init; }
 
     public required int InFlight { get; init; }
@@ -25,23 +27,25 @@ public sealed record RangeStatus
     /// <summary>Blocks in quarantine, linked or not, that are not yet durable.</summary>
     public required int Quarantined { get; init; }
 
-    /// <summary>Those of them that wait for a block above them. They are fetched again if the process ends.</summary>
+    /// <summary>Quarantined blocks that are waiting for a block above them. They are refetched after a restart.</summary>
     public required int Unlinked { get; init; }
 
     /// <summary>Bytes of <see cref="Quarantined"/>.</summary>
     public required long QuarantinedBytes { get; init; }
 
-    /// <summary>How it ended, if it did.</summary>
+    /// <summary>The outcome, if the fetch has ended.</summary>
     public required RangeResult Result { get; init; }
 
-    /// <summary>Why it does not move.</summary>
+    /// <summary>Why the range is stalled.</summary>
     public required StallReason Stall { get; init; }
 
-    /// <summary>The same in words, naming heights, hashes and peers; empty if it moves. Of a range that ended otherwise than
-    /// complete: why.</summary>
+    /// <summary>
+    /// Human-readable stall reason with heights, hashes and peers; empty if the range is progressing. For a range that ended
+    /// without completing, the reason why it ended.
+    /// </summary>
     public required string StallText { get; init; }
 
-    /// <summary>Up to 16 heights that hold it up.</summary>
+    /// <summary>Up to 16 heights that block progress.</summary>
     public required IReadOnlyList<ulong> Missing { get; init; }
 
     /// <summary>Durable heights whose canonical entry is another block of equal or higher rank, which stays.</summary>
@@ -56,15 +60,15 @@ public sealed record RangeStatus
     /// <summary>Bytes of those blocks per second.</summary>
     public required double BytesPerSecond { get; init; }
 
-    /// <summary>When it will probably be done.</summary>
+    /// <summary>Estimated time to completion.</summary>
     public required TimeLeft TimeLeft { get; init; }
 
-    /// <summary>Who gave what, at most 16 peers, the most bytes first.</summary>
+    /// <summary>The contributions of up to 16 peers, in descending order of bytes.</summary>
     public required IReadOnlyList<PeerContribution> Shares { get; init; }
 
-    /// <summary>Requests made since the activation, second copies included.</summary>
+    /// <summary>Number of requests sent since the activation, including hedged requests.</summary>
     public required long Requests { get; init; }
 
-    /// <summary>Second copies of slow requests among them.</summary>
+    /// <summary>Number of hedged requests sent.</summary>
     public required long Hedges { get; init; }
 }

@@ -2,8 +2,9 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Tells a person how a range stands and why it does not move. Changes nothing.</summary>
-internal sealed class RangeStatusBuilder(RangeSyncContext range, BlockWindow blocks, Promotions promotions, HashChainLinker linker, FaultAttribution faults)
+/// <summary>Builds a range's status and explains stalls. Has no side effects.</summary>
+internal sealed class RangeStatusBuilder(
+    RangeSyncContext range, BlockWindow blocks, Promotions promotions, HashChainLinker linker, FaultAttribution faults)
 {
     /// <summary>Heights listed as missing, at most.</summary>
     private const int MissingMax = 16;
@@ -11,10 +12,12 @@ internal sealed class RangeStatusBuilder(RangeSyncContext range, BlockWindow blo
     /// <summary>Peers listed with their share, at most.</summary>
     private const int SharesMax = 16;
 
-    /// <summary>No time left is told that may be more than so many times too short.</summary>
+    /// <summary>No time estimate is reported if it could be too short by more than this factor.</summary>
     private const double TimeLeftSpreadMax = 4;
 
-    /// <summary>A range that stored a block so lately moves, though it may wait for a moment between blocks.</summary>
+    /// <summary>
+    /// A range that stored a block within this time counts as progressing, even if it waits briefly between blocks.
+    /// </summary>
     private static readonly TimeSpan s_moving = TimeSpan.FromSeconds(5);
 
     private readonly RequestScheduler _requests = range.Requests;
@@ -22,7 +25,7 @@ internal sealed class RangeStatusBuilder(RangeSyncContext range, BlockWindow blo
     private readonly WindowBudget _bytes = range.Requests.Bytes;
 
     /// <param name="result">How the range ended, if it did.</param>
-    /// <param name="endText">Why it ended so; empty if there is nothing to say.</param>
+    /// <param name="endText">The reason for that result; empty if there is none.</param>
     public RangeStatus Build(RangeResult result, string endText, TimeSpan now)
     {
         (StallReason stall, string text) = result switch
@@ -67,14 +70,16 @@ internal sealed class RangeStatusBuilder(RangeSyncContext range, BlockWindow blo
     {
         string why = Explain(range.Now).Text;
 
-        // A request that is just under way is no reason to wait, but it is what the range ends on.
+        // An in-flight request is not a stall reason, but the block that it is for explains the missed deadline.
         if (why.Length == 0 && blocks.NextMissing(_window.Base) is >= 0 and var depth)
             why = $"No peer had given block {range.HeightAt(depth)} yet.";
         return $"The deadline passed with {promotions.Stored} of {range.Target.Range.Count} blocks stored. {why}".TrimEnd();
     }
 
-    /// <summary>Peers at their limits or at rest, a busy store and a full memory are how a range at full speed looks. They are
-    /// told only once nothing comes any more.</summary>
+    /// <summary>
+    /// Rate-limited peers, cooldowns, a busy store and full memory are normal for a range at full speed, so they are reported
+    /// only when progress stops.
+    /// </summary>
     private (StallReason Reason, string Text) ExplainUnlessMoving(TimeSpan now)
     {
         (StallReason Reason, string Text) why = Explain(now);
@@ -106,7 +111,9 @@ internal sealed class RangeStatusBuilder(RangeSyncContext range, BlockWindow blo
         if (isCursor && faults.Mismatch is { } wrong)
         {
             string tried = _requests.Stalls.DescribeTried(depth);
-            return (StallReason.HashMismatch, $"Block {height} must be {range.CursorHash}, but peers sent {wrong}. Asked so far: {tried}.");
+            return (
+                StallReason.HashMismatch,
+                $"Block {height} must be {range.CursorHash}, but peers sent {wrong}. Asked so far: {tried}.");
         }
 
         return _requests.Stalls.ExplainWait(depth, now);

@@ -5,26 +5,28 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Fills one range of blocks: links them down from a trusted anchor, whatever the order in which they come.</summary>
+/// <summary>Syncs one range of blocks by linking them downwards from a trusted anchor, in whatever order they arrive.</summary>
 /// <remarks>
-/// Each block names the hash of its parent, so trust goes down from the anchor, one height at a time. The cursor is the highest
-/// height not linked yet. Its hash is known; below it, blocks are fetched ahead and held until the cursor comes there.
+/// Each block contains its parent's hash, so trust propagates down from the anchor one height at a time. The cursor is the
+/// highest height that is not linked yet, and its hash is known. Blocks below it are prefetched and held until the cursor reaches
+/// them.
 /// <code>
 ///  anchor                    cursor                                                first
 ///    |                         |                                                     |
-///    [ durable ][   linked    ][ asked ][ held ][ held ][ asked ][ held ][  not yet  ]
+///    [ durable ][   linked    ][ open  ][ held ][ held ][ open  ][ held ][  not yet  ]
 ///               |              |                                         |
 ///               Base           hash known, block missing                 Next
 ///               waits for the store
 ///
-///  held:    in quarantine; the block above it is missing, so nobody knows yet whether it is right
-///  linked:  proven; promoted, and waits for the store to acknowledge it
+///  open:    requested, not received yet
+///  held:    in quarantine; the block above it is missing, so it cannot be verified yet
+///  linked:  verified and promoted; waiting for the store's acknowledgment
 ///  window:  [Base, Next), bounded in heights and in bytes
 /// </code>
-/// When the cursor's block comes, one step links as far down as held blocks reach. Linking is decided on records of about 100
-/// bytes; payloads stay in quarantine. Whom to ask for what is decided by <see cref="RequestScheduler"/>. All state is here, one
-/// thread at a time, and every input is an event with a time, so that any interleaving can be replayed. Nothing a peer sends
-/// makes a step throw.
+/// When the cursor's block arrives, one step links all consecutive held blocks. Linking uses records of about 100 bytes; the
+/// payloads stay in quarantine. <see cref="RequestScheduler"/> assigns heights to peers. The class owns all its state and is
+/// single-threaded, and every input is a timestamped event, so any interleaving can be replayed. No input from a peer can make a
+/// step throw.
 /// </remarks>
 public sealed class RangeSync
 {
@@ -39,14 +41,15 @@ public sealed class RangeSync
     private TimeSpan _deadline = TimeSpan.MaxValue;
     private string _endText = "";
 
-    /// <summary>Takes up a range, be it new or known from before a restart.</summary>
-    /// <param name="target">What to fill and what to trust.</param>
-    /// <param name="stored">What the store holds of it, clipped to <c>[Range.First, Anchor.Number]</c>.</param>
-    /// <param name="seed">Decides which of equally loaded peers is asked first.</param>
-    /// <param name="network">The known network whose built-in rules the chain has; null if they come from a rollup file.</param>
-    /// <exception cref="ArgumentException">The anchor is below the range or too far above it, carries no rank, or the lower link
-    /// is not directly below the range.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">An option is out of its bounds.</exception>
+    /// <summary>Starts a new range, or resumes one after a restart.</summary>
+    /// <param name="target">The heights to fetch and the anchor to trust.</param>
+    /// <param name="stored">The stored runs, clipped to <c>[Range.First, Anchor.Number]</c>.</param>
+    /// <param name="seed">Breaks ties between equally loaded peers.</param>
+    /// <param name="network">The known network whose built-in rules the chain uses; null if they come from a rollup file.</param>
+    /// <exception cref="ArgumentException">
+    /// The anchor is below the range, is too far above it or has no rank, or the lower link is not directly below the range.
+    /// </exception>
+    /// <exception cref="ArgumentOutOfRangeException">An option is out of bounds.</exception>
     public RangeSync(
         RangeTarget target, RangeSyncOptions options, IReadOnlyList<BlockRun> stored, int seed, string? network = null)
     {
@@ -70,31 +73,37 @@ public sealed class RangeSync
     /// <summary>How it ended; <see cref="RangeResult.None"/> while it runs.</summary>
     public RangeResult Result { get; private set; }
 
-    /// <summary>The highest block that is trusted and not there yet, or null once everything is linked: where headers must
-    /// attach.</summary>
+    /// <summary>
+    /// The highest block whose hash is trusted but that has not arrived, which is where headers must attach. Null once everything
+    /// is linked.
+    /// </summary>
     public BlockId? CursorBlock => Result == RangeResult.None && _range.Cursor < _range.End
         ? new BlockId(_range.HeightAt(_range.Cursor), _range.CursorHash)
         : null;
 
-    /// <summary>What this range could use of the silo's memory: enough for what is left of it, within its options.</summary>
+    /// <summary>
+    /// The share of the silo's memory that this range could use: enough for its remaining heights, within its configured limits.
+    /// </summary>
     public WindowShare DesiredShare => _requests.DesiredShare(_range.End - _requests.Window.Base);
 
-    /// <summary>Bytes that it has asked for or holds.</summary>
+    /// <summary>Bytes that the range has requested or holds.</summary>
     public long BytesHeld => _requests.Bytes.Quarantined + _requests.Bytes.Requested;
 
-    /// <summary>How urgent this range is beside others: less than all of them while it gets no blocks.</summary>
-    /// <param name="priority">As urgent as it would be otherwise.</param>
+    /// <summary>Returns this range's effective priority, which is the lowest while it receives no blocks.</summary>
+    /// <param name="priority">The base priority.</param>
     public int PriorityOf(int priority) => _requests.PriorityOf(priority);
 
-    /// <summary>The same at one peer: those whom it gives blocks go first.</summary>
+    /// <summary>Returns the effective priority at one peer. Syncs that receive blocks from that peer go first.</summary>
     public int PriorityAt(PeerKey peer, int priority) => _requests.PriorityAt(peer, priority);
 
-    /// <summary>A snapshot for people and for the API. Changes nothing.</summary>
+    /// <summary>Returns a status snapshot for display and for the API, without side effects.</summary>
     public RangeStatus GetStatus(TimeSpan now) => _report.Build(Result, _endText, now);
 
-    /// <summary>Takes one event and says what to do. Everything due by <paramref name="now"/> is done as well.</summary>
-    /// <param name="now">Monotonic time; a value before the last one counts as the last one.</param>
-    /// <returns>The core's own object, valid until the next step.</returns>
+    /// <summary>
+    /// Processes one event and all work that is due by <paramref name="now"/>, and returns the commands to execute.
+    /// </summary>
+    /// <param name="now">Monotonic time. A value earlier than the previous one is treated as the previous one.</param>
+    /// <returns>A reused object, valid until the next step.</returns>
     public RangeCommands Step(RangeEvent e, TimeSpan now)
     {
         ArgumentNullException.ThrowIfNull(e);
@@ -111,8 +120,8 @@ public sealed class RangeSync
         if (Result == RangeResult.None) Advance();
         if (Result == RangeResult.None)
         {
-            // While the rules are known to be wrong, or nobody has the anchor, nothing below the cursor can be linked. Its
-            // height alone tells when that is over.
+            // While the rules are known to be wrong, or no peer has the anchor, nothing below the cursor can be linked.
+            // Requesting the cursor's height is enough to detect when that changes.
             _requests.SendRequests(cursorOnly: _faults.Rules.IsProven || _faults.Anchor.IsUnconfirmed, _range.Now);
             TimeSpan due = Min(_requests.NextDue(_range.Now), _promotions.NextDue);
             _range.Out.WakeAt = Min(due, Min(_faults.Anchor.NextDue, _deadline));
@@ -197,7 +206,7 @@ public sealed class RangeSync
         if (isGood != reply.Block.HasValue || isOfOtherBlock || reply.Outcome == FetchOutcome.HashMismatch)
             throw new ArgumentException($"A reply of {reply.Outcome} for {reply.Number} contradicts itself.", nameof(reply));
 
-        // A block is used whenever it comes, if it is still wanted. Of other outcomes only the first one of a request counts.
+        // A block is used whenever it arrives, if it is still needed. For other outcomes, only the first one per request counts.
         _requests.TryClose(in reply, _range.Now, out InFlightRequest? request);
         if (reply.Block is { } queued && reply.IsQueued) _received.OnQueuedBlock(in queued, reply.Peer);
         else if (reply.Block is { } block) _received.OnBlock(in block, reply.Peer);
@@ -205,7 +214,7 @@ public sealed class RangeSync
         else if (request is not null) _requests.OnFailure(request, reply.Outcome, _range.Now);
     }
 
-    /// <summary>Does what time or the event made due, apart from asking.</summary>
+    /// <summary>Runs the work that the event or the elapsed time made due, except for sending requests.</summary>
     private void Advance()
     {
         _requests.Expire(_range.Now);
@@ -223,7 +232,7 @@ public sealed class RangeSync
 
     private void MissDeadline() => Finish(RangeResult.DeadlinePassed, _report.DescribeMissedDeadline());
 
-    /// <summary>Ends the range: what is undecided is given up, what is promoted is the store's.</summary>
+    /// <summary>Ends the range. Unverified blocks are discarded, and promoted blocks are left to the store.</summary>
     private void Finish(RangeResult result, string? why)
     {
         Result = result;

@@ -3,13 +3,18 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>What every part of one range core needs: what to fill, the time of this step, the cursor, and where commands
-/// go.</summary>
-/// <remarks>Inside the core, a height is its depth below the anchor: 0 is the anchor itself, and all loops count
-/// upwards.</remarks>
+/// <summary>
+/// The context shared by all components of one range sync: the target, the time of the current step, the cursor and the output
+/// commands.
+/// </summary>
+/// <remarks>
+/// Internally, a height is represented by its depth below the anchor: 0 is the anchor itself, and all loops count upwards.
+/// </remarks>
 internal sealed class RangeSyncContext
 {
-    /// <summary>Contradictions reported one by one. More of them say nothing new, and are only counted.</summary>
+    /// <summary>
+    /// Maximum number of hash conflicts reported individually. Further ones add no information and are only counted.
+    /// </summary>
     private const int ConflictsMax = 16;
 
     private readonly HeightOrder _order;
@@ -25,7 +30,7 @@ internal sealed class RangeSyncContext
         CursorHash = target.Anchor.Hash;
     }
 
-    /// <summary>What to fill and what to trust.</summary>
+    /// <summary>The heights to fetch and the anchor to trust.</summary>
     public RangeTarget Target { get; }
 
     public RangeSyncOptions Options { get; }
@@ -36,7 +41,7 @@ internal sealed class RangeSyncContext
     /// <summary>The commands of this step.</summary>
     public RangeCommands Out { get; } = new();
 
-    /// <summary>Whom to ask for which heights.</summary>
+    /// <summary>The request scheduler.</summary>
     public RequestScheduler Requests { get; }
 
     /// <summary>Monotonic time of this step.</summary>
@@ -48,7 +53,7 @@ internal sealed class RangeSyncContext
     /// <summary>The highest height not linked yet, as a depth.</summary>
     public long Cursor => Requests.Window.Cursor;
 
-    /// <summary>The hash that the cursor's block must have: the block above it names it.</summary>
+    /// <summary>The expected hash of the cursor's block: the parent hash of the block above it.</summary>
     public Hash32 CursorHash { get; private set; }
 
     /// <summary>Moves the cursor down.</summary>
@@ -57,7 +62,7 @@ internal sealed class RangeSyncContext
     /// <summary>The height at a depth.</summary>
     public ulong HeightAt(long depth) => _order.At(depth);
 
-    /// <summary>The depth of a height, or -1 if it is none of this range's.</summary>
+    /// <summary>Returns the depth of a height, or -1 if it is outside this range.</summary>
     public long DepthOf(ulong height) => _order.OffsetOf(height);
 
     /// <summary>Reports that two hashes of one height disagree.</summary>

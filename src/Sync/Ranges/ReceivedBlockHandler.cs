@@ -3,21 +3,22 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Decides what becomes of a block that has arrived.</summary>
+/// <summary>Decides what to do with a received block.</summary>
 /// <remarks>
-/// Its payload lies in quarantine until it is promoted or rejected.
+/// The payload stays in quarantine until it is promoted or rejected.
 /// <code>
-/// hash of the height known?      right hash         other hash
-///   yes: cursor, or by header    promoted           rejected, its sender condemned
-///   no:  anything below          held until the block above names a hash
+/// hash of the height known?      matching hash      other hash
+///   yes: cursor, or by header    promoted           rejected, sender penalized
+///   no:  anything below          held until the child block provides the hash
 /// </code>
 /// </remarks>
-internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow blocks, Promotions promotions, HashChainLinker linker, FaultAttribution faults)
+internal sealed class ReceivedBlockHandler(
+    RangeSyncContext range, BlockWindow blocks, Promotions promotions, HashChainLinker linker, FaultAttribution faults)
 {
     private readonly RequestScheduler _requests = range.Requests;
     private readonly RequestWindow _window = range.Requests.Window;
 
-    /// <summary>Takes a block, whoever was asked for it and whenever that was.</summary>
+    /// <summary>Handles a block, regardless of which request it belongs to or how late it is.</summary>
     public void OnBlock(in BlockRecord block, PeerKey sender)
     {
         _requests.Bytes.RecordSize(block.Size);
@@ -28,7 +29,8 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
             return;
         }
 
-        // Without room for it, it is asked for again later, and of its sender as well: nobody failed but we.
+        // If there is no memory for the block, it is requested again later, possibly from the same sender, because the fault is
+        // local.
         if (!TryTake(depth, in block, sender))
         {
             range.Out.Reject.Add(block.Id);
@@ -42,8 +44,10 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
         if (state is not (SlotState.Open or SlotState.Lost)) _requests.CancelLosers(depth, range.Now);
     }
 
-    /// <summary>Takes a block that has the hash its request named. The store writer has it, so there is nothing to promote and no
-    /// room to ask for.</summary>
+    /// <summary>
+    /// Handles a block that matched its request's expected hash. The store writer already has it, so it needs neither promotion
+    /// nor memory.
+    /// </summary>
     public void OnQueuedBlock(in BlockRecord block, PeerKey sender)
     {
         long depth = range.DepthOf(block.Number);
@@ -57,7 +61,8 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
 
         if (linker.GetTrusted(depth) != block.Hash)
         {
-            // The range asked for it before a restart, and does not know the hash yet. A promotion will find it in the store.
+            // The range requested the block before a restart and does not know the hash yet. A later promotion finds it in the
+            // store.
             OnBlock(in block, sender);
             return;
         }
@@ -72,17 +77,18 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
         _requests.CancelLosers(depth, range.Now);
     }
 
-    /// <summary>The store acknowledged blocks. It may be faster than the message that tells what a block links to.</summary>
+    /// <summary>Handles a store acknowledgment, which may arrive before the reply that carries the block's parent hash.</summary>
     public void OnAck(in StoreAck ack)
     {
         long depth = range.DepthOf(ack.Block.Number);
-        if (_window.Contains(depth) && blocks[depth].State == SlotState.Open && ack.Conflict is null && linker.GetTrusted(depth) == ack.Block.Hash)
+        if (_window.Contains(depth) && blocks[depth].State == SlotState.Open
+            && ack.Conflict is null && linker.GetTrusted(depth) == ack.Block.Hash)
             blocks[depth].IsStored = true;
         else
             promotions.OnAck(in ack);
     }
 
-    /// <returns>False if there is no room for it.</returns>
+    /// <returns>False if there is no memory for the block.</returns>
     private bool TryTake(long depth, in BlockRecord block, PeerKey sender)
     {
         ref Slot slot = ref blocks[depth];
@@ -113,7 +119,9 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
         }
     }
 
-    /// <summary>The hash at the cursor is known, so the block is decided at once, and often those below it as well.</summary>
+    /// <summary>
+    /// The hash at the cursor is known, so the block is verified immediately, and often the held blocks below it too.
+    /// </summary>
     private bool TryTakeAtCursor(in BlockRecord block, PeerKey sender)
     {
         long cursor = range.Cursor;
@@ -140,7 +148,7 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
         return true;
     }
 
-    /// <summary>A header named the hash of this height, so the order in which blocks come does not matter.</summary>
+    /// <summary>A header provided the hash for this height, so the block can be verified out of order.</summary>
     private bool TryTakeKnown(long depth, in BlockRecord block, PeerKey sender, Hash32 trusted)
     {
         if (block.Hash != trusted)
@@ -154,7 +162,7 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
         return true;
     }
 
-    /// <summary>Nothing is known of this height: the block waits, beside others that peers sent for it.</summary>
+    /// <summary>The hash for this height is unknown, so the block is held with any other candidates.</summary>
     private bool TryHold(long depth, in BlockRecord block, PeerKey sender)
     {
         ref Slot slot = ref blocks[depth];
@@ -168,13 +176,13 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
             }
         }
 
-        // The window was sized by an estimate. Where the real blocks are larger, the lowest give way: they are needed last.
+        // The window was sized by an estimate. If the actual blocks are larger, evict the lowest, which are needed last.
         if (!blocks.TryFreeBytes(block.Size, depth + 1)) return false;
         blocks.Hold(depth, in block, sender);
         return true;
     }
 
-    /// <summary>Notes who else sent a candidate, if the height has one with this hash.</summary>
+    /// <summary>Records an additional sender, if the height already has a candidate with this hash.</summary>
     private static bool TryAddSender(ref Slot slot, Hash32 hash, PeerKey sender)
     {
         if (slot.First.Hash == hash)
@@ -195,7 +203,7 @@ internal sealed class ReceivedBlockHandler(RangeSyncContext range, BlockWindow b
         return false;
     }
 
-    /// <summary>A copy of a decided block says as much for its sender as the first one.</summary>
+    /// <summary>Credits the sender of a duplicate of a verified block in the same way as the first sender.</summary>
     private void CreditSender(ref Slot slot, Hash32 hash, PeerKey sender)
     {
         if (slot.First.Hash != hash) return;

@@ -5,26 +5,28 @@ namespace OpSync.Sync.Ranges;
 /// <summary>What is known of the block of one height.</summary>
 internal enum SlotState : byte
 {
-    /// <summary>No block of this height is known.</summary>
+    /// <summary>No block has been received for this height.</summary>
     Open = 0,
 
-    /// <summary>One or more candidates lie in quarantine. It is not decided yet which of them is right.</summary>
+    /// <summary>One or more unverified candidates are in quarantine.</summary>
     Held,
 
-    /// <summary>The right block is known and was promoted. The store has not acknowledged it.</summary>
+    /// <summary>The block was verified and promoted, but the store has not acknowledged it.</summary>
     Linked,
 
-    /// <summary>The right hash is known, but the quarantine lost the block: it is to be fetched again.</summary>
+    /// <summary>The hash is verified, but the quarantine lost the block, so it must be fetched again.</summary>
     Lost,
 
-    /// <summary>Durable. It only waits for its neighbours above, so that the window can slide.</summary>
+    /// <summary>The block is durable. The slot is freed once the heights above it are durable and the window slides.</summary>
     Durable,
 }
 
-/// <summary>A block in quarantine and who sent it.</summary>
+/// <summary>A block in quarantine and its senders.</summary>
 internal struct Candidate
 {
-    /// <summary>Senders remembered per candidate. If the block proves wrong, any more than these are not charged.</summary>
+    /// <summary>
+    /// Maximum number of senders recorded per candidate. If the block turns out to be wrong, further senders are not penalized.
+    /// </summary>
     public const int SendersMax = 8;
 
     public Hash32 Hash;
@@ -36,7 +38,7 @@ internal struct Candidate
     public static Candidate Of(in BlockRecord block, PeerKey sender) =>
         new() { Hash = block.Hash, Parent = block.ParentHash, Size = block.Size, Sender = sender };
 
-    /// <summary>True if nobody else sent it.</summary>
+    /// <summary>Returns true if the peer is the only sender.</summary>
     public readonly bool IsSentOnlyBy(PeerKey peer) => Sender == peer && OtherSenders is not { Count: > 0 };
 
     public void AddSender(PeerKey peer)
@@ -55,24 +57,27 @@ internal struct Slot
 
     public SlotState State;
 
-    /// <summary>Not to be asked for: another range fetches it, or the store is known to hold it.</summary>
+    /// <summary>True if the height must not be requested, because another range fetches it or the store already has it.</summary>
     public bool IsExcluded;
 
-    /// <summary>The right block came once more after it was promoted, so the quarantine may hold a copy that nobody will
-    /// promote.</summary>
+    /// <summary>
+    /// True if the block arrived again after its promotion, so the quarantine may hold a duplicate that will never be promoted.
+    /// </summary>
     public bool HasCopy;
 
-    /// <summary>The right block is durable, and the message that tells of it is still to come.</summary>
+    /// <summary>True if the block was acknowledged as durable before its fetch reply arrived.</summary>
     public bool IsStored;
 
     /// <summary>While linked: when to promote again.</summary>
     public TimeSpan PromoteAt;
 
-    /// <summary>While linked: until then, the store writer of some silo has the block, even if the quarantine of another silo
-    /// does not know of it.</summary>
+    /// <summary>
+    /// While linked: until this time, a store writer on some silo is assumed to have the block, even if another silo's quarantine
+    /// reports it as missing.
+    /// </summary>
     public TimeSpan QueuedUntil;
 
-    /// <summary>The candidate; once linked, the right block.</summary>
+    /// <summary>The first candidate; once linked, the verified block.</summary>
     public Candidate First;
 
     /// <summary>Further candidates while held. They are rare, so they are not stored in line.</summary>

@@ -1,34 +1,37 @@
 namespace OpSync.Sync.Ranges;
 
-/// <summary>Islands below the cursor that are not linked to the anchor yet, ascending.</summary>
-/// <remarks>None contains another, so they ascend by both ends. Neighbours whose hashes fit are merged.</remarks>
+/// <summary>Stored runs below the cursor that are not yet linked to the anchor, in ascending order.</summary>
+/// <remarks>No run contains another, so they are sorted by both ends. Adjacent runs whose hashes link are merged.</remarks>
 internal sealed class UnlinkedRuns
 {
-    /// <summary>Islands remembered; beyond it the lowest, which is needed last, is forgotten and its blocks are fetched
-    /// again.</summary>
+    /// <summary>
+    /// Maximum number of runs. Beyond it, the lowest run, which is needed last, is evicted, and its blocks are fetched again.
+    /// </summary>
     public const int Max = 4_096;
 
     private readonly List<BlockRun> _items = [];
 
-    /// <summary>The island with the highest top.</summary>
+    /// <summary>Gets the run that ends highest.</summary>
     public bool TryPeekTop(out BlockRun run)
     {
         run = _items.Count > 0 ? _items[^1] : default;
         return _items.Count > 0;
     }
 
-    /// <summary>Removes the island with the highest top.</summary>
+    /// <summary>Removes the run that ends highest.</summary>
     public void RemoveTop() => _items.RemoveAt(_items.Count - 1);
 
-    /// <summary>True if an island holds this height.</summary>
+    /// <summary>Returns true if a run contains this height.</summary>
     public bool Covers(ulong height)
     {
         int at = AtOrAbove(height);
         return at < _items.Count && _items[at].Range.First <= height;
     }
 
-    /// <summary>Adds an island, unless a known one covers it. One with the same top and another hash replaces the older, since
-    /// the store may have re-pointed that height.</summary>
+    /// <summary>
+    /// Adds a run, unless a known run covers it. A run with the same last height but a different hash replaces the older one,
+    /// because that height may have been reorged.
+    /// </summary>
     public void Add(BlockRun run)
     {
         int at = AtOrAbove(run.Range.Last);
@@ -54,15 +57,15 @@ internal sealed class UnlinkedRuns
         if (_items.Count > Max) _items.RemoveAt(0);
     }
 
-    /// <summary>True if the upper island stands directly on the lower and links to it.</summary>
+    /// <summary>Returns true if the upper run starts directly above the lower one and links to it.</summary>
     public static bool Fits(BlockRun lower, BlockRun upper) =>
         upper.Range.First > 0 && lower.Range.Last == upper.Range.First - 1 && lower.LastHash == upper.FirstParentHash;
 
-    /// <summary>Two fitting islands as one.</summary>
+    /// <summary>Merges two adjacent, linked runs.</summary>
     public static BlockRun Merge(BlockRun lower, BlockRun upper) =>
         new(new BlockRange(lower.Range.First, upper.Range.Last), upper.LastHash, lower.FirstParentHash);
 
-    /// <summary>Place of the first island whose top is at or above a height.</summary>
+    /// <summary>Returns the index of the first run that ends at or above a height.</summary>
     private int AtOrAbove(ulong height)
     {
         int low = 0, high = _items.Count;

@@ -2,17 +2,17 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>The states of each chain that this process serves.</summary>
+/// <summary>The trie stores of the chains that this process serves.</summary>
 public interface ITrieStores
 {
-    /// <summary>The states of a chain; null if the chain is not served here, or has none.</summary>
+    /// <summary>Returns a chain's trie store, or null if the chain is not served here or has no store.</summary>
     ValueTask<ITrieStore?> FindAsync(ulong chainId, CancellationToken cancellationToken);
 
-    /// <summary>The same where a root is about to be wanted: the store is made if there is none.</summary>
-    /// <returns>Null if this process keeps no states of the chain.</returns>
+    /// <summary>Returns a chain's trie store, creating it if necessary. Used before a root is marked as wanted.</summary>
+    /// <returns>Null if this process stores no states for the chain.</returns>
     ValueTask<ITrieStore?> GetOrCreateAsync(ulong chainId, CancellationToken cancellationToken);
 
-    /// <summary>Whether the chain's newest states are to be fetched and kept without an order.</summary>
+    /// <summary>Returns true if the chain's latest states are fetched and retained automatically.</summary>
     bool IsFollowed(ulong chainId);
 
     /// <summary>Reads the state root in the header of a stored block.</summary>

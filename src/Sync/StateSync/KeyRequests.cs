@@ -3,10 +3,10 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>An open request for a group of keys.</summary>
-/// <param name="source">Number of the source that was asked.</param>
-/// <param name="size">Bytes expected.</param>
-/// <param name="lostAt">Without any outcome until then, a message was lost.</param>
+/// <summary>An in-flight request for a batch of keys.</summary>
+/// <param name="source">Index of the data source that received the request.</param>
+/// <param name="size">Expected response size in bytes.</param>
+/// <param name="lostAt">If there is no outcome by this time, a message was lost.</param>
 internal sealed class KeyRequest(
     ulong id, PeerKey peer, int source, StateKeys keys, int size, TimeSpan requestedAt, TimeSpan lostAt)
 {
@@ -24,27 +24,30 @@ internal sealed class KeyRequest(
 
     public TimeSpan LostAt => lostAt;
 
-    /// <summary>A request for the same keys that was open when this one was made, or ended. Then they are not lost with
-    /// it.</summary>
+    /// <summary>
+    /// The other in-flight request of a hedged pair. While it exists, the keys need no retry if this request fails.
+    /// </summary>
     public KeyRequest? Duplicate { get; set; }
 }
 
-/// <summary>The open requests of a fetch that asks for keys in groups.</summary>
+/// <summary>Tracks the in-flight requests of a fetch that requests keys in batches.</summary>
 /// <remarks>
 /// <code>
-/// keys ──► a free source ──► open ──► answer ──► the source rests, or is asked again
-///   ▲        the fastest       │ late: another source gets the same keys as well (<see cref="HedgingPolicy"/>)
-///   └──── what did not come ◄──┘ lost: no outcome at all
+/// keys ──► a free source ──► in flight ──► response ──► cooldown, or the next request
+///   ▲        the fastest       │ late: hedged to another source (<see cref="HedgingPolicy"/>)
+///   └──── keys not received ◄──┘ lost: no outcome at all
 /// </code>
-/// Which keys a source gets, and how many, is the owner's to say. Heights have a scheduler of their own
-/// (<see cref="RequestScheduler"/>), since they have a window and an order of urgency.
+/// The owner decides which keys a data source gets, and how many. Block heights have a separate scheduler
+/// (<see cref="RequestScheduler"/>), because they have a window and an order of urgency.
 /// </remarks>
 internal sealed class KeyRequests(int seed)
 {
-    /// <summary>Copies of keys as a share of those asked for once.</summary>
+    /// <summary>Hedged keys as a fraction of the keys in first requests.</summary>
     private const double HedgeShare = 1.0 / 64;
 
-    /// <summary>So few keys are always copied: everything may wait for one of them, and for a silent source.</summary>
+    /// <summary>
+    /// A request with at most this many keys is always hedged: one key at an unresponsive source can block the entire fetch.
+    /// </summary>
     private const int FewKeys = 16;
 
     private static readonly TimeSpan HedgeDelayMin = TimeSpan.FromMilliseconds(100);
@@ -53,18 +56,18 @@ internal sealed class KeyRequests(int seed)
     private readonly HedgingPolicy _hedging = new(HedgeShare, HedgeDelayMin, StateFetchOptions.HedgeDelayMax);
     private ulong _lastId;
     private TimeSpan _pausedUntil = TimeSpan.MinValue;
-    private int _localFaults;   // in a row
+    private int _localFaults;   // consecutive
     private TimeSpan _hedgeDue = TimeSpan.MaxValue;
 
-    /// <summary>All sources that are or were there.</summary>
+    /// <summary>All current and departed data sources.</summary>
     public PeerTable Sources { get; } = new(StateFetchOptions.SourcesMax, seed, departedMin: 3 * StateFetchOptions.SourcesMax);
 
     public int Count => _inFlight.Count;
 
-    /// <summary>Replaces the set of sources.</summary>
-    /// <param name="reassigned">Receives the numbers that mean somebody else now, or somebody forgiven.</param>
-    /// <param name="gained">True if somebody came.</param>
-    /// <returns>The requests to those that left, closed.</returns>
+    /// <summary>Replaces the set of data sources.</summary>
+    /// <param name="reassigned">Receives the indexes that were reassigned, or whose penalties were cleared.</param>
+    /// <param name="gained">True if a source was added.</param>
+    /// <returns>The closed requests of the sources that were removed.</returns>
     public IReadOnlyList<KeyRequest> SetSources(IReadOnlyList<AvailablePeer> offers, List<int> reassigned, out bool gained)
     {
         int before = Sources.Count;
@@ -76,8 +79,8 @@ internal sealed class KeyRequests(int seed)
         return ended;
     }
 
-    /// <summary>The sources that can be asked now, the fastest first.</summary>
-    /// <param name="size">Bytes of a usual answer.</param>
+    /// <summary>Returns the data sources that can accept a request, the fastest first.</summary>
+    /// <param name="size">Typical response size in bytes.</param>
     public List<int> GetFreeSources(int size, TimeSpan now)
     {
         _hedgeDue = TimeSpan.MaxValue;
@@ -87,7 +90,8 @@ internal sealed class KeyRequests(int seed)
         for (int i = 0; i < Sources.Known.Length; i++)
         {
             ref readonly PeerEntry source = ref Sources[i];
-            if (source is { IsPresent: true, IsUnsupported: false, HasFreeSlot: true } && source.CooldownUntil <= now) free.Add(i);
+            if (source is { IsPresent: true, IsUnsupported: false, HasFreeSlot: true } && source.CooldownUntil <= now)
+                free.Add(i);
         }
 
         free.Sort((a, b) => Rank(a).CompareTo(Rank(b)));
@@ -100,11 +104,11 @@ internal sealed class KeyRequests(int seed)
         }
     }
 
-    /// <summary>Makes a request.</summary>
-    /// <param name="count">Keys in it.</param>
-    /// <param name="size">Bytes expected.</param>
-    /// <param name="lostAfter">Without any outcome for so long, a message was lost.</param>
-    /// <param name="late">The late request of which this is a copy, or null.</param>
+    /// <summary>Starts tracking a new request.</summary>
+    /// <param name="count">Number of keys.</param>
+    /// <param name="size">Expected response size in bytes.</param>
+    /// <param name="lostAfter">If there is no outcome within this time, a message was lost.</param>
+    /// <param name="late">The late request that this one hedges, or null.</param>
     public KeyRequest Begin(
         int source, StateKeys keys, int count, int size, TimeSpan lostAfter, KeyRequest? late, TimeSpan now)
     {
@@ -117,9 +121,10 @@ internal sealed class KeyRequests(int seed)
         return request;
     }
 
-    /// <summary>Finds a late request whose keys another source may be asked for as well. To be called when there is nothing else,
-    /// or nothing as urgent, to ask this source for.</summary>
-    /// <param name="countNeeded">How many keys of a request are still needed, and may come from this source.</param>
+    /// <summary>
+    /// Finds a late request that can be hedged to this data source. Call it only if the source has no equally urgent work.
+    /// </summary>
+    /// <param name="countNeeded">Returns how many keys of a request are still needed and may come from this source.</param>
     public KeyRequest? FindLate(int source, Func<KeyRequest, int> countNeeded, TimeSpan now)
     {
         foreach (KeyRequest request in _inFlight.Values)
@@ -138,8 +143,8 @@ internal sealed class KeyRequests(int seed)
     public KeyRequest? Close(ulong id, PeerKey peer) =>
         _inFlight.TryGetValue(id, out KeyRequest? request) && request.Peer == peer ? Close(request) : null;
 
-    /// <summary>Learns how long an answer took.</summary>
-    /// <param name="size">Its bytes.</param>
+    /// <summary>Records a response time.</summary>
+    /// <param name="size">Response size in bytes.</param>
     public void RecordResponse(int source, int size, TimeSpan taken)
     {
         Sources.RecordResponse(source, size, size, taken);
@@ -147,9 +152,9 @@ internal sealed class KeyRequests(int seed)
         _localFaults = 0;
     }
 
-    /// <summary>Lets a source rest as its answer deserves.</summary>
-    /// <param name="retryAfter">For how long it said that it should not be asked; zero if it did not.</param>
-    /// <returns>False if it had no chance to answer.</returns>
+    /// <summary>Applies the cooldown that the outcome requires to the data source.</summary>
+    /// <param name="retryAfter">The retry delay that the source requested; zero if none.</param>
+    /// <returns>False if the source had no chance to respond.</returns>
     public bool ApplyOutcome(KeyRequest request, FetchOutcome outcome, TimeSpan retryAfter, TimeSpan now)
     {
         TimeSpan cooldown = outcome switch
@@ -182,7 +187,9 @@ internal sealed class KeyRequests(int seed)
         return outcome is not (FetchOutcome.RateLimited or FetchOutcome.OurFault or FetchOutcome.NotAsked);
     }
 
-    /// <summary>Closes the requests whose answers were lost. Their sources rest as after any other failure.</summary>
+    /// <summary>
+    /// Closes the requests whose responses were lost. Their sources get the same cooldown as for any other failure.
+    /// </summary>
     public IReadOnlyList<KeyRequest> Expire(TimeSpan now)
     {
         KeyRequest[] lost = CloseAll(r => r.LostAt <= now);
@@ -190,10 +197,10 @@ internal sealed class KeyRequests(int seed)
         return lost;
     }
 
-    /// <summary>Forgets all requests: no keys are needed any more.</summary>
+    /// <summary>Discards all requests, because no more keys are needed.</summary>
     public void Clear() => _inFlight.Clear();
 
-    /// <summary>When there will be something to do, if nothing else happens.</summary>
+    /// <summary>Returns the time of the next scheduled work, if no event arrives first.</summary>
     public TimeSpan NextDue(TimeSpan now)
     {
         TimeSpan due = Min(_hedgeDue, Sources.NextCooldownEnd(now));

@@ -5,19 +5,21 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Items that somebody failed to give, and who did. They are asked of the others first.</summary>
+/// <summary>
+/// Tracks items whose requests failed and the data sources that were tried. Retries go to the other sources first.
+/// </summary>
 internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
 {
     private readonly Dictionary<StateItemKey, FailedItem> _known = [];
     private readonly List<FailedItem> _waiting = [];
 
-    /// <summary>Items that wait to be asked for again.</summary>
+    /// <summary>Number of items waiting for a retry.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>An item of which every source said that it lacks it, as often as the options say.</summary>
+    /// <summary>An item that every data source reported as missing for the configured number of rounds, or null.</summary>
     public StateItemKey? UnavailableItem { get; private set; }
 
-    /// <summary>Forgets all: another root was given.</summary>
+    /// <summary>Clears the pool after a change of root.</summary>
     public void Clear()
     {
         _known.Clear();
@@ -25,7 +27,7 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
         UnavailableItem = null;
     }
 
-    /// <summary>Forgets who failed: the item is here.</summary>
+    /// <summary>Removes an item that has been received.</summary>
     public void Remove(Hash32 hash)
     {
         if (_known.Count == 0) return;
@@ -33,9 +35,9 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
         if (_known.Remove(new StateItemKey(hash, IsCode: true), out FailedItem? code)) code.IsReceived = true;
     }
 
-    /// <summary>An item was asked for and did not come.</summary>
-    /// <param name="isTried">False if the source had no chance to answer.</param>
-    /// <param name="isLacking">True if the source says that it lacks the item.</param>
+    /// <summary>Adds an item that was requested but not received.</summary>
+    /// <param name="isTried">False if the source had no chance to respond.</param>
+    /// <param name="isLacking">True if the source reported that it does not have the item.</param>
     public void Add(StateItemKey key, int source, bool isTried, bool isLacking, TimeSpan now)
     {
         if (!_known.TryGetValue(key, out FailedItem? item)) _known.Add(key, item = new FailedItem(key));
@@ -46,9 +48,9 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
         EndRound(item, now);
     }
 
-    /// <summary>The set of sources has changed. Newcomers may have what nobody had.</summary>
-    /// <param name="reassigned">Numbers that mean somebody else now.</param>
-    /// <param name="gained">True if somebody came.</param>
+    /// <summary>Handles a change in the set of data sources. New sources may have items that were unavailable.</summary>
+    /// <param name="reassigned">Indexes that were reassigned.</param>
+    /// <param name="gained">True if a source was added.</param>
     public void OnSourcesChanged(List<int> reassigned, bool gained, TimeSpan now)
     {
         foreach (FailedItem item in _known.Values)
@@ -64,10 +66,10 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
         }
     }
 
-    /// <summary>Takes items for a source that was not tried for them.</summary>
-    /// <param name="source">Who will be asked.</param>
-    /// <param name="max">How many at most.</param>
-    /// <param name="isNeeded">Whether an item is still needed. Others are dropped.</param>
+    /// <summary>Takes items that have not been tried with the given data source.</summary>
+    /// <param name="source">The source that will receive the request.</param>
+    /// <param name="max">Maximum number of items.</param>
+    /// <param name="isNeeded">Returns whether an item is still needed. Other items are dropped.</param>
     public void Take(int source, int max, Func<StateItemKey, bool> isNeeded, List<StateItemKey> items, TimeSpan now)
     {
         int kept = 0;
@@ -91,7 +93,7 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
         _waiting.RemoveRange(kept, _waiting.Count - kept);
     }
 
-    /// <summary>When the next item is to be asked for again.</summary>
+    /// <summary>Returns the time of the next retry.</summary>
     public TimeSpan NextDue(TimeSpan now)
     {
         TimeSpan due = TimeSpan.MaxValue;
@@ -103,8 +105,10 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
         return due;
     }
 
-    /// <summary>If nobody is left who was not tried, all are asked again after a pause. Silence is no sign that an item is
-    /// missing: only if all of them say so does the fetch end.</summary>
+    /// <summary>
+    /// Once every data source has been tried, schedules another round after a backoff. A missing response does not prove that an
+    /// item is unavailable, so the fetch ends only if all sources report it as missing.
+    /// </summary>
     private void EndRound(FailedItem item, TimeSpan now)
     {
         if (item.IsReceived || sources.Peers.Count == 0 || sources.AnyExcept(item.Tried)) return;
@@ -124,10 +128,10 @@ internal sealed class RetryPool(StateFetchOptions options, StateSources sources)
 
         public List<int> Lacking { get; } = [];
 
-        /// <summary>True once it came after all, from a source that was late.</summary>
+        /// <summary>True once the item has arrived in a late response.</summary>
         public bool IsReceived { get; set; }
 
-        /// <summary>False while it is asked for.</summary>
+        /// <summary>False while a request for the item is in flight.</summary>
         public bool IsWaiting { get; set; }
 
         public int Rounds { get; set; }

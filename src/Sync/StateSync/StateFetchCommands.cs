@@ -3,18 +3,22 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>What a fetch of a state wants done after one event. None of it may be waited for in the turn that got it: an answer
-/// that comes meanwhile must be heard.</summary>
+/// <summary>
+/// The commands that a state fetch issues after one event. Do not await them in the grain turn that received them, because
+/// responses must be processed in the meantime.
+/// </summary>
 public sealed class StateFetchCommands
 {
-    /// <summary>Requests to make.</summary>
+    /// <summary>Requests to send.</summary>
     public IReadOnlyList<StateItemsFetch> Requests => RequestList;
 
-    /// <summary>Keys to look up. The answer is <see cref="StateFetchEvent.Looked"/>.</summary>
+    /// <summary>Keys to look up. The result is delivered as <see cref="StateFetchEvent.Looked"/>.</summary>
     public IReadOnlyList<StateStoreLookup> Lookups => LookupList;
 
-    /// <summary>What to store in one commit, if anything; the next comes when this one is durable. The answer is
-    /// <see cref="StateFetchEvent.Stored"/>.</summary>
+    /// <summary>
+    /// The batch to store in one commit, if any. The next batch is issued once this one is durable, which is reported as
+    /// <see cref="StateFetchEvent.Stored"/>.
+    /// </summary>
     public StateBatch? Store { get; internal set; }
 
     /// <summary>When to send a <see cref="StateFetchEvent.Tick"/>, unless something happens before.</summary>
@@ -25,15 +29,15 @@ public sealed class StateFetchCommands
     internal List<StateStoreLookup> LookupList { get; } = [];
 }
 
-/// <summary>A request for nodes and code.</summary>
+/// <summary>A request for trie nodes and code.</summary>
 /// <param name="RequestId">Unique within the fetch.</param>
-/// <param name="Items">What to ask for.</param>
-/// <param name="TimeLimit">How long it has for the whole answer.</param>
+/// <param name="Items">The items to request.</param>
+/// <param name="TimeLimit">Timeout for the complete response.</param>
 public sealed record StateItemsFetch(ulong RequestId, PeerKey Peer, IReadOnlyList<StateItemKey> Items, TimeSpan TimeLimit);
 
-/// <summary>Keys that may be stored already.</summary>
+/// <summary>A store lookup for keys that may already be stored.</summary>
 /// <param name="LookupId">Unique within the fetch.</param>
-/// <param name="Keys">As <see cref="ITrieStore.HasAsync"/> takes them, nodes and code alike.</param>
+/// <param name="Keys">Keys of nodes and code, in the format of <see cref="ITrieStore.HasAsync"/>.</param>
 public sealed record StateStoreLookup(long LookupId, IReadOnlyList<Hash32> Keys);
 
 /// <summary>Nodes and code to be stored together.</summary>

@@ -1,44 +1,48 @@
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Limits of one fetch of a state.</summary>
+/// <summary>Limits for one state fetch.</summary>
 public sealed record StateFetchOptions
 {
-    /// <summary>Sources that are asked.</summary>
+    /// <summary>Maximum number of data sources.</summary>
     public const int SourcesMax = 64;
 
-    /// <summary>A request without any outcome is asked elsewhere this long after its time limit: a lost message, for whoever
-    /// carries it out keeps that limit.</summary>
+    /// <summary>
+    /// A request with no outcome this long after its time limit is retried elsewhere. The transport enforces that limit, so a
+    /// message must have been lost.
+    /// </summary>
     public static readonly TimeSpan LostReplyTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Every request is late after this time, however slow sources answer otherwise. A tree is fetched level by level,
-    /// so a late answer holds up much.</summary>
+    /// <summary>
+    /// Maximum hedge delay, however slow the sources are. A trie is fetched level by level, so one late response delays much
+    /// other work.
+    /// </summary>
     public static readonly TimeSpan HedgeDelayMax = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Rest of a source that timed out or failed.</summary>
+    /// <summary>Cooldown for a data source that timed out or failed.</summary>
     public static readonly TimeSpan FailureCooldown = TimeSpan.FromSeconds(5);
 
-    /// <summary>Rest of a source that sent malformed bytes, or of another hash.</summary>
+    /// <summary>Cooldown for a data source that sent malformed data or data with the wrong hash.</summary>
     public static readonly TimeSpan MisbehaviorCooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>What no source gave is asked for again after this time, doubling to eight times.</summary>
+    /// <summary>Initial retry delay for an item that no source served. It doubles up to 8 times this value.</summary>
     public static readonly TimeSpan UnavailableRetryDelay = TimeSpan.FromSeconds(2);
 
-    /// <summary>A source is asked for as much as it gives within this time.</summary>
+    /// <summary>Target response time. Requests are sized to what a source can serve in this time.</summary>
     public static readonly TimeSpan RequestTime = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Longest time that a source has for an answer.</summary>
+    /// <summary>Maximum response timeout.</summary>
     public static readonly TimeSpan TimeLimitMax = TimeSpan.FromSeconds(20);
 
-    /// <summary>Shortest time that a source has for an answer. It has four times as long as its answers usually take.</summary>
+    /// <summary>Minimum response timeout. The timeout is 4 times the source's typical response time.</summary>
     public TimeSpan TimeLimitMin { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Memory for what is not stored yet. With the default about 12,000 nodes may be asked for at a time.</summary>
+    /// <summary>Memory budget for data that is not stored yet. The default allows about 12,000 nodes in flight.</summary>
     public long BytesMax { get; init; } = 64L << 20;
 
-    /// <summary>Nodes and codes in one request. 384 is what geth asked for.</summary>
+    /// <summary>Maximum number of nodes and code items per request. 384 is the value that geth used.</summary>
     public int ItemsMax { get; init; } = 384;
 
-    /// <summary>Times that every source must say it lacks an item before the fetch ends.</summary>
+    /// <summary>Number of rounds in which every source must report an item as missing before the fetch ends.</summary>
     public int LackingRoundsMax { get; init; } = 2;
 
     /// <summary>Bytes stored in one commit.</summary>

@@ -2,44 +2,48 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>A snapshot of a fetch of a state, for people and for the API.</summary>
+/// <summary>A status snapshot of a state fetch, for display and for the API.</summary>
 public sealed record StateFetchStatus
 {
     /// <summary>The state root.</summary>
     public required Hash32 Root { get; init; }
 
-    /// <summary>How it ended, if it did.</summary>
+    /// <summary>The outcome, if the fetch has ended.</summary>
     public required StateFetchResult Result { get; init; }
 
-    /// <summary>Why it ended or does not move, in words; empty if all is well.</summary>
+    /// <summary>Human-readable reason why the fetch ended or is stalled; empty if there is no problem.</summary>
     public required string Text { get; init; }
 
-    /// <summary>Part of the state that is here, 0 to 1. It goes back when a newer root takes over, and then finds quickly what is
-    /// stored.</summary>
+    /// <summary>
+    /// Fraction of the state that is present, 0 to 1. It drops on a switch to a newer root, and recovers quickly as stored nodes
+    /// are found.
+    /// </summary>
     public required double ShareDone { get; init; }
 
     /// <summary>Nodes and codes made durable by this fetch.</summary>
     public required long Stored { get; init; }
 
-    /// <summary>Bytes of those.</summary>
+    /// <summary>Size of the stored items in bytes.</summary>
     public required long StoredBytes { get; init; }
 
-    /// <summary>Bytes that came, of use or not.</summary>
+    /// <summary>Bytes received, including unneeded data.</summary>
     public required long FetchedBytes { get; init; }
 
-    /// <summary>Nodes and codes per second, smoothed over the last seconds.</summary>
+    /// <summary>Trie nodes and code items per second, smoothed over the last few seconds.</summary>
     public required double ItemsPerSecond { get; init; }
 
-    /// <summary>Bytes of those per second.</summary>
+    /// <summary>The same rate in bytes per second.</summary>
     public required double BytesPerSecond { get; init; }
 
-    /// <summary>When it will probably be done.</summary>
+    /// <summary>Estimated time to completion.</summary>
     public required TimeLeft TimeLeft { get; init; }
 
-    /// <summary>Whether it gets ahead of the chain, as far as roots have moved; null if that cannot be told yet.</summary>
+    /// <summary>
+    /// Whether the fetch is catching up with the chain, based on the root changes so far; null if not yet known.
+    /// </summary>
     public required bool? Converges { get; init; }
 
-    /// <summary>Sources that are there.</summary>
+    /// <summary>Number of current data sources.</summary>
     public required int Sources { get; init; }
 
     public required int InFlight { get; init; }
@@ -54,12 +58,12 @@ public enum StateFetchResult
     /// <summary>It has not ended.</summary>
     None = 0,
 
-    /// <summary>The whole state is durable.</summary>
+    /// <summary>The entire state is durable.</summary>
     Complete = 1,
 
-    /// <summary>Every source says that it lacks a node. A newer root may go on.</summary>
+    /// <summary>Every data source reports a node as missing. The fetch can resume with a newer root.</summary>
     NobodyHas = 2,
 
-    /// <summary>A node has the right hash and cannot stand where it does: the root is no state root.</summary>
+    /// <summary>A node has the expected hash but is invalid at its position, so the root is not a state root.</summary>
     Malformed = 3,
 }

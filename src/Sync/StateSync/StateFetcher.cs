@@ -4,19 +4,19 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Fetches the whole state under a root, node by node, from sources that need no trust.</summary>
+/// <summary>Fetches the entire state under a root, node by node, from untrusted data sources.</summary>
 /// <remarks>
-/// <see cref="TrieSync"/> knows what is missing, <see cref="StateRequests"/> whom to ask for it. An answer is taken in the step
-/// that brings it, whatever the store does meanwhile; a slow store only keeps new requests back. All state is here, one thread at
-/// a time, and time comes with each event. After a crash a new fetcher with the same root goes on: what is durable is not fetched
-/// again. While a fetch runs, nothing may be pruned from the store.
+/// <see cref="TrieSync"/> tracks what is missing, and <see cref="StateRequests"/> selects the sources. A response is processed in
+/// the step that delivers it, regardless of the store; a slow store only delays new requests. The class owns all its state, is
+/// single-threaded, and receives the time with each event. After a crash, a new fetcher with the same root resumes without
+/// refetching durable items. The store must not be pruned while a fetch runs.
 /// </remarks>
 public sealed class StateFetcher
 {
-    /// <summary>Keys looked up at once.</summary>
+    /// <summary>Maximum number of keys per lookup.</summary>
     private const int LookupKeysMax = 1_024;
 
-    /// <summary>Look-ups open at once.</summary>
+    /// <summary>Maximum number of concurrent lookups.</summary>
     private const int LookupsMax = 4;
 
     private readonly StateFetchOptions _options;
@@ -32,7 +32,7 @@ public sealed class StateFetcher
     private long _lastId;
 
     /// <param name="root">State root of a trusted header.</param>
-    /// <param name="seed">Decides among equal sources.</param>
+    /// <param name="seed">Breaks ties between equal data sources.</param>
     public StateFetcher(Hash32 root, StateFetchOptions options, int seed)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -42,13 +42,13 @@ public sealed class StateFetcher
         _requests = new StateRequests(options, _trie, seed, _out.RequestList);
     }
 
-    /// <summary>How it ended, if it did.</summary>
+    /// <summary>The outcome, if the fetch has ended.</summary>
     public StateFetchResult Result => _result;
 
-    /// <summary>The node, or code, that ended it; zero if none did.</summary>
+    /// <summary>Hash of the node or code that made the fetch fail; zero if none did.</summary>
     public Hash32 FailedHash => _failedHash;
 
-    /// <summary>A snapshot. Changes nothing.</summary>
+    /// <summary>Returns a status snapshot, without side effects.</summary>
     public StateFetchStatus Status
     {
         get
@@ -77,9 +77,9 @@ public sealed class StateFetcher
         }
     }
 
-    /// <summary>Takes one event and says what to do.</summary>
-    /// <param name="now">Monotonic time; a value before the last one counts as the last one.</param>
-    /// <returns>The core's own object, valid until the next step.</returns>
+    /// <summary>Processes one event and returns the commands to execute.</summary>
+    /// <param name="now">Monotonic time. A value earlier than the previous one is treated as the previous one.</param>
+    /// <returns>A reused object, valid until the next step.</returns>
     public StateFetchCommands Step(StateFetchEvent e, TimeSpan now)
     {
         ArgumentNullException.ThrowIfNull(e);
@@ -125,7 +125,7 @@ public sealed class StateFetcher
             _requests.SendRequests(_now);
         }
 
-        // What is finished is stored also after the fetch has failed: the next root will want it.
+        // Store finished items even after the fetch has failed, because the next root will need them.
         Store();
         if (_result == StateFetchResult.None) _out.WakeAt = _requests.NextDue(_now);
         return _out;

@@ -2,40 +2,41 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Decides which states a chain keeps beside its blocks.</summary>
+/// <summary>Decides which states a chain retains in addition to its blocks.</summary>
 /// <remarks>
-/// Services fetch states from one another, so all of them must want the same ones: those of the safe blocks whose numbers are
-/// multiples of <see cref="IntervalOf"/>.
+/// OpSync instances fetch states from each other, so all must select the same ones: the states of the safe blocks whose numbers
+/// are multiples of <see cref="IntervalOf"/>.
 /// <code>
 ///           ┌──────── window ────────┐
 /// ──┬───────┬───────┬───────┬────────┬───── safe
 ///  640     768     896     1024     1152
 /// </code>
-/// Whoever has the state of 1152 still has the others of the window, so a fetch of one of these may count on others. When it
-/// falls out of the window, it moves to the newest.
+/// An instance that has the state of 1152 still has the others in the window, so a fetch of any of them can expect to find a
+/// source. When its state drops out of the window, the fetch moves to the latest one.
 /// </remarks>
 public static class StateFollower
 {
-    /// <summary>Blocks from one followed state to the next, at least.</summary>
+    /// <summary>Minimum number of blocks between followed states.</summary>
     public const ulong Interval = 128;
 
-    /// <summary>Time from one followed state to the next, at least: a fetch takes as long on a fast chain.</summary>
+    /// <summary>Minimum time between followed states, because a fetch takes no less time on a fast chain.</summary>
     private static readonly TimeSpan IntervalTime = TimeSpan.FromMinutes(2);
 
-    /// <summary>Newest followed states that everybody keeps.</summary>
+    /// <summary>Number of latest followed states that every instance retains.</summary>
     public const int Window = 4;
 
-    /// <summary>Once there are so many, all but the newest are forgotten. That is not done for each one, because every deletion
-    /// looks at all that is stored.</summary>
+    /// <summary>
+    /// At this number of states, all but the latest are pruned. Pruning is batched because each run scans the entire store.
+    /// </summary>
     public const int KeptMax = 2 * Window;
 
     /// <summary>Blocks from one followed state to the next: a multiple of <see cref="Interval"/>.</summary>
     public static ulong IntervalOf(ChainSpec chain, ulong safe) =>
         Interval * Math.Max(1, (chain.BlocksIn(IntervalTime, safe) + Interval - 1) / Interval);
 
-    /// <summary>The heights of the window, the newest first.</summary>
-    /// <param name="safe">The newest safe block.</param>
-    /// <param name="interval">Blocks from one to the next.</param>
+    /// <summary>Returns the heights in the window, the latest first.</summary>
+    /// <param name="safe">Height of the safe head.</param>
+    /// <param name="interval">Blocks between followed states.</param>
     public static IEnumerable<ulong> Heights(ulong safe, ulong interval = Interval)
     {
         ulong newest = safe - (safe % interval);
@@ -43,18 +44,20 @@ public static class StateFollower
     }
 
     /// <summary>Chooses the state to fetch.</summary>
-    /// <param name="heights">Those of the <see cref="Heights"/> whose blocks are stored: a header tells the state root.</param>
-    /// <param name="done">The newest followed state that is here, or was given up; 0 if there is none.</param>
+    /// <param name="heights">
+    /// The <see cref="Heights"/> whose blocks are stored, because the state root comes from the header.
+    /// </param>
+    /// <param name="done">The latest followed state that is complete or was abandoned; 0 if there is none.</param>
     /// <param name="running">The state that is being fetched, or null.</param>
-    /// <param name="isLost">True if no source has that one.</param>
-    /// <returns>Null to leave everything as it is. If the running one is given, it is to be asked for again.</returns>
+    /// <param name="isLost">True if no data source has that state.</param>
+    /// <returns>Null for no change. If the running state is returned, it must be requested again.</returns>
     public static ulong? Choose(IEnumerable<ulong> heights, ulong done, ulong? running, bool isLost)
     {
         ulong[] wanted = [.. heights.Where(h => h > done)];
         if (wanted.Length == 0) return null;
         if (running is not { } current) return wanted[0];
 
-        // Whoever gives states may be behind, so the older ones are tried in turn.
+        // The data sources may be behind, so try the older states one after another.
         if (isLost) return Array.Find(wanted, h => h < current) is > 0 and ulong older ? older : wanted[0];
         return current < wanted[^1] ? wanted[0] : null;
     }

@@ -5,12 +5,14 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Rebuilds the tries of a state from its dump, and gives out what is to be stored, in order: nodes, code, and the
-/// addresses and storage keys that the dump has.</summary>
+/// <summary>
+/// Rebuilds the tries of a state from a dump, and yields the items to store, in order: nodes, code, and the addresses and storage
+/// keys in the dump.
+/// </summary>
 /// <remarks>
-/// Each call gives its items while it works: store them in parts, but take all of them. A large dump must have its accounts in
-/// the order of their keys, as geth writes them, and a large storage its slots; smaller ones may have any order. What is stored
-/// before a fault shows is harmless, since each node has all that is below it.
+/// Each call yields its items lazily: they may be stored in batches, but must all be enumerated. A large dump must list its
+/// accounts in key order, as geth writes them, and the same applies to the slots of a large storage trie. Smaller ones may be in
+/// any order. Items stored before an error is detected are harmless, because each node's subtree is complete.
 /// </remarks>
 public sealed class StateImport
 {
@@ -23,9 +25,9 @@ public sealed class StateImport
     private readonly byte[] _value = new byte[StateTrieBuilder.ValueSizeMax];
     private readonly long _slotBytesMax;
 
-    /// <param name="root">State root that must come out.</param>
-    /// <param name="slotBytesMax">Memory for the storage of one account in any order: about 160 bytes for each slot.</param>
-    /// <param name="accountBytesMax">Memory for accounts that may stand in any order: about 300 bytes for each.</param>
+    /// <param name="root">The expected state root.</param>
+    /// <param name="slotBytesMax">Memory for sorting one account's storage: about 160 bytes per slot.</param>
+    /// <param name="accountBytesMax">Memory for sorting accounts: about 300 bytes each.</param>
     public StateImport(Hash32 root, long slotBytesMax = 256L << 20, long accountBytesMax = 64L << 20)
     {
         _root = root;
@@ -38,11 +40,12 @@ public sealed class StateImport
 
     public long Slots { get; private set; }
 
-    /// <summary>What is wrong with the dump, in words that say what to do; null if nothing is. Then there is no going
-    /// on.</summary>
+    /// <summary>
+    /// Human-readable error in the dump, with advice; null if there is none. The import cannot continue after an error.
+    /// </summary>
     public string? Fault { get; private set; }
 
-    /// <summary>Takes the next piece of the dump.</summary>
+    /// <summary>Processes the next item of the dump.</summary>
     public IEnumerable<TrieItem> Take(StateDumpItem item)
     {
         if (Fault is not null) return [];
@@ -62,7 +65,7 @@ public sealed class StateImport
         }
     }
 
-    /// <summary>The dump has ended. If there is no <see cref="Fault"/> after this, the whole state was given out.</summary>
+    /// <summary>Completes the import. If <see cref="Fault"/> is null afterwards, the entire state has been yielded.</summary>
     public IEnumerable<TrieItem> Finish()
     {
         if (Fault is not null) yield break;
@@ -138,7 +141,8 @@ public sealed class StateImport
         StateAccount value = new(account.Nonce, account.Balance, root, codeHash);
         foreach (TrieItem node in _state.Add(account.Key, _value.AsMemory(0, value.Write(_value)))) yield return node;
         if (_state.IsFull)
-            Fault = $"The dump has its accounts in no order, from the key {_state.FirstUnorderedKey} on, and is too large to be sorted "
+            Fault = $"The dump has its accounts in no order, from the key {_state.FirstUnorderedKey} on, "
+                + $"and is too large to be sorted "
                 + "here. Sort its lines by key.";
     }
 }

@@ -2,18 +2,21 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>How fast a state comes in, when it will be here, and whether it ever will if roots keep moving.</summary>
+/// <summary>
+/// Tracks the rate of a state fetch, its remaining time, and whether it converges while the root keeps changing.
+/// </summary>
 /// <remarks>
-/// Each newer root takes back a part of what was there: all that the chain has changed, and the way to it. So the share that is
-/// done when a root is left tells the truth: if it does not grow from root to root, the chain is faster than the fetch.
+/// Each newer root invalidates part of the progress: everything that the chain changed, and the paths to it. Convergence is
+/// therefore measured by the fraction that is complete when a root is replaced. If that does not grow from root to root, the
+/// chain is faster than the fetch.
 /// </remarks>
 internal sealed class StateProgress
 {
-    /// <summary>Roots before anything may be concluded, and roots remembered.</summary>
+    /// <summary>Minimum number of roots for a convergence estimate, and maximum number of roots tracked.</summary>
     private const int RootsMin = 4;
     private const int RootsMax = 8;
 
-    /// <summary>A fetch that would take more roots than this, at its best, does not converge.</summary>
+    /// <summary>A fetch that would need more roots than this even in the best case is considered not to converge.</summary>
     private const int RootsLeftMax = 100;
 
     /// <summary>The share is counted in units of this size.</summary>
@@ -32,10 +35,10 @@ internal sealed class StateProgress
 
     public long StoredBytes { get; private set; }
 
-    /// <summary>Bytes that came, of use or not.</summary>
+    /// <summary>Bytes received, including unneeded data.</summary>
     public long FetchedBytes { get; set; }
 
-    /// <summary>Whether it gets ahead of the chain; null if that cannot be told yet.</summary>
+    /// <summary>Whether the fetch is catching up with the chain; null if not yet known.</summary>
     public bool? Converges
     {
         get
@@ -46,7 +49,7 @@ internal sealed class StateProgress
         }
     }
 
-    /// <summary>Items are durable.</summary>
+    /// <summary>Records items that have become durable.</summary>
     public void OnStored(long items, long bytes, TimeSpan now)
     {
         Stored += items;
@@ -54,14 +57,14 @@ internal sealed class StateProgress
         _rate.Add(now, items, bytes);
     }
 
-    /// <summary>Notes how much of the state is done.</summary>
+    /// <summary>Records the fraction of the state that is complete.</summary>
     public void OnShare(double done, TimeSpan now)
     {
         if (done > _shareDone) _share.Add(now, (long)((done - _shareDone) / ShareUnit), 0);
         _shareDone = done;
     }
 
-    /// <summary>Another root takes over. One that no source had tells nothing.</summary>
+    /// <summary>Records a change of root. A root that no data source had is not used as a sample.</summary>
     public void OnRootMoved()
     {
         if (_shareDone > 0) _finalShares.Add(_shareDone);
@@ -78,8 +81,8 @@ internal sealed class StateProgress
         return (rate.Blocks, rate.Bytes);
     }
 
-    /// <summary>When the state will be here.</summary>
-    /// <param name="stall">Why nothing comes, if nothing does.</param>
+    /// <summary>Estimates the time until the state is complete.</summary>
+    /// <param name="stall">The reason for the current stall, if any.</param>
     public TimeLeft EstimateTimeLeft(string stall, TimeSpan now)
     {
         if (Converges == false)
@@ -94,8 +97,9 @@ internal sealed class StateProgress
         return new TimeLeft(null, null, stall.Length > 0 ? stall : "The rate varies too much to tell.");
     }
 
-    /// <summary>By how much the share grows from root to root, and two standard errors of that: the slope of a straight line
-    /// through what was done.</summary>
+    /// <summary>
+    /// Returns the growth of the completed fraction per root (the slope of a linear regression) and twice its standard error.
+    /// </summary>
     private (double Growth, double Spread) Growth()
     {
         int count = _finalShares.Count;

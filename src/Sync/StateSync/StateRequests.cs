@@ -3,11 +3,11 @@ using static OpSync.Sync.Fetching.Monotonic;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>What one request for nodes and code asks for.</summary>
-/// <param name="IsFull">True if that is as much as the source gives in the time that is meant.</param>
+/// <summary>The keys of one request for trie nodes and code.</summary>
+/// <param name="IsFull">True if the request is as large as the source can serve in the target time.</param>
 internal readonly record struct StateKeys(List<StateItemKey> Items, bool IsFull);
 
-/// <summary>Makes requests for missing nodes and code, and says what became of them.</summary>
+/// <summary>Creates requests for missing trie nodes and code, and handles their outcomes.</summary>
 internal sealed class StateRequests
 {
     private readonly StateFetchOptions _options;
@@ -33,14 +33,14 @@ internal sealed class StateRequests
     /// <summary>An item that every source lacks.</summary>
     public StateItemKey? UnavailableItem => _retries.UnavailableItem;
 
-    /// <summary>Another root was given. What is under way may be of use for it.</summary>
+    /// <summary>Handles a change of root. In-flight requests continue, because their items may still be useful.</summary>
     public void OnRootMoved()
     {
         _retries.Clear();
         Sources.ResetYields();
     }
 
-    /// <summary>Replaces the set of sources. What was asked of those that left is asked elsewhere.</summary>
+    /// <summary>Replaces the set of data sources. Requests to removed sources are retried elsewhere.</summary>
     public void SetSources(IReadOnlyList<AvailablePeer> offers, TimeSpan now)
     {
         List<int> reassigned = [];
@@ -50,25 +50,26 @@ internal sealed class StateRequests
         foreach (KeyRequest request in ended) Requeue(request, covered: 0, isTried: false, now);
     }
 
-    /// <summary>An item is here.</summary>
+    /// <summary>Records that an item has been received.</summary>
     public void OnItem(StateItem item) => _retries.Remove(item.Hash);
 
-    /// <summary>A request ended. Its items were taken before.</summary>
+    /// <summary>Handles the end of a request. Its items must have been processed already.</summary>
     public void OnReply(StateReply reply, TimeSpan now)
     {
         if (_requests.Close(reply.RequestId, reply.Peer) is not { } request) return;
 
-        // An answer that is about nothing is none.
+        // A response that covers no items counts as a failure.
         bool isEmpty = reply is { Outcome: FetchOutcome.Good, Items.Count: 0, Covered: 0 };
         FetchOutcome outcome = isEmpty ? FetchOutcome.Failed : reply.Outcome;
         bool isTried = _requests.ApplyOutcome(request, outcome, reply.RetryAfter, now);
         bool isResponse = outcome is FetchOutcome.Good or FetchOutcome.NotFound;
         if (isResponse) RecordResponse(request, reply, now);
-        else if (isTried) Sources.RecordFailure(request.Source, request.Keys.Items.Count, isLate: outcome == FetchOutcome.Timeout);
+        else if (isTried)
+            Sources.RecordFailure(request.Source, request.Keys.Items.Count, isLate: outcome == FetchOutcome.Timeout);
         Requeue(request, isResponse ? reply.Covered : 0, isTried, now);
     }
 
-    /// <summary>Gives up requests whose answers were lost.</summary>
+    /// <summary>Abandons requests whose responses were lost.</summary>
     public void Expire(TimeSpan now)
     {
         foreach (KeyRequest request in _requests.Expire(now))
@@ -78,7 +79,7 @@ internal sealed class StateRequests
         }
     }
 
-    /// <summary>Asks every source that is free for as much as it gives in the time that is meant.</summary>
+    /// <summary>Sends requests to every free data source, each sized for the target response time.</summary>
     public void SendRequests(TimeSpan now)
     {
         Sources.RankByYield(now);
@@ -90,10 +91,10 @@ internal sealed class StateRequests
         }
     }
 
-    /// <summary>When there will be something to do, if nothing else happens.</summary>
+    /// <summary>Returns the time of the next scheduled work, if no event arrives first.</summary>
     public TimeSpan NextDue(TimeSpan now) => Min(_requests.NextDue(now), _retries.NextDue(now));
 
-    /// <summary>Asks a source for what others failed to give, for what nobody was asked for yet, else for what is late.</summary>
+    /// <summary>Sends a request to a data source: retries first, then new items, otherwise a hedge of a late request.</summary>
     private bool TrySend(int source, TimeSpan now)
     {
         int amount = Sources.BatchSize(source);
@@ -130,7 +131,7 @@ internal sealed class StateRequests
             Sources.Peers.StartCooldown(source, After(now, StateFetchOptions.UnavailableRetryDelay), RefusalReason.Resting);
     }
 
-    /// <summary>What did not come is asked for again, unless somebody else has it to give already.</summary>
+    /// <summary>Queues the items that did not arrive for a retry, unless a duplicate request for them is in flight.</summary>
     private void Requeue(KeyRequest request, int covered, bool isTried, TimeSpan now)
     {
         if (request.Duplicate is not null) return;

@@ -2,22 +2,22 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>The sources of a state: how much each gives in a given time, and how long it may take.</summary>
+/// <summary>Tracks the data sources of a state fetch, and computes the batch size and timeout for each.</summary>
 internal sealed class StateSources
 {
-    /// <summary>Items asked of a source of which nothing is known.</summary>
+    /// <summary>Initial batch size for an unknown source.</summary>
     private const int ItemsFirst = 16;
 
-    /// <summary>Answers may take this many times as long as they usually do.</summary>
+    /// <summary>The timeout as a multiple of the typical response time.</summary>
     private const int TimeoutFactor = 4;
 
-    /// <summary>Bytes assumed for an item before any came.</summary>
+    /// <summary>Assumed item size in bytes until the first item arrives.</summary>
     private const int ItemSizeFirst = 256;
 
-    /// <summary>A source that gives less than this share of what it is asked for is of little use for this root,</summary>
+    /// <summary>A source that serves less than this fraction of the requested items is of little use for this root.</summary>
     private const double UselessBelow = 0.05;
 
-    /// <summary>and one within this distance of the best is as good.</summary>
+    /// <summary>A source whose yield is within this distance of the best counts as equally good.</summary>
     private const double YieldTolerance = 0.1;
 
     private readonly StateFetchOptions _options;
@@ -34,25 +34,27 @@ internal sealed class StateSources
         ResetYields();
     }
 
-    /// <summary>All that are or were there.</summary>
+    /// <summary>All current and departed data sources.</summary>
     public PeerTable Peers { get; }
 
-    /// <summary>Forgets what is known of some: their numbers mean somebody else now, or somebody forgiven.</summary>
+    /// <summary>Resets the statistics of indexes that were reassigned, or whose penalties were cleared.</summary>
     public void Reset(List<int> reassigned)
     {
         foreach (int number in reassigned) (_itemsMax[number], _yield[number]) = (0, 1);
     }
 
-    /// <summary>Another root was given: whoever lacked the last one may have this one.</summary>
+    /// <summary>Resets the yields after a change of root: a source that lacked the previous root may have this one.</summary>
     public void ResetYields() => Array.Fill(_yield, 1);
 
-    /// <summary>True if a source may be asked for an item that others lack. Sources that are fetching the same state themselves
-    /// lack much the same, so that it goes to those that lack least before it goes the round.</summary>
-    /// <param name="lacking">How many lack it.</param>
+    /// <summary>
+    /// Returns true if an item that other sources lack may be requested from this source. Sources that are still syncing the same
+    /// state lack mostly the same items, so those with the best yield are tried first.
+    /// </summary>
+    /// <param name="lacking">Number of sources that lack the item.</param>
     public bool MayHave(int number, int lacking, List<int> tried) =>
         lacking < 2 || _best.Contains(number) || _best.TrueForAll(tried.Contains);
 
-    /// <summary>True if it may be asked for what nobody was asked for yet.</summary>
+    /// <summary>Returns true if the source may receive first requests, not only retries.</summary>
     public bool AcceptsNewItems(int number)
     {
         if (Peers[number].Preference != PeerPreference.Last) return true;
@@ -64,7 +66,7 @@ internal sealed class StateSources
         return true;
     }
 
-    /// <summary>True if somebody is there that is none of these.</summary>
+    /// <summary>Returns true if a usable source exists other than the given ones.</summary>
     public bool AnyExcept(List<int> numbers)
     {
         ReadOnlySpan<PeerEntry> known = Peers.Known;
@@ -76,8 +78,10 @@ internal sealed class StateSources
         return false;
     }
 
-    /// <summary>How many items to ask for: as many as it gives in the time that is meant. A source that is far away has as long
-    /// again as the way takes, or it would never give much.</summary>
+    /// <summary>
+    /// Returns the number of items that the source can serve in the target time. A high-latency source gets a transfer time equal
+    /// to its latency; otherwise its batches would stay very small.
+    /// </summary>
     public int BatchSize(int number)
     {
         int most = _itemsMax[number] > 0 ? _itemsMax[number] : Math.Min(ItemsFirst, _options.ItemsMax);
@@ -86,7 +90,7 @@ internal sealed class StateSources
         return all <= budget ? most : Math.Max(1, (int)(most * (budget / all)));
     }
 
-    /// <summary>How long it has for so many items.</summary>
+    /// <summary>Returns the timeout for a request with the given number of items.</summary>
     public TimeSpan TimeLimit(int number, int items)
     {
         TimeSpan usual = Peers.EstimateResponseTime(number, Size(items));
@@ -97,37 +101,37 @@ internal sealed class StateSources
             : limit;
     }
 
-    /// <summary>Bytes to expect of so many items.</summary>
+    /// <summary>Returns the expected size in bytes of the given number of items.</summary>
     public int Size(int items) => (int)(items * _itemSize);
 
-    /// <summary>Learns from an answer.</summary>
-    /// <param name="items">Items that came, 1 or more.</param>
-    /// <param name="bytes">Their bytes.</param>
-    /// <param name="isFull">True if it was asked for as much as it may be: then it may be asked for twice that.</param>
+    /// <summary>Records a successful response.</summary>
+    /// <param name="items">Number of items received, at least 1.</param>
+    /// <param name="bytes">Their total size.</param>
+    /// <param name="isFull">True if the request had the maximum batch size, which is then doubled.</param>
     public void RecordSuccess(int number, int items, int bytes, bool isFull)
     {
         _itemSize += ((bytes / (double)items) - _itemSize) / 16;
         if (isFull) _itemsMax[number] = Math.Min(_options.ItemsMax, 2 * Math.Max(items, ItemsFirst / 2));
     }
 
-    /// <summary>Learns how much of what it was asked for a source has.</summary>
-    /// <returns>False if it is of little use.</returns>
+    /// <summary>Updates the source's yield: the fraction of the requested items that it has.</summary>
+    /// <returns>False if the source is of little use.</returns>
     public bool RecordYield(int number, int given, int covered)
     {
         if (covered > 0) _yield[number] += (Math.Min(1.0, given / (double)covered) - _yield[number]) / 4;
         return _yield[number] >= UselessBelow;
     }
 
-    /// <summary>Learns that a source gave nothing.</summary>
-    /// <param name="items">Items it was asked for.</param>
-    /// <param name="isLate">True if its answer did not come in time: then it is asked for less.</param>
+    /// <summary>Records that a source returned nothing.</summary>
+    /// <param name="items">Number of items requested.</param>
+    /// <param name="isLate">True if the request timed out, which reduces the batch size.</param>
     public void RecordFailure(int number, int items, bool isLate)
     {
         RecordYield(number, given: 0, covered: 1);
         if (isLate) _itemsMax[number] = Math.Max(1, items / 4);
     }
 
-    /// <summary>Finds those that lack least. Whoever rests is left out: nothing should wait for it.</summary>
+    /// <summary>Finds the sources with the best yield. Sources in cooldown are skipped so that no item waits for them.</summary>
     public void RankByYield(TimeSpan now)
     {
         double most = 0;
@@ -141,7 +145,8 @@ internal sealed class StateSources
         for (int i = 0; i < known.Length; i++)
         {
             ref readonly PeerEntry peer = ref known[i];
-            if (peer.IsPresent && !peer.IsUnsupported && peer.CooldownUntil <= now && _yield[i] >= most - YieldTolerance) _best.Add(i);
+            if (peer.IsPresent && !peer.IsUnsupported && peer.CooldownUntil <= now && _yield[i] >= most - YieldTolerance)
+                _best.Add(i);
         }
     }
 }

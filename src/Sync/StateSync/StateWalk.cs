@@ -5,11 +5,12 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Goes through a stored state from left to right: to write its dump, or to see whether it is whole and
-/// undamaged.</summary>
+/// <summary>
+/// Traverses a stored state from left to right, to write a dump or to verify that the state is complete and intact.
+/// </summary>
 /// <remarks>
-/// The caller looks up what <see cref="NextKeys"/> names, hands the result to <see cref="Take"/>, and reads as far as that goes.
-/// Only what lies to the right of the way down is held, so that memory does not depend on the size of the state.
+/// The caller looks up the keys from <see cref="NextKeys"/>, passes the result to <see cref="Take"/>, and reads as far as
+/// possible. Only nodes to the right of the current path are held, so memory use is independent of the size of the state.
 /// </remarks>
 public sealed class StateWalk
 {
@@ -24,15 +25,17 @@ public sealed class StateWalk
         _ahead.Push(new Step(new StateItemKey(root, IsCode: false), default, 0, isStorage: false));
     }
 
-    /// <summary>True once all was read.</summary>
+    /// <summary>True once the entire state has been read.</summary>
     public bool IsDone => _ahead.Count == 0;
 
-    /// <summary>What is missing or damaged, in words; null if nothing is. Then there is no going on.</summary>
+    /// <summary>
+    /// Human-readable description of missing or corrupt data; null if there is none. The walk cannot continue after an error.
+    /// </summary>
     public string? Fault { get; private set; }
 
-    /// <summary>Names the keys to look up next, each once.</summary>
-    /// <param name="max">How many at most.</param>
-    /// <returns>The walk's own list, valid until the next call.</returns>
+    /// <summary>Returns the distinct keys to look up next.</summary>
+    /// <param name="max">Maximum number of keys.</param>
+    /// <returns>A reused list, valid until the next call.</returns>
     public IReadOnlyList<Hash32> NextKeys(int max)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(max, 1);
@@ -55,8 +58,8 @@ public sealed class StateWalk
         return _keys;
     }
 
-    /// <summary>Takes what was looked up.</summary>
-    /// <param name="found">For each key in order its bytes, or null.</param>
+    /// <summary>Accepts the lookup results.</summary>
+    /// <param name="found">For each key in order, its bytes or null.</param>
     public void Take(IReadOnlyList<byte[]?> found)
     {
         ArgumentNullException.ThrowIfNull(found);
@@ -71,7 +74,7 @@ public sealed class StateWalk
         }
     }
 
-    /// <summary>Reads as far as nodes are here.</summary>
+    /// <summary>Reads until it reaches a node that has not been loaded.</summary>
     /// <param name="items">Receives accounts, each after its slots.</param>
     public void Read(ICollection<StateDumpItem> items)
     {
@@ -92,13 +95,13 @@ public sealed class StateWalk
         }
     }
 
-    /// <summary>Reads a node. What it refers to is put ahead from right to left, since the last comes first.</summary>
+    /// <summary>Reads a node. Its children are pushed from right to left, so that they are popped in order.</summary>
     private bool TryVisit(TrieNodeView view, Step step, Hash32 path, int depth, ICollection<StateDumpItem> items)
     {
         if (view.Kind == TrieNodeKind.Branch)
         {
-            // A slot that stands in the node comes before its neighbours. Only accounts have to come in order, and they never do
-            // that.
+            // A slot embedded in the node is emitted before its siblings. Only accounts must be in order, and they are never
+            // embedded.
             for (int i = TrieNodeView.Radix - 1; i >= 0; i--)
             {
                 if (!TryFollow(view.ChildAt(i), step, With(path, depth, i), depth + 1, items)) return false;
@@ -136,7 +139,7 @@ public sealed class StateWalk
             return true;
         }
 
-        // It was read with its parent.
+        // The embedded node was already validated with its parent.
         if (!TrieNodeView.TryRead(child.Embedded, depth, out TrieNodeView view)) throw new UnreachableException();
         return TryVisit(view, step, path, depth, items);
     }
@@ -149,12 +152,12 @@ public sealed class StateWalk
         return new Hash32(bytes);
     }
 
-    /// <summary>A node that lies ahead, or an account that waits for its code.</summary>
+    /// <summary>A node that is yet to be visited, or an account that is waiting for its code.</summary>
     private sealed class Step(StateItemKey key, Hash32 path, int depth, bool isStorage)
     {
         public StateItemKey Key { get; } = key;
 
-        /// <summary>The nibbles above it, and then zeros.</summary>
+        /// <summary>The nibbles of the path to the node, padded with zeros.</summary>
         public Hash32 Path { get; } = path;
 
         public int Depth { get; } = depth;

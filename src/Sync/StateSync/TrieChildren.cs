@@ -3,17 +3,17 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Finds what hangs below a node. The object is used again for each node.</summary>
+/// <summary>Finds the children of a trie node. The instance is reused for each node.</summary>
 internal sealed class TrieChildren
 {
     /// <summary>What the node refers to by hash: other nodes, storage and code.</summary>
     public List<(StateItemKey Key, TriePosition Place)> Children { get; } = [];
 
-    /// <summary>Share of the state for which nothing more is needed.</summary>
+    /// <summary>Fraction of the state that this node completes without further requests.</summary>
     public double ShareDone { get; private set; }
 
-    /// <summary>Reads a node at its place.</summary>
-    /// <returns>False for bytes that cannot stand there.</returns>
+    /// <summary>Parses a node at its position in the trie.</summary>
+    /// <returns>False if the bytes are not valid at that position.</returns>
     public bool TryRead(ReadOnlySpan<byte> node, TriePosition position)
     {
         Children.Clear();
@@ -43,7 +43,7 @@ internal sealed class TrieChildren
         else if (child.IsHash) Children.Add((new StateItemKey(child.Hash, IsCode: false), position));
         else
         {
-            // It was read with its parent.
+            // The embedded node was already validated with its parent.
             if (!TrieNodeView.TryRead(child.Embedded, position.Depth, out TrieNodeView view)) throw new UnreachableException();
             return TryVisit(view, position);
         }

@@ -1,18 +1,20 @@
 namespace OpSync.Sync.StateSync;
 
-/// <summary>What became of a piece of state that arrived.</summary>
+/// <summary>The result of processing a received state item.</summary>
 public enum TrieDeliveryResult
 {
     /// <summary>It was needed.</summary>
     Processed = 1,
 
-    /// <summary>Nobody asked for it, or it is not needed any more.</summary>
+    /// <summary>It was not requested or is no longer needed.</summary>
     NotRequested = 2,
 
-    /// <summary>It came before.</summary>
+    /// <summary>It was received before.</summary>
     AlreadyProcessed = 3,
 
-    /// <summary>It has the hash that its parent names, and is nothing that belongs there. So the root is no state root, and
-    /// nobody who sent it is at fault.</summary>
+    /// <summary>
+    /// It has the hash that its parent references, but is invalid at that position. The root is therefore not a state root, and
+    /// the sender is not at fault.
+    /// </summary>
     Malformed = 4,
 }

@@ -3,8 +3,10 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Builds one trie after the other from keys that come in any order while they fit into memory. Of more keys, all must
-/// have come in ascending order, and then their number does not matter.</summary>
+/// <summary>
+/// Builds tries one after another. Keys may arrive in any order while they fit in memory. Beyond that, all keys must have arrived
+/// in ascending order, and their number is unlimited.
+/// </summary>
 internal sealed class TrieInput
 {
     private readonly TrieEntries _entries;
@@ -20,20 +22,20 @@ internal sealed class TrieInput
         _trie = new StateTrieBuilder(OnNode);
     }
 
-    /// <summary>Keys of the present trie.</summary>
+    /// <summary>Number of keys in the current trie.</summary>
     public long Count { get; private set; }
 
     /// <summary>The first key that is not greater than the one before; null if they ascend.</summary>
     public Hash32? FirstUnorderedKey { get; private set; }
 
-    /// <summary>A key that came twice; null if none is known of.</summary>
+    /// <summary>A duplicate key, or null if none has been found.</summary>
     public Hash32? DuplicateKey { get; private set; }
 
-    /// <summary>True if there were too many keys to be sorted, and they did not ascend. Then there is no going on.</summary>
+    /// <summary>True if the keys were unordered and too many to sort. The build cannot continue in that case.</summary>
     public bool IsFull { get; private set; }
 
-    /// <summary>Takes the next key.</summary>
-    /// <returns>Nodes that are complete. Take all of them before the next call.</returns>
+    /// <summary>Adds the next key.</summary>
+    /// <returns>Completed nodes. Enumerate all of them before the next call.</returns>
     public IEnumerable<TrieItem> Add(in Hash32 key, ReadOnlyMemory<byte> value)
     {
         if (Count++ > 0 && key.CompareTo(_last) <= 0) FirstUnorderedKey ??= key;
@@ -65,7 +67,7 @@ internal sealed class TrieInput
         while (_built.TryDequeue(out TrieItem node)) yield return node;
     }
 
-    /// <summary>There is no room for one more key: from now on they go into the trie as they come.</summary>
+    /// <summary>Switches to streaming because the sort buffer is full: further keys go directly into the trie.</summary>
     private IEnumerable<TrieItem> Begin(Hash32 key, ReadOnlyMemory<byte> value)
     {
         _isStreaming = true;

@@ -4,15 +4,19 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>What a stored node leads to, for stores that delete what no root needs: see <see cref="ITrieStore"/>.</summary>
+/// <summary>
+/// Extracts the references of a stored node, for stores that prune unreachable items: see <see cref="ITrieStore"/>.
+/// </summary>
 public static class TrieLinks
 {
-    /// <summary>The keys in the store of what a node refers to: other nodes, and of an account its storage and code.</summary>
+    /// <summary>
+    /// Returns the store keys that a node references: its children and, for an account, its storage root and code.
+    /// </summary>
     /// <param name="node">The bytes of a node.</param>
-    /// <exception cref="InvalidDataException">They are no node of a state.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not a state trie node.</exception>
     public static IReadOnlyList<Hash32> Below(ReadOnlyMemory<byte> node)
     {
-        // Nobody notes how deep a node lies, and only a leaf, or one that stands in its parent, depends on it.
+        // A node's depth is not stored, so try each one. Only the validity of a leaf or an embedded node depends on it.
         List<Hash32> links = [];
         for (int depth = 0; depth <= Nibbles.KeyCount; depth++)
         {
@@ -52,7 +56,7 @@ public static class TrieLinks
             return;
         }
 
-        // It was read with its parent.
+        // The embedded node was already validated with its parent.
         if (!TrieNodeView.TryRead(child.Embedded, depth, out TrieNodeView view)) throw new UnreachableException();
         Visit(view, depth, links);
     }

@@ -1,11 +1,13 @@
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Where a node hangs in the state: what is below it, how urgent it is, and how much of the state it stands
-/// for.</summary>
-/// <param name="IsStorage">True in the storage of an account, false among the accounts.</param>
-/// <param name="Depth">Nibbles above it in its trie.</param>
-/// <param name="Path">The first nibbles of its path from the state root, from the highest bits down.</param>
-/// <param name="Share">Part of the state below it, as if all keys were equally full. Hashed keys nearly are.</param>
+/// <summary>
+/// A node's position in the state, which determines its kind of subtree, its priority and the fraction of the state that it
+/// represents.
+/// </summary>
+/// <param name="IsStorage">True in a storage trie, false in the account trie.</param>
+/// <param name="Depth">Depth in its trie, in nibbles.</param>
+/// <param name="Path">The first nibbles of its path from the state root, starting at the highest bits.</param>
+/// <param name="Share">Fraction of the state below it, assuming uniformly distributed keys, which hashed keys nearly are.</param>
 internal readonly record struct TriePosition(bool IsStorage, byte Depth, ulong Path, double Share)
 {
     /// <summary>Nibbles that <see cref="Path"/> holds. Six of an account, and eight of a slot in it.</summary>
@@ -15,18 +17,17 @@ internal readonly record struct TriePosition(bool IsStorage, byte Depth, ulong P
 
     public static TriePosition Root => new(false, 0, 0, 1);
 
-    /// <summary>Smaller is more urgent: the deepest first, since that is what lets nodes above it go, and then from left to
-    /// right.</summary>
+    /// <summary>Lower is more urgent: deepest first, because that completes the ancestors, and then from left to right.</summary>
     public ulong Priority => ((ulong)(byte)~((IsStorage ? 0x80 : 0) | Depth) << 56) | (Path >> 8);
 
-    /// <summary>The place of a child.</summary>
+    /// <summary>Returns the position of a child.</summary>
     public TriePosition Below(int nibble, double share) =>
         this with { Depth = (byte)(Depth + 1), Path = Path | At(nibble), Share = share };
 
-    /// <summary>The place of the storage of an account that ends here.</summary>
+    /// <summary>Returns the position of the storage root of the account at this position.</summary>
     public TriePosition Storage() => new(true, 0, Path & ~(ulong.MaxValue >> (4 * AccountPathMax)), Share);
 
-    /// <summary>The place of its code. Nothing is below code, so that it counts as the deepest.</summary>
+    /// <summary>Returns the position of the account's code. Code has no children, so it counts as the deepest.</summary>
     public TriePosition Code() => new(true, CodeDepth, Path, 0);
 
     private ulong At(int nibble)

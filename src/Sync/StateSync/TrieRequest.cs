@@ -5,31 +5,31 @@ namespace OpSync.Sync.StateSync;
 /// <summary>One node, or piece of code, that is not stored yet.</summary>
 internal sealed class TrieRequest(StateItemKey key, TriePosition position)
 {
-    /// <summary>Memory that a request takes with its places in the tables, bytes, rounded up.</summary>
+    /// <summary>Memory used by a request and its table entries, in bytes, rounded up.</summary>
     public const int Size = 320;
 
     /// <summary>Memory for each further parent.</summary>
     public const int ParentSize = 24;
 
-    /// <summary>How far a request is.</summary>
+    /// <summary>The stage of a request.</summary>
     public enum Stage : byte
     {
-        /// <summary>Nobody looked yet whether it is stored.</summary>
+        /// <summary>Not yet looked up in the store.</summary>
         New,
 
-        /// <summary>The store is looking.</summary>
+        /// <summary>A store lookup is in progress.</summary>
         Looking,
 
         /// <summary>It is not stored.</summary>
         Wanted,
 
-        /// <summary>It was given out to be asked for.</summary>
+        /// <summary>It was returned to the caller to be requested.</summary>
         Asked,
 
-        /// <summary>It is here, and waits for what is below it.</summary>
+        /// <summary>It has been received and is waiting for its children.</summary>
         Here,
 
-        /// <summary>It is stored, or on its way there.</summary>
+        /// <summary>It is stored or queued for storage.</summary>
         Done,
     }
 
@@ -39,18 +39,18 @@ internal sealed class TrieRequest(StateItemKey key, TriePosition position)
 
     public Stage State { get; set; }
 
-    /// <summary>Its bytes, once it is here.</summary>
+    /// <summary>The item's bytes, once received.</summary>
     public ReadOnlyMemory<byte> Bytes { get; set; }
 
-    /// <summary>Requests below it that are not done.</summary>
+    /// <summary>Number of child requests that are not done.</summary>
     public int PendingChildren { get; set; }
 
-    /// <summary>What waits for it; null for the root.</summary>
+    /// <summary>The parent that is waiting for this item; null for the root.</summary>
     public TrieRequest? Parent { get; set; }
 
-    /// <summary>What else waits for it. Contracts share code, and some share storage.</summary>
+    /// <summary>Additional parents. Contracts share code, and some share storage.</summary>
     public List<TrieRequest>? MoreParents { get; set; }
 
-    /// <summary>Share of the state that counts as done together with it: that of its further places.</summary>
+    /// <summary>Fraction of the state at the item's additional positions, which completes together with the item.</summary>
     public double DuplicateShare { get; set; }
 }

@@ -3,25 +3,25 @@ using OpSync.Codec.StateTrie;
 
 namespace OpSync.Sync.StateSync;
 
-/// <summary>Knows which nodes and code of a state are missing, and lets each be stored only after everything below it.</summary>
+/// <summary>
+/// Tracks the missing nodes and code of a state, and releases each item for storage only after all its descendants.
+/// </summary>
 /// <remarks>
-/// So a stored node proves that its whole subtree is stored. That is what makes a restart cheap: only the root is given, and
-/// whatever is stored already is not looked into. A hash goes this way:
+/// A stored node therefore implies that its entire subtree is stored. This makes a restart cheap: it needs only the root, and
+/// stored subtrees are skipped. Each hash passes through these stages:
 /// <code>
-/// named by a node ─ is it stored? ─ no ─ missing ─ asked for ─ here ─ all below it is stored ─ to be stored
-///                   TakeLooks                Missing      Process                              TakeFinished
-///                   OnLooked                                                                   OnStored
+/// referenced ─ stored? ─ no ─ missing ─ requested ─ received ─ descendants stored ─ ready to store
 /// </code>
-/// The caller looks up, asks and stores; nothing here waits. Memory is bounded whatever the shape of the state is. What is asked
-/// for reserves room for all that it may name. When there is none, a single node is asked for at a time, the deepest, and what it
-/// names is finished before anything beside it.
+/// The caller performs the lookups, requests and writes; nothing here blocks. Memory is bounded for any shape of trie, because
+/// each request reserves memory for all the children it may reference. When the budget is exhausted, only the deepest node is
+/// requested, one at a time, and its subtree is finished before any sibling.
 /// </remarks>
 public sealed class TrieSync
 {
-    /// <summary>What a node may add when it arrives: its bytes, and sixteen children.</summary>
+    /// <summary>Memory that a node may add on arrival: its bytes and 16 children.</summary>
     private const int NodeReservation = 576 + (16 * TrieRequest.Size);
 
-    /// <summary>What most code takes.</summary>
+    /// <summary>Memory that is enough for most contract code.</summary>
     private const int CodeReservation = 32 << 10;
 
     /// <summary>Memory that a finished item takes besides its bytes.</summary>
@@ -43,8 +43,10 @@ public sealed class TrieSync
     private int _pendingLookups;
     private bool _isRootFinished;
 
-    /// <param name="bytesMax">Memory that it may take, 1 MiB or more. It is passed by the way from the root to one slot at most,
-    /// and by code of unusual length.</param>
+    /// <param name="bytesMax">
+    /// Memory budget, at least 1 MiB. It can be exceeded by at most one path from the root to a slot, and by unusually large
+    /// code.
+    /// </param>
     public TrieSync(long bytesMax = 64L << 20)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytesMax, 1L << 20);
@@ -57,25 +59,25 @@ public sealed class TrieSync
     /// <summary>True once everything below the root is durable, and the root itself.</summary>
     public bool IsComplete => _isRootFinished && _notDurable.Count == 0;
 
-    /// <summary>Part of the state that is finished, 0 to 1: by the space of keys, which hashes fill evenly.</summary>
+    /// <summary>Completed fraction of the state, 0 to 1, measured over the key space, which hashes fill uniformly.</summary>
     public double ShareDone { get; private set; }
 
     /// <summary>Memory in use, bytes.</summary>
     public long Bytes => _requestBytes + _finishedBytes + _spareBytes;
 
-    /// <summary>Items given out by <see cref="TakeMissing"/> that have not arrived.</summary>
+    /// <summary>Number of items returned by <see cref="TakeMissing"/> that have not arrived.</summary>
     public int Requested { get; private set; }
 
-    /// <summary>Items known to be missing and not given out yet.</summary>
+    /// <summary>Number of items that are known to be missing and have not been requested yet.</summary>
     public int Waiting => _wanted.Count;
 
     /// <summary>Items that wait for <see cref="TakeFinished"/>, or for <see cref="OnStored"/>.</summary>
     public int NotDurable => _notDurable.Count;
 
-    /// <summary>True if nothing but what is asked for can bring it on: not the store either.</summary>
+    /// <summary>True if progress depends only on outstanding requests, and not on the store.</summary>
     public bool IsWaitingForResponses => _pendingLookups == 0 && _new.Count == 0 && !IsStoreBehind;
 
-    /// <summary>Begins with a root, or goes over to a newer one. What is stored counts, and so does what is here.</summary>
+    /// <summary>Starts with a root, or switches to a newer one. Items that are already stored or received are reused.</summary>
     public void Begin(Hash32 root)
     {
         foreach (TrieRequest request in _requests.Values)
@@ -94,8 +96,9 @@ public sealed class TrieSync
         else Want(null, new StateItemKey(root, IsCode: false), TriePosition.Root);
     }
 
-    /// <summary>Keys of which the caller must find out whether they are stored. The answers go to
-    /// <see cref="OnLookupCompleted"/>.</summary>
+    /// <summary>
+    /// Takes the keys that the caller must look up in the store. Pass the results to <see cref="OnLookupCompleted"/>.
+    /// </summary>
     public void TakeLookups(int max, ICollection<Hash32> keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
@@ -109,7 +112,7 @@ public sealed class TrieSync
         }
     }
 
-    /// <summary>The store has looked.</summary>
+    /// <summary>Handles the result of a store lookup.</summary>
     public void OnLookupCompleted(Hash32 key, bool isStored)
     {
         if (!_requests.TryGetValue(key, out TrieRequest? request) || request.State != TrieRequest.Stage.Looking) return;
@@ -131,8 +134,10 @@ public sealed class TrieSync
         _wanted.Enqueue(request, request.Position.Priority);
     }
 
-    /// <summary>Gives out what is to be asked for: the deepest first, and from left to right. Fewer than there are, or none,
-    /// while memory or the store would not keep up.</summary>
+    /// <summary>
+    /// Takes the items to request: deepest first, then from left to right. Returns fewer items, or none, while memory is short or
+    /// the store is behind.
+    /// </summary>
     public void TakeMissing(int max, ICollection<StateItemKey> items)
     {
         ArgumentNullException.ThrowIfNull(items);
@@ -152,16 +157,16 @@ public sealed class TrieSync
         }
     }
 
-    /// <summary>True if an item was given out and is still needed.</summary>
+    /// <summary>Returns true if an item has been requested and is still needed.</summary>
     public bool IsRequested(StateItemKey key) =>
         _requests.TryGetValue(key.StoreKey, out TrieRequest? request) && request.State == TrieRequest.Stage.Asked;
 
-    /// <summary>Takes what arrived.</summary>
-    /// <param name="hash">Keccak-256 of the bytes, computed by the caller.</param>
-    /// <param name="bytes">A node, or code. Kept until it is stored.</param>
+    /// <summary>Processes a received item.</summary>
+    /// <param name="hash">Keccak-256 hash of the bytes, computed by the caller.</param>
+    /// <param name="bytes">A node or code. Retained until it is stored.</param>
     public TrieDeliveryResult Process(Hash32 hash, ReadOnlyMemory<byte> bytes)
     {
-        // One row of bytes may be both a node and somebody's code.
+        // The same bytes may be both a trie node and a contract's code.
         TrieDeliveryResult node = Process(new StateItemKey(hash, IsCode: false), bytes);
         TrieDeliveryResult code = Process(new StateItemKey(hash, IsCode: true), bytes);
         return node == TrieDeliveryResult.Malformed || code == TrieDeliveryResult.NotRequested ? node
@@ -169,8 +174,8 @@ public sealed class TrieSync
             : node;
     }
 
-    /// <summary>Gives out what is to be stored, children before their parents. The order must be kept over all calls.</summary>
-    /// <param name="bytesMax">Where to stop. There is always one item, if there is any.</param>
+    /// <summary>Takes the items to store, children before their parents. The order must be preserved across calls.</summary>
+    /// <param name="bytesMax">Size at which to stop. At least one item is returned if any is available.</param>
     public void TakeFinished(long bytesMax, ICollection<TrieItem> items)
     {
         ArgumentNullException.ThrowIfNull(items);
@@ -187,7 +192,7 @@ public sealed class TrieSync
         if (_notDurable.Remove(item.Hash)) _finishedBytes -= item.Bytes.Length + FinishedSize;
     }
 
-    /// <summary>True while so much waits for the store that nothing more is asked for: the store sets the pace.</summary>
+    /// <summary>True while the store's backlog is so large that new requests are suspended (backpressure).</summary>
     private bool IsStoreBehind => _finishedBytes > _bytesMax / 4;
 
     private static int ReservationFor(TrieRequest request) => request.Key.IsCode ? CodeReservation : NodeReservation;
@@ -200,7 +205,7 @@ public sealed class TrieSync
         _spareBytes = 0;
         if (Bytes + _reserved + ReservationFor(request) <= _bytesMax) return true;
 
-        // One at a time, and only when all that it could have named is known: then the deepest is really the deepest.
+        // Allow one request at a time, and only when no lookup is pending, so that the chosen node really is the deepest.
         return Requested == 0 && _pendingLookups == 0 && _new.Count == 0;
     }
 
@@ -239,7 +244,7 @@ public sealed class TrieSync
     {
         if (_notDurable.Contains(key.StoreKey))
         {
-            // Whatever names it is stored after it.
+            // The item is already queued, so any node that references it is stored after it.
             ShareDone += position.Share;
             if (parent is null) Finish();
             return;
@@ -260,8 +265,8 @@ public sealed class TrieSync
         _new.Enqueue(request);
     }
 
-    /// <summary>An item has all that is below it. The same may now be true of what waited for it.</summary>
-    /// <param name="isNew">False if it is stored already.</param>
+    /// <summary>Completes an item whose subtree is done, and then any ancestors that were waiting only for it.</summary>
+    /// <param name="isNew">False if the item is already stored.</param>
     private void Close(TrieRequest first, bool isNew)
     {
         _closing.Push(first);

@@ -2,28 +2,30 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>A row of the canonical index with its link.</summary>
+/// <summary>A row of the canonical index, with the block's parent hash.</summary>
 public readonly record struct CanonicalRow(Hash32 Hash, Hash32 Parent, TrustRank Rank)
 {
-    /// <summary>True if readers, peers and nodes get the block.</summary>
+    /// <summary>True if the block is served to readers, peers and nodes.</summary>
     public bool IsVisible => Rank >= TrustRank.Signed;
 }
 
-/// <summary>Where a block goes that is appended.</summary>
-/// <param name="IsCanonical">True if its height gets this block or this rank now.</param>
-/// <param name="Rank">The rank that its height has then.</param>
+/// <summary>The effect of an appended block on the canonical index.</summary>
+/// <param name="IsCanonical">True if the height's row is set to this block or this rank.</param>
+/// <param name="Rank">The height's resulting rank.</param>
 /// <param name="Conflict">As in <see cref="AppendResult"/>.</param>
 /// <param name="Replaced">As in <see cref="AppendResult"/>.</param>
 public readonly record struct Placement(bool IsCanonical, TrustRank Rank, Hash32? Conflict, Hash32? Replaced);
 
-/// <summary>What an append may do to the canonical index, the same for every store: it adds to what readers have, and never
-/// changes or breaks it.</summary>
+/// <summary>
+/// The rules by which an append updates the canonical index in every store: it may extend the canonical chain, but never change
+/// or break it.
+/// </summary>
 /// <remarks>
 /// <code>
-/// readers have   48 == 49 == 50                      50' comes: stored beside 50, which stays
-/// and            48 == 49 == 50     51' -- 52'       51' names 50': in doubt, and so is what hangs on it
+/// canonical   48 == 49 == 50                   50' arrives: it is stored, and 50 stays canonical
+/// and         48 == 49 == 50     51' -- 52'    the parent of 51' is 50': 51' and its descendants get rank Doubted
 /// </code>
-/// Only <see cref="CanonicalSwitch"/> replaces blocks: all at a time, once the whole branch is there.
+/// Only <see cref="CanonicalSwitch"/> replaces blocks, atomically, once the entire branch is stored.
 /// </remarks>
 public static class CanonicalAppendRules
 {
@@ -43,12 +45,13 @@ public static class CanonicalAppendRules
                 ? new Placement(false, row.Rank, row.Hash, null) : new Placement(true, rank, conflict, row.Hash);
         }
 
-        if (row.Rank == TrustRank.None) return new Placement(false, TrustRank.None, hash, null);   // refused
+        // The block was rejected earlier.
+        if (row.Rank == TrustRank.None) return new Placement(false, TrustRank.None, hash, null);
         return rank > row.Rank
             ? new Placement(true, rank, conflict, null) : new Placement(false, row.Rank, row.IsVisible ? null : conflict, null);
     }
 
-    /// <summary>True if readers may have a block between its neighbours.</summary>
+    /// <summary>Returns true if a block is consistent with its neighbors and may become visible to readers.</summary>
     public static bool Fits(Hash32 hash, Hash32 parent, CanonicalRow? below, CanonicalRow? above)
     {
         if (above is { IsVisible: true } child && child.Parent != hash) return false;

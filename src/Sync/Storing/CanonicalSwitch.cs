@@ -2,26 +2,30 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>Works out what becomes of the canonical index where stored blocks take the place of others, so that whatever readers
-/// have afterwards links. A store feeds it the rows from <see cref="From"/> upwards, and writes what it says in one
-/// commit.</summary>
+/// <summary>
+/// Computes the changes to the canonical index for a reorg, so that the canonical chain stays linked. The store feeds it the rows
+/// from <see cref="From"/> upwards, and writes the result in one commit.
+/// </summary>
 /// <remarks>
 /// <code>
-/// before   19 == 20 == 21 == 22 == 23 == 24                   24 hung on 23, and goes with it
+/// before   19 == 20 == 21 == 22 == 23 == 24                  24 descends from 23 and is reorged out with it
 /// blocks          \
-///                   == 21' = 22' = 23'     24' (in doubt)     24' was in doubt until 23' came: it comes too
+///                   == 21' = 22' = 23'     24' (Doubted)     24' descends from 23' and becomes canonical too
 /// </code>
-/// If the lowest block does not link to the one below, that one is in doubt: the blocks were vouched for, and it was not.
+/// If the lowest new block does not link to the block below it, that block gets rank Doubted, because the request confirms only
+/// the new blocks.
 /// </remarks>
-/// <param name="blocks">Stored blocks with the hashes of their parents, ascending.</param>
-/// <param name="rank">Rank of whoever vouches for them.</param>
+/// <param name="blocks">Stored blocks with their parent hashes, ascending.</param>
+/// <param name="rank">Trust rank of the request.</param>
 public sealed class CanonicalSwitch(IReadOnlyList<(BlockId Block, Hash32 Parent)> blocks, TrustRank rank)
 {
-    /// <summary>Most blocks that may lose their place above. Nobody leaves more than that; so it is a mistake.</summary>
+    /// <summary>
+    /// Maximum number of blocks above the new ones that may be reorged out. No real reorg is deeper, so more indicates an error.
+    /// </summary>
     private const ulong ReorgDepthMax = 1 << 20;
 
     private int _next;
-    private BlockId _last;   // the highest block that was followed
+    private BlockId _last;   // the highest block visited so far
     private (ulong Number, Hash32 Parent)? _first;
     private BlockId _oldHead;
     private bool _isRefused;
@@ -29,41 +33,43 @@ public sealed class CanonicalSwitch(IReadOnlyList<(BlockId Block, Hash32 Parent)
     /// <summary>The lowest row that is to be read.</summary>
     public ulong From => blocks[0].Block.Number - Math.Min(1, blocks[0].Block.Number);
 
-    /// <summary>True if it may be done, and all rows were there.</summary>
+    /// <summary>True if the reorg is allowed and all rows were present.</summary>
     public bool IsAllowed => !_isRefused && _next == blocks.Count;
 
-    /// <summary>Blocks that take the place of another one.</summary>
+    /// <summary>Blocks that replace a different block at their height.</summary>
     public List<(BlockId Block, Hash32 Parent)> Replacements { get; } = [];
 
-    /// <summary>Blocks that have their height already and only get the rank.</summary>
+    /// <summary>Blocks that are already in the index and only get the higher rank.</summary>
     public List<BlockId> Raised { get; } = [];
 
-    /// <summary>A height below whose block is in doubt now.</summary>
+    /// <summary>The height below the new blocks that gets rank Doubted, or null.</summary>
     public ulong? Doubted { get; private set; }
 
-    /// <summary>Heights above that get another rank: blocks that hung on what is left, or that waited for what is
-    /// taken.</summary>
+    /// <summary>
+    /// Heights above the new blocks whose rank changes: descendants of the old branch, or doubted descendants of the new one.
+    /// </summary>
     public (BlockRange Heights, TrustRank Rank)? Above { get; private set; }
 
-    /// <summary>What readers are to hear; null if they lose nothing.</summary>
+    /// <summary>The reorg to publish; null if no visible block is removed.</summary>
     public StoredReorg? Change => _first is not { } first ? null
         : new StoredReorg(0, first.Number, first.Parent, _oldHead, Above?.Rank == TrustRank.Signed ? _last : blocks[^1].Block);
 
-    /// <summary>Takes the next row.</summary>
-    /// <returns>True if the one above it is wanted too.</returns>
+    /// <summary>Visits the next higher row.</summary>
+    /// <returns>True if the row above it is needed too.</returns>
     public bool Visit(ulong number, in CanonicalRow row)
     {
         if (_next == blocks.Count) return VisitAbove(number, row);
         (BlockId block, Hash32 parent) = blocks[_next];
         if (number < block.Number)
         {
-            if (_next > 0 || !row.IsVisible || row.Hash == parent) return true;   // above the first, it is one that stays
+            // Above the first new block, such a row is unchanged.
+            if (_next > 0 || !row.IsVisible || row.Hash == parent) return true;
             if (!TryReorgOut(new BlockId(number, row.Hash), row.Parent, row.Rank)) return false;
             Doubted = number;
             return true;
         }
 
-        if (number > block.Number || row.Rank > rank) return Refuse();   // nothing stands there, or more than we have
+        if (number > block.Number || row.Rank > rank) return Refuse();   // the height has no row, or has a higher rank
         _next++;
         _last = block;
         if (row.Hash == block.Hash)
@@ -90,7 +96,7 @@ public sealed class CanonicalSwitch(IReadOnlyList<(BlockId Block, Hash32 Parent)
             case null or TrustRank.Signed when row.Rank == TrustRank.Doubted && isLinked:
                 return ExtendAbove(block, TrustRank.Signed);
             case TrustRank.Signed when row.IsVisible && !isLinked:
-                (Above, _last) = (null, blocks[^1].Block);   // they would not fit below it
+                (Above, _last) = (null, blocks[^1].Block);   // they would not link to the canonical block above
                 return false;
             default:
                 return false;

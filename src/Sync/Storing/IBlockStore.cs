@@ -3,13 +3,12 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>The verified blocks of one chain. Bound to (chain id, genesis hash) when it is opened.</summary>
+/// <summary>The verified blocks of one chain. Bound to (chain ID, genesis hash) when it is opened.</summary>
 /// <remarks>
-/// Blocks are stored by hash; a canonical index maps a height to a hash and the rank that set it. What readers have is one chain:
-/// two neighbours of rank <see cref="TrustRank.Signed"/> or higher link. An append adds to it and never changes it, as
-/// <see cref="CanonicalAppendRules"/> says; <see cref="SetCanonicalAsync"/> goes over to another branch. Reads may run in parallel with the one
-/// writer.
-/// Infrastructure faults are exceptions; disk full is <see cref="StoreFullException"/>.
+/// Blocks are stored by hash, and a canonical index maps each height to a hash and the rank that set it. Readers see a single
+/// chain: adjacent blocks of rank <see cref="TrustRank.Signed"/> or higher always link. An append extends that chain but never
+/// changes it (see <see cref="CanonicalAppendRules"/>); <see cref="SetCanonicalAsync"/> performs a reorg. Reads may run in
+/// parallel with the single writer. Infrastructure faults throw; a full disk throws <see cref="StoreFullException"/>.
 /// </remarks>
 public interface IBlockStore : IAsyncDisposable
 {
@@ -19,12 +18,12 @@ public interface IBlockStore : IAsyncDisposable
     /// <summary>Genesis hash of the chain.</summary>
     Hash32 GenesisHash { get; }
 
-    /// <summary>The receipts of its blocks; null where none can be kept.</summary>
+    /// <summary>The receipt store; null if this store does not support receipts.</summary>
     IReceiptStore? Receipts => null;
 
-    /// <summary>Appends in one commit. Idempotent. When it returns, everything is durable.</summary>
-    /// <param name="items">At most a few hundred blocks; the caller groups them.</param>
-    /// <param name="cancellationToken">Honoured before the commit begins, not within it.</param>
+    /// <summary>Appends the blocks in one commit. Idempotent. All blocks are durable on return.</summary>
+    /// <param name="items">At most a few hundred blocks; the caller batches them.</param>
+    /// <param name="cancellationToken">Observed only before the commit begins.</param>
     /// <returns>One result per item, in order.</returns>
     ValueTask<IReadOnlyList<AppendResult>> AppendAsync(IReadOnlyList<AppendItem> items, CancellationToken cancellationToken);
 
@@ -33,35 +32,45 @@ public interface IBlockStore : IAsyncDisposable
     /// <param name="first">Lowest height to touch.</param>
     ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken);
 
-    /// <summary>Takes rank away: no canonical block of these heights has a higher one than this. What is finalized keeps its
-    /// rank, and so does what only a caller vouches for.</summary>
-    /// <remarks>Blocks whose rank becomes <see cref="TrustRank.None"/> are refused. They stay stored and count as absent for
-    /// everybody. No later append of the same block and no anchor above gives them a rank again, since whoever writes it may not
-    /// know yet. Only <see cref="SetCanonicalAsync"/> does.</remarks>
-    /// <param name="rankMax">The highest rank that stays.</param>
-    /// <param name="cancellationToken">Cancels between pages. The highest blocks come first.</param>
+    /// <summary>
+    /// Caps the rank of the canonical blocks at these heights. Blocks of finalized rank or caller rank are not affected.
+    /// </summary>
+    /// <remarks>
+    /// Blocks lowered to <see cref="TrustRank.None"/> are rejected: they stay stored but are treated as absent. Neither a later
+    /// append nor an anchor above restores their rank, because that writer may be unaware of the rejection. Only
+    /// <see cref="SetCanonicalAsync"/> does.
+    /// </remarks>
+    /// <param name="rankMax">The highest remaining rank.</param>
+    /// <param name="cancellationToken">Cancels between batches. The highest blocks are processed first.</param>
     ValueTask LowerRankAsync(BlockRange range, TrustRank rankMax, CancellationToken cancellationToken);
 
-    /// <summary>Makes stored blocks canonical in one commit, in place of others of the same or a lower rank: the chain has left
-    /// those, and what hung on them. <see cref="CanonicalSwitch"/> says what else follows.</summary>
-    /// <param name="blocks">Stored blocks, ascending, each height once, at most a few thousand. One that is canonical already
-    /// gets the rank if that is higher, also if it was refused.</param>
-    /// <param name="rank">Rank of whoever says so. Never re-points a finalized height.</param>
-    /// <param name="cancellationToken">Honoured before the commit begins.</param>
-    /// <returns>False if a higher rank stands at one of the heights or a block is not stored. Nothing has changed then.</returns>
+    /// <summary>
+    /// Makes stored blocks canonical in one commit. Blocks of the same or a lower rank at those heights are reorged out, with
+    /// their descendants. See <see cref="CanonicalSwitch"/> for the other effects.
+    /// </summary>
+    /// <param name="blocks">
+    /// Stored blocks, ascending, one per height, at most a few thousand. A block that is already canonical is raised to the given
+    /// rank, even if it was rejected.
+    /// </param>
+    /// <param name="rank">Trust rank of the request. A finalized height is never replaced.</param>
+    /// <param name="cancellationToken">Observed only before the commit begins.</param>
+    /// <returns>False, with no changes, if one of the heights has a higher rank or a block is not stored.</returns>
     ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken);
 
-    /// <summary>Changes of what readers have, in their order: blocks that were replaced or taken away. The latest
-    /// <see cref="StoredReorg.KeptMax"/> are kept.</summary>
-    /// <param name="after">Sequence of the last one that is known; 0 for all.</param>
+    /// <summary>
+    /// Returns the reorgs in order: canonical blocks that were replaced or removed. The latest <see cref="StoredReorg.KeptMax"/>
+    /// are retained.
+    /// </summary>
+    /// <param name="after">Sequence number of the last known reorg; 0 for all.</param>
     ValueTask<IReadOnlyList<StoredReorg>> ReadChangesAsync(long after, CancellationToken cancellationToken) => new([]);
 
-    /// <summary>The canonical block of a height, or null.</summary>
-    /// <param name="rankMin">A block below this rank counts as absent: what only a caller vouches for is not served.</param>
+    /// <summary>Returns the canonical block at a height, or null.</summary>
+    /// <param name="rankMin">A block below this rank is treated as absent, so that blocks of caller rank are not served.</param>
     ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, CancellationToken cancellationToken);
 
-    /// <summary>The same, with the block's bytes in buffers of the caller if the store can do that.</summary>
-    ValueTask<StoredBlock?> GetAsync(ulong number, TrustRank rankMin, BlockBufferScope buffers, CancellationToken cancellationToken) =>
+    /// <summary>Returns the canonical block at a height, using the caller's buffers if the store supports that.</summary>
+    ValueTask<StoredBlock?> GetAsync(
+        ulong number, TrustRank rankMin, BlockBufferScope buffers, CancellationToken cancellationToken) =>
         GetAsync(number, rankMin, cancellationToken);
 
     /// <summary>The block with a hash, canonical or not, or null.</summary>
@@ -81,15 +90,18 @@ public interface IBlockStore : IAsyncDisposable
     ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
         BlockRange range, TrustRank rankMin, int countMax, long bytesMax, CancellationToken cancellationToken);
 
-    /// <summary>The same, with the blocks' bytes in buffers of the caller if the store can do that.</summary>
+    /// <summary>Reads canonical blocks like the other overload, using the caller's buffers if the store supports that.</summary>
     ValueTask<IReadOnlyList<StoredBlock>> ReadAsync(
-        BlockRange range, TrustRank rankMin, int countMax, long bytesMax, BlockBufferScope? buffers, CancellationToken cancellationToken) =>
+        BlockRange range, TrustRank rankMin, int countMax, long bytesMax,
+        BlockBufferScope? buffers, CancellationToken cancellationToken) =>
         ReadAsync(range, rankMin, countMax, bytesMax, cancellationToken);
 
-    /// <summary>Headers of canonical blocks from a height downwards, without reading the blocks. Ends at the first height that is
-    /// absent or has no header beside it: blocks that an older version stored have none.</summary>
-    /// <param name="rankMin">Blocks below this rank count as absent.</param>
-    /// <param name="countMax">At most so many, 1 or more.</param>
+    /// <summary>
+    /// Reads canonical headers from a height downwards, without reading the blocks. Stops at the first height that is absent or
+    /// has no stored header; blocks stored by older versions have none.
+    /// </summary>
+    /// <param name="rankMin">Blocks below this rank are treated as absent.</param>
+    /// <param name="countMax">Maximum number of headers, at least 1.</param>
     ValueTask<IReadOnlyList<StoredHeader>> ReadHeadersAsync(
         ulong from, TrustRank rankMin, int countMax, CancellationToken cancellationToken) => new([]);
 
@@ -101,14 +113,16 @@ public interface IBlockStore : IAsyncDisposable
     /// <summary>Number of stored blocks, canonical or not.</summary>
     ValueTask<long> CountAsync(CancellationToken cancellationToken);
 
-    /// <summary>What the store holds, and how much more it can take. Costs the same for a chain of any length.</summary>
+    /// <summary>Returns the store's usage and free space. The cost is independent of the chain's length.</summary>
     ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken);
 
-    /// <summary>The lowest height from which on all blocks together have at most so many bytes; 0 if nothing lies below it.
-    /// Whoever deletes by size asks this: it says what is left.</summary>
+    /// <summary>
+    /// Returns the lowest height from which the stored blocks total at most the given bytes; 0 if no block is below it.
+    /// Size-based pruning uses this to decide what to retain.
+    /// </summary>
     ValueTask<ulong> FindCutAsync(long bytes, CancellationToken cancellationToken);
 
-    /// <summary>Deletes blocks below a height and gives their space back.</summary>
-    /// <returns>Blocks deleted.</returns>
+    /// <summary>Deletes the blocks below a height and reclaims their space.</summary>
+    /// <returns>Number of blocks deleted.</returns>
     ValueTask<long> PruneBelowAsync(ulong number, CancellationToken cancellationToken);
 }

@@ -15,12 +15,12 @@ public interface IBlockStores
     /// this process does not serve it.</summary>
     string? RulesOf(ulong chainId);
 
-    /// <summary>How much of a chain is kept; null for all of it.</summary>
+    /// <summary>Returns a chain's retention policy; null to retain everything.</summary>
     RetentionPolicy? RetentionOf(ulong chainId);
 
-    /// <summary>For how long the receipts of a chain are kept; null for as long as its blocks.</summary>
+    /// <summary>Returns a chain's retention policy for receipts; null to retain them as long as their blocks.</summary>
     RetentionPolicy? ReceiptRetentionOf(ulong chainId);
 
-    /// <summary>These rules themselves, or null.</summary>
+    /// <summary>Returns a chain's rules, or null.</summary>
     ChainSpec? SpecOf(ulong chainId);
 }

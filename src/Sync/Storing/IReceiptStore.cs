@@ -2,28 +2,34 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>The receipts of a chain's blocks, kept beside the blocks. The header of a block proves them, so what is lost or
-/// deleted can be fetched again.</summary>
-/// <remarks>Thread-safe. Deleted with the blocks by <see cref="IBlockStore.PruneBelowAsync"/>.</remarks>
+/// <summary>
+/// Stores the receipts of a chain's blocks. Receipts are verified against the block header, so lost or deleted ones can be
+/// fetched again.
+/// </summary>
+/// <remarks>Thread-safe. <see cref="IBlockStore.PruneBelowAsync"/> deletes receipts together with their blocks.</remarks>
 public interface IReceiptStore
 {
-    /// <summary>Keeps the receipts of stored blocks, except those that are there already. Where room is short, that is for
-    /// blocks, and nothing is kept.</summary>
+    /// <summary>
+    /// Stores the receipts of stored blocks, skipping those already present. If disk space is low, it is left for blocks and
+    /// nothing is stored.
+    /// </summary>
     /// <param name="items">At most a few hundred.</param>
-    /// <param name="head">The height of the chain now: see <see cref="DeleteAsync"/>.</param>
+    /// <param name="head">The chain's current height: see <see cref="DeleteAsync"/>.</param>
     ValueTask AppendAsync(IReadOnlyList<StoredReceipts> items, ulong head, CancellationToken cancellationToken);
 
     /// <summary>Reads the receipts of blocks.</summary>
-    /// <param name="bytesMax">Bytes of all lists together; the first one is given whatever it has.</param>
-    /// <returns>For each block its list; null where there is none, and no bytes where there was no room for it.</returns>
+    /// <param name="bytesMax">Maximum total size of the lists. The first list is returned regardless of its size.</param>
+    /// <returns>One list per block: null if there is none, or empty if it would exceed the size limit.</returns>
     ValueTask<IReadOnlyList<byte[]?>> ReadAsync(
         IReadOnlyList<BlockId> blocks, long bytesMax, CancellationToken cancellationToken);
 
-    /// <summary>The highest blocks that may have a transaction: those with its beginning.</summary>
+    /// <summary>Returns the highest blocks that may contain a transaction, matched by a prefix of its hash.</summary>
     ValueTask<IReadOnlyList<BlockId>> FindAsync(Hash32 transaction, CancellationToken cancellationToken);
 
-    /// <summary>Deletes the receipts of blocks below a height, and those that were fetched while the chain was below another: so
-    /// old ones that somebody wanted stay as long as new ones.</summary>
+    /// <summary>
+    /// Deletes receipts by block height and by the chain's height when they were fetched, so that old receipts fetched on demand
+    /// are retained as long as new ones.
+    /// </summary>
     ValueTask DeleteAsync(ulong blocksBelow, ulong fetchedBelow, CancellationToken cancellationToken);
 
     /// <summary>Bytes that the receipts from a height on take.</summary>

@@ -2,14 +2,16 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>The way into the silo's one store writer.</summary>
+/// <summary>The input queue of the silo's single store writer.</summary>
 public interface IStoreQueue
 {
-    /// <summary>Hands a proven block over. The writer owns its accounted bytes from then on, returns them once it is durable and
-    /// then acknowledges it to the range.</summary>
-    /// <returns>False if the queue of its chain is full; nothing was taken.</returns>
+    /// <summary>
+    /// Enqueues a verified block. The writer takes over its budget lease, releases it once the block is durable, and then sends
+    /// an acknowledgment to the range.
+    /// </summary>
+    /// <returns>False if the chain's queue is full, in which case the caller keeps the lease.</returns>
     bool TryEnqueue(StoreJob job);
 
-    /// <summary>True if the block was handed over and is not yet acknowledged.</summary>
+    /// <summary>Returns true if the block is enqueued and not yet acknowledged.</summary>
     bool IsQueued(ulong chainId, Hash32 hash);
 }

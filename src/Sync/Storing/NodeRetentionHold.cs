@@ -2,23 +2,28 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>Whether a node that is behind keeps stored blocks from being deleted. One that never comes back must not hold
-/// them for ever.</summary>
+/// <summary>
+/// Decides whether a lagging node prevents stored blocks from being pruned. A node that never returns must not hold them
+/// indefinitely.
+/// </summary>
 public static class NodeRetentionHold
 {
-    /// <summary>Blocks that are fetched for a node at most. Beyond that it needs a snapshot.</summary>
+    /// <summary>Maximum number of blocks that are fetched for a node. A node that is further behind needs a snapshot.</summary>
     public const ulong FetchMax = 1_000_000;
 
-    /// <summary>Who stops on a Friday evening finds its blocks on Monday.</summary>
+    /// <summary>
+    /// How long blocks are retained for an unavailable node. A node that stops on Friday evening can still resume on Monday.
+    /// </summary>
     public static readonly TimeSpan UnavailableMax = TimeSpan.FromDays(3);
 
-    /// <summary>True if the blocks above a node's head are kept for it.</summary>
+    /// <summary>Returns true if the blocks above a node's head are retained for it.</summary>
     /// <param name="stored">The lowest and the highest stored height.</param>
-    /// <param name="head">The node's newest block.</param>
-    /// <remarks>How long it has been away is told by the chain: the machine's clock may be off by months.</remarks>
+    /// <param name="head">Height of the node's latest block.</param>
+    /// <remarks>The downtime is measured by block timestamps, because the system clock may be wrong by months.</remarks>
     public static bool Holds(ChainSpec chain, BlockRange stored, ulong head, NodeState state)
     {
-        if (stored.First > head && stored.First - head > FetchMax) return false;   // it goes on from elsewhere, if at all
+        // Too far behind: the node must recover by other means.
+        if (stored.First > head && stored.First - head > FetchMax) return false;
         bool isUnavailable = state is NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped or NodeState.Paused;
         return !isUnavailable || head >= stored.Last || chain.TimeOf(stored.Last) - chain.TimeOf(head) <= UnavailableMax;
     }

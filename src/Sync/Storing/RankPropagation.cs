@@ -2,14 +2,18 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>Follows the links down from an anchor, and says how far its rank reaches. A store feeds it the rows from the one
-/// above the anchor down to the one below <paramref name="lowest"/>.</summary>
-/// <remarks>What readers do not have yet is shown to them only if it links to what they have above and below.</remarks>
+/// <summary>
+/// Follows parent hashes down from an anchor to find how far its rank propagates. The store feeds it the rows from the one above
+/// the anchor down to the one below <paramref name="lowest"/>.
+/// </summary>
+/// <remarks>
+/// Blocks that are not yet visible to readers become visible only if they link to the canonical blocks above and below them.
+/// </remarks>
 /// <param name="anchor">The highest block that gets the rank.</param>
-/// <param name="lowest">The lowest height that may get it now.</param>
+/// <param name="lowest">The lowest height that may get it in this pass.</param>
 public sealed class RankPropagation(BlockId anchor, ulong lowest)
 {
-    private BlockId? _below;   // the block that the last one names as its parent
+    private BlockId? _below;   // the parent of the last visited block
     private bool _hasHidden, _isDetached;
 
     /// <summary>The lowest block that gets the rank; null if there is none.</summary>
@@ -18,11 +22,11 @@ public sealed class RankPropagation(BlockId anchor, ulong lowest)
     /// <summary>Only blocks that have this rank already get the higher one.</summary>
     public TrustRank RankMin => _hasHidden && _isDetached ? TrustRank.Signed : TrustRank.Caller;
 
-    /// <summary>Where the links go on below; null if they end.</summary>
+    /// <summary>The block at which the next pass continues; null if the linked run ends.</summary>
     public BlockId? Next => Reached == lowest && lowest > 0 ? _below : null;
 
-    /// <summary>Takes the next row below.</summary>
-    /// <returns>True if the one below it is wanted too.</returns>
+    /// <summary>Visits the next lower row.</summary>
+    /// <returns>True if the row below it is needed too.</returns>
     public bool Visit(ulong number, in CanonicalRow row)
     {
         if (number > anchor.Number)

@@ -3,22 +3,23 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>How much of a chain is kept; the oldest blocks beyond it go.</summary>
-/// <param name="Unit">What <paramref name="Amount"/> counts.</param>
+/// <summary>A chain's retention policy. Older blocks beyond it are pruned.</summary>
+/// <param name="Unit">The unit of <paramref name="Amount"/>.</param>
 /// <param name="Amount">Blocks, days or bytes.</param>
 public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
 {
-    /// <summary>Keeps nothing at all.</summary>
+    /// <summary>Retains nothing.</summary>
     public static readonly RetentionPolicy Nothing;
 
-    /// <summary>Keeps what is younger than a day.</summary>
+    /// <summary>Retains one day.</summary>
     public static readonly RetentionPolicy Day = new(RetentionUnit.Days, 1);
 
     /// <summary>True for <see cref="Nothing"/>.</summary>
     public bool IsNothing => Amount == 0;
 
-    /// <summary>Newest blocks that no rule deletes: a chain may still replace 1,500 of them, and nodes start a little
-    /// behind.</summary>
+    /// <summary>
+    /// Number of latest blocks that are never pruned: a reorg may still replace 1,500 of them, and nodes start slightly behind.
+    /// </summary>
     public const ulong NewestKept = 5_000;
 
     private static readonly (string Name, long Bytes)[] Sizes =
@@ -27,7 +28,7 @@ public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
         ("MiB", 1L << 20), ("GiB", 1L << 30), ("TiB", 1L << 40),
     ];
 
-    /// <summary>Reads <c>100000</c> (blocks), <c>30d</c> (days) or <c>50GB</c>; false for anything else.</summary>
+    /// <summary>Parses <c>100000</c> (blocks), <c>30d</c> (days) or <c>50GB</c>. Returns false for anything else.</summary>
     public static bool TryParse(string text, out RetentionPolicy rule)
     {
         rule = default;
@@ -48,27 +49,30 @@ public readonly record struct RetentionPolicy(RetentionUnit Unit, long Amount)
         return true;
     }
 
-    /// <summary>The height below which blocks go; 0 if none do.</summary>
-    /// <param name="cut">For a rule in bytes: the height from which on the blocks have no more than these; see
-    /// <see cref="IBlockStore.FindCutAsync"/>.</param>
+    /// <summary>Returns the height below which blocks are pruned; 0 if none are.</summary>
+    /// <param name="cut">
+    /// For a policy in bytes: the lowest height from which the blocks fit the limit; see <see cref="IBlockStore.FindCutAsync"/>.
+    /// </param>
     /// <param name="first">Lowest stored height.</param>
     /// <param name="head">Highest stored height.</param>
-    /// <param name="needed">Lowest height that somebody still needs; null if nobody does.</param>
-    /// <remarks>Days count back from the newest block. The machine's clock may be off by months, and what is deleted is
-    /// gone.</remarks>
+    /// <param name="needed">Lowest height that is still needed; null if there is none.</param>
+    /// <remarks>
+    /// Days are counted back from the latest block, because the system clock may be wrong by months and deletion is irreversible.
+    /// </remarks>
     public ulong FindEnd(ChainSpec chain, ulong cut, ulong first, ulong head, ulong? needed)
     {
         ulong end = Unit switch
         {
             RetentionUnit.Blocks => head + 1 - Math.Min((ulong)Amount, head + 1),
-            RetentionUnit.Days => FirstSince(chain, first, head, chain.TimeOf(head) - TimeSpan.FromDays(Math.Min(Amount, MaxDays))),
+            RetentionUnit.Days =>
+                FirstSince(chain, first, head, chain.TimeOf(head) - TimeSpan.FromDays(Math.Min(Amount, MaxDays))),
             _ => cut,
         };
         end = Math.Min(end, head - Math.Min(head, NewestKept));
         return needed < end ? needed.Value : end;
     }
 
-    /// <summary>As it is written in a configuration.</summary>
+    /// <summary>Formats the policy in configuration syntax.</summary>
     public override string ToString() => Unit switch
     {
         RetentionUnit.Blocks => Amount.ToString(CultureInfo.InvariantCulture),

@@ -1,12 +1,12 @@
 namespace OpSync.Sync.Storing;
 
-/// <summary>What a <see cref="RetentionPolicy"/> counts.</summary>
+/// <summary>The unit of a <see cref="RetentionPolicy"/>.</summary>
 public enum RetentionUnit : byte
 {
     /// <summary>Heights below the head.</summary>
     Blocks = 1,
 
-    /// <summary>Days since the block was made.</summary>
+    /// <summary>Days since the block was produced.</summary>
     Days = 2,
 
     /// <summary>Bytes of payloads.</summary>

@@ -1,29 +1,30 @@
 namespace OpSync.Sync.Storing;
 
-/// <summary>Finds where a chain is cut so that its blocks and their receipts together have no more than some bytes.</summary>
-/// <remarks>The less blocks may have, the fewer receipts stay with them. So it halves the span in which their share
-/// lies.</remarks>
-/// <param name="bytes">What both may have.</param>
-/// <param name="receipts">What all receipts have.</param>
+/// <summary>Finds the pruning height at which a chain's blocks and receipts together fit a size limit.</summary>
+/// <remarks>
+/// A smaller allowance for blocks also retains fewer receipts, so this is a binary search for the blocks' share of the limit.
+/// </remarks>
+/// <param name="bytes">The size limit for both.</param>
+/// <param name="receipts">Total size of all stored receipts.</param>
 public sealed class SizeRetentionSearch(long bytes, long receipts)
 {
-    /// <summary>What is deleted beyond need is a few thousandths.</summary>
+    /// <summary>Maximum number of search steps. This limits excess pruning to a few thousandths.</summary>
     private const int IterationsMax = 9;
 
     private readonly long _bytes = bytes;
     private long _low = Math.Max(0, bytes - receipts), _high = bytes;
     private int _iterations;
 
-    /// <summary>Bytes of blocks for which <see cref="IBlockStore.FindCutAsync"/> is to be asked next.</summary>
+    /// <summary>The block allowance in bytes to pass to <see cref="IBlockStore.FindCutAsync"/> next.</summary>
     public long Blocks { get; private set; } = Math.Max(0, bytes - receipts);
 
-    /// <summary>The lowest height that may stay; 0 if nothing has to go.</summary>
+    /// <summary>The lowest height to retain; 0 if nothing must be pruned.</summary>
     public ulong End { get; private set; }
 
-    /// <summary>Takes the answer.</summary>
-    /// <param name="end">The lowest height from which on blocks have no more than <see cref="Blocks"/>.</param>
-    /// <param name="receiptBytes">What the receipts from there on have.</param>
-    /// <returns>True if another one is wanted.</returns>
+    /// <summary>Accepts the result of one search step.</summary>
+    /// <param name="end">The lowest height from which the blocks total at most <see cref="Blocks"/> bytes.</param>
+    /// <param name="receiptBytes">Size of the receipts from that height on.</param>
+    /// <returns>True if another step is needed.</returns>
     public bool Take(ulong end, long receiptBytes)
     {
         if (_iterations++ == 0 || Blocks + receiptBytes <= _bytes) (_low, End) = (Blocks, end);

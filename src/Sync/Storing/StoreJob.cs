@@ -2,11 +2,12 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>A proven block on its way to the store.</summary>
+/// <summary>A verified block that is queued for the store.</summary>
 /// <param name="Item">The block and its rank.</param>
-/// <param name="Range">Whom to acknowledge; null for a block that no range asked for.</param>
-/// <param name="Lease">The bytes of the block. The writer gives them back once they are stored.</param>
-/// <param name="Done">Hears what the store did, once it is durable; null if the store refused the block. Must return at
-/// once.</param>
+/// <param name="Range">The range that receives the acknowledgment; null if no range requested the block.</param>
+/// <param name="Lease">The block's budget lease, which the writer releases once the block is stored.</param>
+/// <param name="Done">
+/// Called with the result once it is durable, or with null if the store rejected the block. Must not block.
+/// </param>
 public sealed record StoreJob(
     ulong ChainId, AppendItem Item, RangeKey? Range, BudgetLease Lease, Action<AppendResult?>? Done = null);

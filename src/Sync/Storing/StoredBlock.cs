@@ -3,14 +3,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>A verified block as it lies in the store.</summary>
-/// <param name="ParentHash">Hash of the block below.</param>
-/// <param name="Timestamp">Seconds since 1970.</param>
-/// <param name="Wire">The complete success response of payload_by_number: result code, version, snappy framing.
-/// Never changed; where the block came with a <see cref="StoreJob.Lease"/>, valid until it is stored.</param>
+/// <summary>A verified block in its stored form.</summary>
+/// <param name="ParentHash">Hash of the parent block.</param>
+/// <param name="Timestamp">Unix time in seconds.</param>
+/// <param name="Wire">
+/// The complete success response of payload_by_number: result code, version, snappy framing. Immutable. If the block came with a
+/// <see cref="StoreJob.Lease"/>, valid only until it is stored.
+/// </param>
 /// <param name="Signature">The unsafe block signer's 65-byte signature, if known.</param>
-/// <param name="Header">Its header in RLP, for the store to keep beside it; null if nobody has made it. Blocks are read without
-/// it.</param>
+/// <param name="Header">The RLP header to store with the block; null if it was not computed. Reads do not return it.</param>
 public sealed record StoredBlock(
     ulong Number, Hash32 Hash, Hash32 ParentHash, ulong Timestamp, ReadOnlyMemory<byte> Wire, byte[]? Signature = null,
     byte[]? Header = null)

@@ -2,23 +2,27 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Storing;
 
-/// <summary>Readers had some blocks, and have others now or none. The store writes it in the commit that does it, whoever gave
-/// the order.</summary>
-/// <param name="Sequence">Rises with each change of a chain.</param>
+/// <summary>
+/// A reorg in the store: canonical blocks were replaced or removed. The store records it in the same commit as the change,
+/// whichever component requested it.
+/// </summary>
+/// <param name="Sequence">Increases with each reorg of a chain.</param>
 /// <param name="First">Lowest height that changed.</param>
-/// <param name="Parent">Hash of the block below it, which stayed.</param>
-/// <param name="OldHead">The highest block that readers have no more.</param>
-/// <param name="NewHead">The highest block that came with the change; the one below <paramref name="First"/> if none did.</param>
+/// <param name="Parent">Hash of the common ancestor below it.</param>
+/// <param name="OldHead">The highest block that was reorged out.</param>
+/// <param name="NewHead">The highest block that became canonical; the block below <paramref name="First"/> if none did.</param>
 public readonly record struct StoredReorg(long Sequence, ulong First, Hash32 Parent, BlockId OldHead, BlockId NewHead)
 {
-    /// <summary>Changes that a store remembers. Whoever tells of them reads them several times a second.</summary>
+    /// <summary>
+    /// Number of reorgs that a store retains. The component that publishes them polls several times per second.
+    /// </summary>
     public const int KeptMax = 64;
 
-    /// <summary>The block below all that changed; null if there is none.</summary>
+    /// <summary>The common ancestor; null if there is none.</summary>
     public BlockId? Below => First == 0 ? null : new BlockId(First - 1, Parent);
 
-    /// <summary>Several changes as one: everything that went, and everything that came.</summary>
-    /// <returns>Null for none.</returns>
+    /// <summary>Merges several reorgs into one that covers all removed and added blocks.</summary>
+    /// <returns>Null for an empty list.</returns>
     public static StoredReorg? Merge(IReadOnlyList<StoredReorg> changes)
     {
         if (changes is not [var earliest, ..]) return null;
@@ -32,9 +36,9 @@ public readonly record struct StoredReorg(long Sequence, ulong First, Hash32 Par
         return lowest with { Sequence = changes[^1].Sequence, OldHead = oldHead, NewHead = changes[^1].NewHead };
     }
 
-    /// <summary>What readers are to hear where blocks lose their rank and nothing comes in their place.</summary>
-    /// <param name="lowered">The blocks with their rows as they were before, the highest first.</param>
-    /// <returns>Null if readers had none of them.</returns>
+    /// <summary>Creates the reorg for blocks that lose their rank without being replaced.</summary>
+    /// <param name="lowered">The blocks with their previous rows, the highest first.</param>
+    /// <returns>Null if none of them was visible to readers.</returns>
     public static StoredReorg? FromLowered(IEnumerable<(BlockId Block, CanonicalRow Row)> lowered)
     {
         (BlockId Block, CanonicalRow Row)[] gone = [.. lowered.Where(static l => l.Row.IsVisible)];

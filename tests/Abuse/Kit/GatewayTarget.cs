@@ -47,7 +47,10 @@ public sealed class GatewayTarget : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        (await Opsync.RunAsync("demo-chain", "--rollup", _temp["rollup.json"], "--data-dir", _temp["source"], "--blocks", $"{Blocks}", "--profile", "Default")).ExpectExit(0);
+        (await Opsync.RunAsync(
+            "demo-chain", "--rollup", _temp["rollup.json"], "--data-dir", _temp["source"],
+            "--blocks", $"{Blocks}", "--profile", "Default"))
+            .ExpectExit(0);
         ChainId = (ulong)JsonNode.Parse(await File.ReadAllTextAsync(_temp["rollup.json"]))!["l2_chain_id"]!;
         JsonArray tokens = [];
         Admin = NewToken(tokens, "admin", "read", "sync", "admin");
@@ -88,15 +91,20 @@ public sealed class GatewayTarget : IAsyncLifetime
         return client;
     }
 
-    /// <summary>Every route of the REST interface with its method, from the document that the process itself gives, parameters filled in.</summary>
+    /// <summary>
+    /// Every route of the REST interface with its method, from the document that the process itself gives, parameters filled in.
+    /// </summary>
     internal async Task<List<(string Method, string Path)>> RoutesAsync()
     {
         using HttpClient client = NewClient(Admin);
         JsonNode document = JsonNode.Parse(await client.GetStringAsync("/openapi/v1.json", Ct))!;
         List<(string, string)> routes = [];
-        foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject().Where(static p => !p.Key.StartsWith("/rpc/", StringComparison.Ordinal)))   // see Rpc
+        // see Rpc
+        foreach ((string template, JsonNode? operations) in document["paths"]!.AsObject()
+            .Where(static p => !p.Key.StartsWith("/rpc/", StringComparison.Ordinal)))
         {
-            string path = template.Replace("{chain}", "demo", StringComparison.Ordinal).Replace("{block}", "1", StringComparison.Ordinal)
+            string path = template.Replace("{chain}", "demo", StringComparison.Ordinal)
+                .Replace("{block}", "1", StringComparison.Ordinal)
                 .Replace("{id}", $"{ChainId}-0192f0c0aaaabbbbccccddddeeeeffff", StringComparison.Ordinal)
                 .Replace("{hash}", "0x" + new string('1', 64), StringComparison.Ordinal)
                 .Replace("{state}", "0x" + new string('1', 64), StringComparison.Ordinal).Replace(
@@ -109,7 +117,9 @@ public sealed class GatewayTarget : IAsyncLifetime
         return routes;
     }
 
-    /// <summary>A connection that has sent this, with a small window so that what it does not read stays where it was made.</summary>
+    /// <summary>
+    /// A connection that has sent this, with a small window so that what it does not read stays where it was made.
+    /// </summary>
     internal async Task<Socket> ConnectAsync(string request)
     {
         Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 8 << 10, NoDelay = true };
@@ -120,7 +130,8 @@ public sealed class GatewayTarget : IAsyncLifetime
 
     /// <summary>A request as bytes.</summary>
     internal static string Request(string method, string path, string token, string body = "", int? length = null) =>
-        $"{method} {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\nContent-Length: {length ?? body.Length}\r\n\r\n{body}";
+        $"{method} {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\n"
+        + $"Content-Length: {length ?? body.Length}\r\n\r\n{body}";
 
     /// <summary>While the abuse lasts: others are served.</summary>
     internal async Task AssertServesAsync(string during) => Report($"{during}: served within {await AskAsync():0.000} s");
@@ -131,10 +142,14 @@ public sealed class GatewayTarget : IAsyncLifetime
         double seconds = await AskAsync();
         ProcessStats figures = ProcessStats.Of(_process.Id);
         Report($"served after {seconds:0.000} s; idle {_idle}; now {figures}; peak {figures.MemoryPeak >> 20} MiB");
-        Assert.True(figures.MemoryPeak <= _idle.Memory + MemoryMoreMax, $"{figures.MemoryPeak >> 20} MiB at the worst, {_idle.Memory >> 20} MiB when idle");
+        Assert.True(
+            figures.MemoryPeak <= _idle.Memory + MemoryMoreMax,
+            $"{figures.MemoryPeak >> 20} MiB at the worst, {_idle.Memory >> 20} MiB when idle");
     }
 
-    /// <summary>Fails unless a caller gets what it asks for: the status, a block, an answer of JSON-RPC. Returns the seconds it took.</summary>
+    /// <summary>
+    /// Fails unless a caller gets what it asks for: the status, a block, an answer of JSON-RPC. Returns the seconds it took.
+    /// </summary>
     private async Task<double> AskAsync()
     {
         long started = Stopwatch.GetTimestamp();
@@ -144,10 +159,14 @@ public sealed class GatewayTarget : IAsyncLifetime
         foreach (string path in (string[])["/v1/status", "/v1/chains/demo/blocks/3", "/readyz"])
         {
             using HttpResponseMessage response = await client.GetAsync(path, patience.Token);
-            Assert.True(response.IsSuccessStatusCode, $"{path}: {(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Ct)}");
+            Assert.True(
+                response.IsSuccessStatusCode,
+                $"{path}: {(int)response.StatusCode} {await response.Content.ReadAsStringAsync(Ct)}");
         }
 
-        using StringContent call = new("""{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x3",true]}""", new MediaTypeHeaderValue("application/json"));
+        using StringContent call = new(
+            """{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber","params":["0x3",true]}""",
+            new MediaTypeHeaderValue("application/json"));
         using HttpResponseMessage answer = await client.PostAsync(Rpc, call, patience.Token);
         Assert.Equal("0x3", (string?)JsonNode.Parse(await answer.Content.ReadAsStringAsync(Ct))!["result"]!["number"]);
         return Stopwatch.GetElapsedTime(started).TotalSeconds;
@@ -157,9 +176,15 @@ public sealed class GatewayTarget : IAsyncLifetime
     {
         string token = "opsync_" + Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32));
         string hash = "sha256:" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
-        tokens.Add(new JsonObject { ["name"] = name, ["hash"] = hash, ["scopes"] = new JsonArray([.. scopes.Select(static s => (JsonNode)s)]) });
+        tokens.Add(new JsonObject
+        {
+            ["name"] = name,
+            ["hash"] = hash,
+            ["scopes"] = new JsonArray([.. scopes.Select(static s => (JsonNode)s)])
+        });
         return token;
     }
 
-    private static void Report(FormattableString text) => TestContext.Current.TestOutputHelper!.WriteLine(text.ToString(CultureInfo.InvariantCulture));
+    private static void Report(FormattableString text) =>
+        TestContext.Current.TestOutputHelper!.WriteLine(text.ToString(CultureInfo.InvariantCulture));
 }

@@ -13,11 +13,13 @@ internal readonly record struct ProcessStats(long Memory, long MemoryPeak, int S
     {
         string[] status = File.ReadAllLines($"/proc/{processId}/status");
         string[] files = Directory.GetFiles($"/proc/{processId}/fd");
-        int sockets = files.Count(static f => new FileInfo(f).LinkTarget?.StartsWith("socket:", StringComparison.Ordinal) == true);
+        int sockets = files.Count(
+            static f => new FileInfo(f).LinkTarget?.StartsWith("socket:", StringComparison.Ordinal) == true);
         return new ProcessStats(Kilobytes("VmRSS:") * 1024, Kilobytes("VmHWM:") * 1024, sockets, files.Length - sockets);
 
         long Kilobytes(string name) => long.Parse(
-            status.First(l => l.StartsWith(name, StringComparison.Ordinal))[name.Length..^2].Trim(), CultureInfo.InvariantCulture);
+            status.First(l => l.StartsWith(name, StringComparison.Ordinal))[name.Length..^2].Trim(),
+            CultureInfo.InvariantCulture);
     }
 
     public override string ToString() => $"{Memory >> 20} MiB resident, {Sockets} sockets, {Others} other descriptors";

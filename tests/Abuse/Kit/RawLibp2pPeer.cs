@@ -24,9 +24,14 @@ internal sealed class RawLibp2pPeer : IDisposable
     public static IPAddress Source(int subnet, int host = 1) => new([127, (byte)(1 + (subnet >> 8)), (byte)subnet, (byte)host]);
 
     /// <summary>Connects from a source address; null when the target refused or dropped it.</summary>
-    public static async Task<RawLibp2pPeer?> ConnectAsync(IPEndPoint target, IPAddress source, CancellationToken cancellationToken)
+    public static async Task<RawLibp2pPeer?> ConnectAsync(
+        IPEndPoint target, IPAddress source, CancellationToken cancellationToken)
     {
-        Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, LingerState = new LingerOption(true, 0) };
+        Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            NoDelay = true,
+            LingerState = new LingerOption(true, 0)
+        };
         try
         {
             socket.Bind(new IPEndPoint(source, 0));
@@ -40,7 +45,9 @@ internal sealed class RawLibp2pPeer : IDisposable
         }
     }
 
-    /// <summary>Connects and goes through the handshake, yamux agreed on inside it; null when it was refused on the way.</summary>
+    /// <summary>
+    /// Connects and goes through the handshake, yamux agreed on inside it; null when it was refused on the way.
+    /// </summary>
     public static async Task<RawLibp2pPeer?> SecureAsync(IPEndPoint target, IPAddress source, CancellationToken cancellationToken)
     {
         if (await ConnectAsync(target, source, cancellationToken) is not { } stranger) return null;
@@ -175,5 +182,6 @@ internal sealed class RawLibp2pPeer : IDisposable
         return whole;
     }
 
-    private static byte[] Line(string text) => [(byte)(text.Length + 1), .. System.Text.Encoding.ASCII.GetBytes(text), (byte)'\n'];
+    private static byte[] Line(string text) =>
+        [(byte)(text.Length + 1), .. System.Text.Encoding.ASCII.GetBytes(text), (byte)'\n'];
 }

@@ -28,7 +28,9 @@ public sealed class Target : IAsyncLifetime
     /// <summary>Files that a process may open on the way that are no connections: libraries, the store.</summary>
     private const int OthersMore = 24;
 
-    /// <summary>Sockets that the runtime may make for itself. All tests together have no more: what each of them left would add up.</summary>
+    /// <summary>
+    /// Sockets that the runtime may make for itself. All tests together have no more: what each of them left would add up.
+    /// </summary>
     private const int SocketsMore = 2;
 
     private readonly TempDirectory _temp = new();
@@ -113,18 +115,24 @@ public sealed class Target : IAsyncLifetime
         return await AskAsync(swarm, 9);
     }
 
-    /// <summary>The end of every test: both kinds of honest peers are served, no descriptor is left, memory is within bounds.</summary>
+    /// <summary>
+    /// The end of every test: both kinds of honest peers are served, no descriptor is left, memory is within bounds.
+    /// </summary>
     internal async Task AssertUnharmedAsync(string during = "")
     {
         double connected = await AskAsConnectedAsync(), newcomer = await AskAsNewcomerAsync();
         ProcessStats before = Figures;
-        ProcessStats figures = await WhenAsync(f => f.Sockets <= _base.Sockets + SocketsMore && f.Memory <= _base.Memory + MemoryLeftMax);
+        ProcessStats figures = await WhenAsync(
+            f => f.Sockets <= _base.Sockets + SocketsMore && f.Memory <= _base.Memory + MemoryLeftMax);
         TestContext.Current.TestOutputHelper!.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"served after {connected:0.000} s (connected) and {newcomer:0.000} s (newcomer); at the start {_base}; at the end of the abuse {before}; then {figures}. {during}"));
+            $"served after {connected:0.000} s (connected) and {newcomer:0.000} s (newcomer); at the start {_base}; "
+                + $"at the end of the abuse {before}; then {figures}. {during}"));
         Assert.True(figures.Sockets <= _base.Sockets + SocketsMore, $"{figures.Sockets} sockets, {_base.Sockets} at the start");
-        Assert.True(figures.Others <= _base.Others + OthersMore, $"{figures.Others} other descriptors, {_base.Others} at the start");
-        Assert.True(figures.Memory <= _base.Memory + MemoryLeftMax, $"{figures.Memory >> 20} MiB, {_base.Memory >> 20} MiB at the start");
+        Assert.True(
+            figures.Others <= _base.Others + OthersMore, $"{figures.Others} other descriptors, {_base.Others} at the start");
+        Assert.True(
+            figures.Memory <= _base.Memory + MemoryLeftMax, $"{figures.Memory >> 20} MiB, {_base.Memory >> 20} MiB at the start");
     }
 
     private async Task<double> AskAsync(Swarm swarm, ulong number)
@@ -138,13 +146,17 @@ public sealed class Target : IAsyncLifetime
             DialResult dial = await swarm.DialAsync(Address.PeerId, [Address], Ct);
             last = $"dial: {dial.Outcome} {dial.Detail}";
             if (!dial.IsConnected) continue;
-            ExchangeResult result = await Exchange.RequestAsync(swarm, Address.PeerId!, _protocols, request, new ExchangeLimits(), Ct);
+            ExchangeResult result = await Exchange.RequestAsync(
+                swarm, Address.PeerId!, _protocols, request, new ExchangeLimits(), Ct);
             using PooledResponse? response = result.Response;
             last = $"request: {result.Outcome}, code {response?.Memory.Span[0]}";
-            if (result.IsOk && response!.Memory.Span[0] == (byte)ResultCode.Success) return Stopwatch.GetElapsedTime(started).TotalSeconds;
+            if (result.IsOk && response!.Memory.Span[0] == (byte)ResultCode.Success)
+                return Stopwatch.GetElapsedTime(started).TotalSeconds;
         }
 
-        Assert.Fail($"an honest peer was not served within {TestTime.Max}: {last}; {(_process.HasExited ? "the server is gone" : Figures.ToString())}");
+        Assert.Fail(
+            $"an honest peer was not served within {TestTime.Max}: {last}; "
+            + $"{(_process.HasExited ? "the server is gone" : Figures.ToString())}");
         return 0;
     }
 
@@ -175,7 +187,8 @@ public sealed class Target : IAsyncLifetime
         return figures;
     }
 
-    private static Swarm NewSwarm(PeerIdentity identity) => new(new SwarmOptions(), identity, NullLogger.Instance, TimeProvider.System);
+    private static Swarm NewSwarm(PeerIdentity identity) =>
+        new(new SwarmOptions(), identity, NullLogger.Instance, TimeProvider.System);
 }
 
 /// <summary>All abuse goes to one process, one test after the other.</summary>

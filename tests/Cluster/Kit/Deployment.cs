@@ -9,13 +9,16 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>The service as it is deployed, over a database of its own: processes, the peers they ask, and a look into the database that
-/// asks none of them.</summary>
+/// <summary>
+/// The service as it is deployed, over a database of its own: processes, the peers they ask, and a look into the database that
+/// asks none of them.
+/// </summary>
 internal sealed class Deployment : IAsyncDisposable
 {
 
     /// <summary>Time that a peer takes for an answer: one silo, and three.</summary>
-    private static readonly TimeSpan s_peerLatency = TimeSpan.FromMilliseconds(320), s_peerLatencyOfMany = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_peerLatency = TimeSpan.FromMilliseconds(320),
+        s_peerLatencyOfMany = TimeSpan.FromMilliseconds(500);
 
     private readonly TempDirectory _temp = new();
     private readonly SampleBlocks _blocks;
@@ -56,7 +59,9 @@ internal sealed class Deployment : IAsyncDisposable
     /// <param name="postgres">Where the database is made.</param>
     /// <param name="blocks">What the peers serve.</param>
     /// <param name="peers">How many of them.</param>
-    /// <param name="silos">0 for one process that is silo and gateway at once, else how many silos there are beside a gateway.</param>
+    /// <param name="silos">
+    /// 0 for one process that is silo and gateway at once, else how many silos there are beside a gateway.
+    /// </param>
     /// <param name="gapEvery">Each height that is a multiple of this is lacked by one of them; 0 for none.</param>
     /// <param name="networks">A network for each silo; null where all share this machine's.</param>
     /// <param name="name">By which the database is reached; null for that of the server.</param>
@@ -119,7 +124,13 @@ internal sealed class Deployment : IAsyncDisposable
             {
                 using HttpResponseMessage posted = await _http.PostAsJsonAsync(
                     "/v1/ranges",
-                    new { chain = $"{_blocks.Spec.ChainId}", first, last = _blocks.Count, anchor = new { number = _blocks.Tip.Number, hash = _blocks.Tip.Hash.ToString() } },
+                    new
+                    {
+                        chain = $"{_blocks.Spec.ChainId}",
+                        first,
+                        last = _blocks.Count,
+                        anchor = new { number = _blocks.Tip.Number, hash = _blocks.Tip.Hash.ToString() }
+                    },
                     Token);
                 return (await posted.Content.ReadFromJsonAsync<JsonNode>(Token))!;
             },
@@ -225,7 +236,8 @@ internal sealed class Deployment : IAsyncDisposable
     public async Task<HashSet<ulong>> DurableAsync()
     {
         HashSet<ulong> durable = [];
-        foreach (BlockRun island in await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token))
+        foreach (BlockRun island in await _store.GetIslandsAsync(
+            new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token))
         {
             for (ulong number = island.Range.First; number <= island.Range.Last; number++) durable.Add(number);
         }
@@ -236,14 +248,16 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>The database holds the whole chain, linked to the tip.</summary>
     public async Task AssertCompleteAsync()
     {
-        BlockRun whole = Assert.Single(await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token));
+        BlockRun whole = Assert.Single(
+            await _store.GetIslandsAsync(new BlockRange(1, (ulong)_blocks.Count), TrustRank.Caller, Token));
         Assert.Equal((1UL, (ulong)_blocks.Count), (whole.Range.First, whole.Range.Last));
         Assert.Equal(_blocks.Tip.Hash, (await _store.GetCanonicalAsync(_blocks.Tip.Number, Token))!.Value.Hash);
         Assert.Equal(_blocks.Count, await CountAsync());
     }
 
     /// <summary>Waits until this many blocks are durable.</summary>
-    public Task StoredAsync(long count) => UntilAsync(async () => await CountAsync() >= count, () => $"{count} blocks were never reached.");
+    public Task StoredAsync(long count) =>
+        UntilAsync(async () => await CountAsync() >= count, () => $"{count} blocks were never reached.");
 
     /// <summary>Where things stand, for the message of a test that failed.</summary>
     public async Task<string> DescribeAsync(string range)
@@ -258,7 +272,8 @@ internal sealed class Deployment : IAsyncDisposable
             report = e.Message;
         }
 
-        return $"{await CountAsync()} blocks; {report}\n{string.Join('\n', _silos.Concat(_gateways).Select((m, i) => $"-- member {i}\n{m.Said}"))}";
+        return $"{await CountAsync()} blocks; {report}\n"
+            + $"{string.Join('\n', _silos.Concat(_gateways).Select((m, i) => $"-- member {i}\n{m.Said}"))}";
     }
 
     /// <summary>From here on the peers answer at once: what is left need not last.</summary>
@@ -286,15 +301,19 @@ internal sealed class Deployment : IAsyncDisposable
         {
             ulong lacking = i;
             _peers.Add(await RecordingPeer.StartAsync(
-                _blocks, silos > 1 ? s_peerLatencyOfMany : s_peerLatency, n => gapEvery > 0 && n % gapEvery == 0 && n / gapEvery % (ulong)peers == lacking));
+                _blocks, silos > 1 ? s_peerLatencyOfMany : s_peerLatency,
+                n => gapEvery > 0 && n % gapEvery == 0 && n / gapEvery % (ulong)peers == lacking));
         }
 
         _connection = connection;
         if (_release is null) await OpenAsync();
-        string seen = networks is null ? connection : connection.Replace(postgres.Directory, networks.HostAddress, StringComparison.Ordinal);
+        string seen = networks is null
+            ? connection
+            : connection.Replace(postgres.Directory, networks.HostAddress, StringComparison.Ordinal);
         string[] common =
         [
-            "--rollup", _temp["rollup.json"], "--postgres", seen, "--p2p-peer-rate", "1000", "--p2p-listen", "none", "--log-level", "error",
+            "--rollup", _temp["rollup.json"], "--postgres", seen,
+            "--p2p-peer-rate", "1000", "--p2p-listen", "none", "--log-level", "error",
             .. _peers.SelectMany(p => new[] { "--peer", p.Address }), .. _more,
         ];
         AddMembers(common, silos, networks);
@@ -330,7 +349,8 @@ internal sealed class Deployment : IAsyncDisposable
             if (i == 0) GatewayPort = gatewayPort;
             _silos.Add(new Member(
                 [
-                    "silo", .. cluster, "--data-dir", _temp[$"silo-{i}"], "--cluster-silo-name", $"silo-{i}", "--cluster-address", address,
+                    "silo", .. cluster, "--data-dir", _temp[$"silo-{i}"],
+                    "--cluster-silo-name", $"silo-{i}", "--cluster-address", address,
                     "--cluster-silo-port", $"{FreePort.Find()}", "--cluster-gateway-port", $"{gatewayPort}",
                     "--health-listen", health,
                 ],

@@ -7,7 +7,9 @@ using Xunit;
 
 namespace OpSync.Cluster.Kit;
 
-/// <summary>A process of the deployment, which can be killed, told to stop, frozen, and started again with the same arguments.</summary>
+/// <summary>
+/// A process of the deployment, which can be killed, told to stop, frozen, and started again with the same arguments.
+/// </summary>
 /// <param name="arguments">Of <c>opsync</c>.</param>
 /// <param name="launcher">A program with its arguments that starts it, or none.</param>
 internal sealed class Member(string[] arguments, params string[] launcher) : IAsyncDisposable
@@ -34,13 +36,15 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         get
         {
             string process = $"/proc/{Running.Id}";
-            HashSet<string> own = [.. Directory.GetFiles(Path.Combine(process, "fd")).Select(static f => new FileInfo(f).LinkTarget ?? "")];
+            HashSet<string> own =
+                [.. Directory.GetFiles(Path.Combine(process, "fd")).Select(static f => new FileInfo(f).LinkTarget ?? "")];
             return
             [
                 .. new[] { "tcp", "tcp6" }.SelectMany(table => File.ReadLines(Path.Combine(process, "net", table)).Skip(1))
                     .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
                     .Where(columns => columns[3] == Listening && own.Contains($"socket:[{columns[9]}]"))
-                    .Select(static columns => int.Parse(columns[1].Split(':')[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
+                    .Select(static columns =>
+                        int.Parse(columns[1].Split(':')[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
             ];
         }
     }
@@ -75,8 +79,10 @@ internal sealed class Member(string[] arguments, params string[] launcher) : IAs
         await EndAsync();
     }
 
-    /// <summary>Starts it again if it has ended by itself, as whoever watches over processes does: a silo that was frozen and is told
-    /// that it counts as dead ends.</summary>
+    /// <summary>
+    /// Starts it again if it has ended by itself, as whoever watches over processes does: a silo that was frozen and is told
+    /// that it counts as dead ends.
+    /// </summary>
     public async Task ReviveAsync()
     {
         if (!Running.HasExited) return;

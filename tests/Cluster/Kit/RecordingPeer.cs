@@ -36,8 +36,10 @@ internal sealed class RecordingPeer : IAsyncDisposable
     /// <summary>Heights asked for, in order.</summary>
     public ulong[] Asked => [.. _asked.Select(a => a.Number)];
 
-    /// <summary>How often a silo asked within a second after another one had, which had asked within a second after it: two silos that
-    /// ask at the same time.</summary>
+    /// <summary>
+    /// How often a silo asked within a second after another one had, which had asked within a second after it: two silos that
+    /// ask at the same time.
+    /// </summary>
     public int AskedByTwo
     {
         get
@@ -47,7 +49,9 @@ internal sealed class RecordingPeer : IAsyncDisposable
             for (int i = 1, turn = -1; i < asked.Length; i++)
             {
                 if (asked[i].By == asked[i - 1].By) continue;
-                if (turn >= 0 && asked[turn].By == asked[i].By && TimeProvider.System.GetElapsedTime(asked[turn].At, asked[i].At) < TimeSpan.FromSeconds(1)) count++;
+                if (turn >= 0 && asked[turn].By == asked[i].By
+                    && TimeProvider.System.GetElapsedTime(asked[turn].At, asked[i].At) < TimeSpan.FromSeconds(1))
+                    count++;
                 turn = i - 1;
             }
 
@@ -57,8 +61,10 @@ internal sealed class RecordingPeer : IAsyncDisposable
 
     /// <summary>Starts to listen.</summary>
     /// <param name="blocks">What it serves.</param>
-    /// <param name="latency">Time of each answer: with the requests that may be in flight it says how fast a range goes, whatever the
-    /// machine.</param>
+    /// <param name="latency">
+    /// Time of each answer: with the requests that may be in flight it says how fast a range goes, whatever the
+    /// machine.
+    /// </param>
     /// <param name="lacks">Heights it does not have, which it says after half as long again.</param>
     public static async Task<RecordingPeer> StartAsync(SampleBlocks blocks, TimeSpan latency, Func<ulong, bool> lacks)
     {
@@ -66,7 +72,8 @@ internal sealed class RecordingPeer : IAsyncDisposable
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? any));
         await peer._swarm.ListenAsync(any, CancellationToken.None);
         ulong chain = blocks.Spec.ChainId;
-        foreach (string protocol in (string[])[PayloadByNumber.ProtocolId(chain), PayloadByNumber.ProtocolIdOfSpec(chain)]) peer._swarm.Handle(protocol, peer.AnswerAsync);
+        foreach (string protocol in (string[])[PayloadByNumber.ProtocolId(chain), PayloadByNumber.ProtocolIdOfSpec(chain)])
+            peer._swarm.Handle(protocol, peer.AnswerAsync);
         return peer;
     }
 

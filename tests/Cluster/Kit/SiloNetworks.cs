@@ -25,7 +25,11 @@ internal sealed class SiloNetworks : IAsyncDisposable
         // A process that still runs in a namespace keeps it alive, but not its name and not its cable.
         string[] names = [Hub, .. Enumerable.Range(0, silos).Select(i => $"{i}")];
         const string script = "trap '' INT TERM HUP; read -r _; for name; do ip netns del \"$name\"; done";
-        _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, "sh", .. names.Select(Namespace)]) { RedirectStandardInput = true, RedirectStandardError = true })!;
+        _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, "sh", .. names.Select(Namespace)])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardError = true
+        })!;
     }
 
     /// <summary>Where silos reach this machine.</summary>
@@ -39,7 +43,8 @@ internal sealed class SiloNetworks : IAsyncDisposable
         SiloNetworks networks = new(silos);
         try
         {
-            Skip.Unless(await RunAsync("netns", "add", networks.Namespace(Hub)) is null, "Network namespaces cannot be made here.");
+            Skip.Unless(
+                await RunAsync("netns", "add", networks.Namespace(Hub)) is null, "Network namespaces cannot be made here.");
             await networks.InAsync(Hub, "link", "add", "bridge", "type", "bridge");
             await networks.InAsync(Hub, "link", "set", "bridge", "up");
             string uplink = $"ops{Environment.ProcessId}";
@@ -51,7 +56,8 @@ internal sealed class SiloNetworks : IAsyncDisposable
             {
                 string silo = $"{i}";
                 await RequireAsync("netns", "add", networks.Namespace(silo));
-                await networks.InAsync(Hub, "link", "add", Port(i), "type", "veth", "peer", "name", "eth0", "netns", networks.Namespace(silo));
+                await networks.InAsync(
+                    Hub, "link", "add", Port(i), "type", "veth", "peer", "name", "eth0", "netns", networks.Namespace(silo));
                 await networks.InAsync(silo, "addr", "add", networks.Address(i) + "/24", "dev", "eth0");
                 await networks.InAsync(silo, "link", "set", "lo", "up");
                 await networks.InAsync(silo, "link", "set", "eth0", "up");
@@ -73,7 +79,9 @@ internal sealed class SiloNetworks : IAsyncDisposable
     /// <summary>The command behind which a silo starts in its own network.</summary>
     public string[] Launcher(int silo) => ["ip", "netns", "exec", Namespace($"{silo}")];
 
-    /// <summary>Pulls the cable of a silo: nothing that it says arrives, nothing that is said to it, and nobody is told.</summary>
+    /// <summary>
+    /// Pulls the cable of a silo: nothing that it says arrives, nothing that is said to it, and nobody is told.
+    /// </summary>
     public Task SilenceAsync(int silo) => InAsync(Hub, "link", "set", Port(silo), "down");
 
     public async ValueTask DisposeAsync()
@@ -97,7 +105,8 @@ internal sealed class SiloNetworks : IAsyncDisposable
 
     private static async Task RequireAsync(params string[] arguments)
     {
-        if (await RunAsync(arguments) is { } error) throw new InvalidOperationException($"ip {string.Join(' ', arguments)}: {error}");
+        if (await RunAsync(arguments) is { } error)
+            throw new InvalidOperationException($"ip {string.Join(' ', arguments)}: {error}");
     }
 
     /// <summary>What went wrong, or null.</summary>

@@ -78,10 +78,17 @@ public class HeadersReplyTests
     [Fact]
     public void Headers_of_another_height_or_another_chain_are_malformed()
     {
-        Assert.Equal(BulkFault.WrongNumber, HeadersReply.Read(Answer(Top - 1, 5, BulkEnd.Complete), Request with { Hash = null }, out _));
-        Assert.Equal(BulkFault.WrongHash, HeadersReply.Read(Answer(Top, 5, BulkEnd.Complete), Request with { Hash = Blocks[3].Facts.Hash }, out _));
+        Assert.Equal(
+            BulkFault.WrongNumber, HeadersReply.Read(Answer(Top - 1, 5, BulkEnd.Complete), Request with { Hash = null }, out _));
+        Assert.Equal(
+            BulkFault.WrongHash,
+            HeadersReply.Read(Answer(Top, 5, BulkEnd.Complete), Request with { Hash = Blocks[3].Facts.Hash }, out _));
 
-        SampleBlock[] other = [Chain.Genesis, .. new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small, SplitAt = 11, SplitSeed = 7 }).Blocks(20)];
+        SampleBlock[] other =
+        [
+            Chain.Genesis,
+            .. new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small, SplitAt = 11, SplitSeed = 7 }).Blocks(20)
+        ];
         byte[] broken = Answer([Blocks[Top], other[Top - 1]], BulkEnd.Complete);
         Assert.Equal(BulkFault.WrongHash, HeadersReply.Read(broken, Request, out _));
     }
@@ -108,7 +115,8 @@ public class HeadersReplyTests
     public void Request_survives_the_wire_and_senseless_ones_do_not()
     {
         byte[] bytes = new byte[HeadersRequest.Size];
-        foreach (HeadersRequest request in new[] { Request, Request with { Hash = null }, new(ulong.MaxValue, null, HeadersRequest.CountMax, int.MaxValue) })
+        foreach (HeadersRequest request in
+            new[] { Request, Request with { Hash = null }, new(ulong.MaxValue, null, HeadersRequest.CountMax, int.MaxValue) })
         {
             request.Write(bytes);
             Assert.True(HeadersRequest.TryRead(bytes, out HeadersRequest read));
@@ -116,7 +124,10 @@ public class HeadersReplyTests
         }
 
         Assert.False(HeadersRequest.TryRead(bytes.AsSpan(1), out _));
-        foreach (HeadersRequest senseless in new[] { Request with { Count = 0 }, Request with { Count = HeadersRequest.CountMax + 1 }, Request with { BytesMax = -1 } })
+        foreach (HeadersRequest senseless in new[]
+        {
+            Request with { Count = 0 }, Request with { Count = HeadersRequest.CountMax + 1 }, Request with { BytesMax = -1 }
+        })
         {
             senseless.Write(bytes);
             Assert.False(HeadersRequest.TryRead(bytes, out _));

@@ -31,7 +31,8 @@ public class PayloadsReaderTests
     [Fact]
     public void Partial_answer_says_why_it_ends()
     {
-        (BulkFault fault, int count, BulkEnd end, TimeSpan retryAfter) = Read(Answer(2, 2, BulkEnd.RateLimited, TimeSpan.FromSeconds(3)));
+        (BulkFault fault, int count, BulkEnd end, TimeSpan retryAfter) = Read(
+            Answer(2, 2, BulkEnd.RateLimited, TimeSpan.FromSeconds(3)));
         Assert.Equal((BulkFault.None, 2, BulkEnd.RateLimited, TimeSpan.FromSeconds(3)), (fault, count, end, retryAfter));
     }
 
@@ -69,7 +70,8 @@ public class PayloadsReaderTests
     {
         PayloadsReader reader = new(BulkResponse.CreateError(BulkCode.RateLimited, TimeSpan.FromSeconds(1)), Request);
         Assert.False(reader.TryRead(out _));
-        Assert.Equal((BulkFault.None, BulkCode.RateLimited, TimeSpan.FromSeconds(1)), (reader.Fault, reader.Code, reader.RetryAfter));
+        Assert.Equal(
+            (BulkFault.None, BulkCode.RateLimited, TimeSpan.FromSeconds(1)), (reader.Fault, reader.Code, reader.RetryAfter));
     }
 
     [Fact]
@@ -80,7 +82,8 @@ public class PayloadsReaderTests
         Assert.True(PayloadsRequest.TryRead(bytes, out PayloadsRequest read));
         Assert.Equal(Request, read);
         Assert.False(PayloadsRequest.TryRead(bytes.AsSpan(1), out _));
-        foreach (PayloadsRequest senseless in new PayloadsRequest[] { new(5, 4, 1), new(0, PayloadsRequest.CountMax, 1), new(0, ulong.MaxValue, 1), new(1, 2, -1) })
+        foreach (PayloadsRequest senseless in
+            new PayloadsRequest[] { new(5, 4, 1), new(0, PayloadsRequest.CountMax, 1), new(0, ulong.MaxValue, 1), new(1, 2, -1) })
         {
             senseless.Write(bytes);
             Assert.False(PayloadsRequest.TryRead(bytes, out _));
@@ -100,8 +103,10 @@ public class PayloadsReaderTests
         for (int length = 0; length < bytes.Length; length++)
             Assert.Equal(BulkFault.Truncated, StatusReply.Read(bytes.AsSpan(0, length), out _, out _));
         Assert.Equal(BulkFault.TrailingBytes, StatusReply.Read([.. bytes, 0], out _, out _));
-        Assert.Equal(BulkFault.Senseless, StatusReply.Read((status with { Available = [new AvailableSpan(9, 3)] }).Write(), out _, out _));
-        Assert.Equal(BulkFault.Senseless, StatusReply.Read((status with { Available = [new AvailableSpan(3, 9), new AvailableSpan(9, 12)] }).Write(), out _, out _));
+        Assert.Equal(
+            BulkFault.Senseless, StatusReply.Read((status with { Available = [new AvailableSpan(9, 3)] }).Write(), out _, out _));
+        Assert.Equal(BulkFault.Senseless, StatusReply.Read(
+            (status with { Available = [new AvailableSpan(3, 9), new AvailableSpan(9, 12)] }).Write(), out _, out _));
         bytes[17] = 200;
         Assert.Equal(BulkFault.TooMany, StatusReply.Read(bytes, out _, out _));
     }

@@ -29,7 +29,8 @@ public class BlockJsonTests
     {
         RealBlock block = RealBlock.Load(name);
         using JsonDocument json = JsonDocument.Parse(ClientAnswer.Load(name).ToJsonString());
-        Assert.Null(PayloadJson.ReadBlock(json.RootElement, block.Chain, out ExecutionPayload payload, out PayloadVersion version));
+        Assert.Null(
+            PayloadJson.ReadBlock(json.RootElement, block.Chain, out ExecutionPayload payload, out PayloadVersion version));
         Assert.Equal(block.Version, version);
         Assert.Equal(block.Ssz, payload.ToSsz(version));
     }
@@ -40,7 +41,8 @@ public class BlockJsonTests
     {
         RealBlock block = RealBlock.Load(name);
         using JsonDocument json = JsonDocument.Parse(Write(block).ToJsonString());
-        Assert.Null(PayloadJson.ReadBlock(json.RootElement, block.Chain, out ExecutionPayload payload, out PayloadVersion version));
+        Assert.Null(
+            PayloadJson.ReadBlock(json.RootElement, block.Chain, out ExecutionPayload payload, out PayloadVersion version));
         Assert.Equal(block.Ssz, payload.ToSsz(version));
     }
 
@@ -63,7 +65,9 @@ public class BlockJsonTests
         RealBlock block = RealBlock.Load("op-sepolia-11065316");
         JsonObject full = Write(block);
         JsonObject hashes = JsonNode.Parse(Render(writer => BlockJson.WriteWithHashes(writer, View(block))))!.AsObject();
-        Assert.Equal(full["transactions"]!.AsArray().Select(t => (string)t!["hash"]!), hashes["transactions"]!.AsArray().Select(t => (string)t!));
+        Assert.Equal(
+            full["transactions"]!.AsArray().Select(t => (string)t!["hash"]!),
+            hashes["transactions"]!.AsArray().Select(t => (string)t!));
         JsonObject header = JsonNode.Parse(Render(writer => BlockJson.WriteHeader(writer, View(block))))!.AsObject();
         Assert.Equal(
             ["withdrawals", "size", "uncles", "transactions"], full.Select(f => f.Key).Except(header.Select(f => f.Key)));
@@ -74,7 +78,8 @@ public class BlockJsonTests
     public void Block_beyond_the_limit_is_cut()
     {
         RealBlock block = RealBlock.Load("op-mainnet-109279676");
-        Assert.InRange(Render(writer => Assert.False(BlockJson.TryWriteFull(writer, View(block), bytesMax: 2_000))).Length, 2_000, 8_000);
+        Assert.InRange(
+            Render(writer => Assert.False(BlockJson.TryWriteFull(writer, View(block), bytesMax: 2_000))).Length, 2_000, 8_000);
     }
 
     [Theory]
@@ -137,8 +142,10 @@ public class BlockJsonTests
     public void Bare_payload_of_the_time_before_envelopes_is_read()
     {
         RealBlock block = RealBlock.Load("op-mainnet-107728767");
-        using JsonDocument bare = JsonDocument.Parse(block.Json.GetProperty("executionPayloadEnvelope").GetProperty("executionPayload").GetRawText());
-        Assert.Null(PayloadJson.ReadEnvelope(bare.RootElement, block.Chain, out ExecutionPayload payload, out PayloadVersion version));
+        using JsonDocument bare = JsonDocument.Parse(
+            block.Json.GetProperty("executionPayloadEnvelope").GetProperty("executionPayload").GetRawText());
+        Assert.Null(
+            PayloadJson.ReadEnvelope(bare.RootElement, block.Chain, out ExecutionPayload payload, out PayloadVersion version));
         Assert.Equal(block.Ssz, payload.ToSsz(version));
     }
 
@@ -174,7 +181,8 @@ public class BlockJsonTests
         for (int i = 0; i < all.Count; i++)
         {
             int index = i;
-            Assert.True(JsonNode.DeepEquals(all[i], JsonNode.Parse(Render(writer => BlockJson.WriteTransaction(writer, View(block), index)))));
+            Assert.True(JsonNode.DeepEquals(
+                all[i], JsonNode.Parse(Render(writer => BlockJson.WriteTransaction(writer, View(block), index)))));
         }
     }
 
@@ -184,7 +192,8 @@ public class BlockJsonTests
         return PayloadJson.ReadEnvelope(json.RootElement, chain, out _, out _);
     }
 
-    private static JsonObject Write(RealBlock block) => JsonNode.Parse(Render(writer => Assert.True(BlockJson.TryWriteFull(writer, View(block)))))!.AsObject();
+    private static JsonObject Write(RealBlock block) =>
+        JsonNode.Parse(Render(writer => Assert.True(BlockJson.TryWriteFull(writer, View(block)))))!.AsObject();
 
     private static ExecutionPayloadView View(RealBlock block)
     {

@@ -11,14 +11,18 @@ using Xunit;
 
 namespace OpSync.Codec.Tests.Json;
 
-/// <summary>Transactions of new, unknown and broken kinds: the block around them is verified and written like any other.</summary>
+/// <summary>
+/// Transactions of new, unknown and broken kinds: the block around them is verified and written like any other.
+/// </summary>
 public class OddTransactionTests
 {
     // Version 0, block 1, and a third field that nobody here knows.
     private const string PostExecution = "7dc68001831234ff";
     private const string UnknownType = "55c20102";
 
-    /// <summary>Of a known type, cut in the middle; a deposit with two fields more, as Mantle has them; an old one with nine wrong fields.</summary>
+    /// <summary>
+    /// Of a known type, cut in the middle; a deposit with two fields more, as Mantle has them; an old one with nine wrong fields.
+    /// </summary>
     public static TheoryData<string, string, string> Unreadable => new()
     {
         { UnknownType, "0x55", "0xc20102" },
@@ -105,7 +109,8 @@ public class OddTransactionTests
     {
         ExecutionPayload payload = Block(Convert.FromHexString(hex), out PayloadVersion version, out ChainSpec chain);
         byte[] response = PayloadResponse.Encode(payload.ToSsz(version), version);
-        Assert.Equal(PayloadFault.None, new PayloadResponseReader(chain).Read(response, payload.BlockNumber, out BlockInfo facts));
+        Assert.Equal(
+            PayloadFault.None, new PayloadResponseReader(chain).Read(response, payload.BlockNumber, out BlockInfo facts));
         Assert.Equal(payload.BlockHash, facts.Hash);
     }
 

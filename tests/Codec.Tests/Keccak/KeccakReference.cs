@@ -1,6 +1,8 @@
 namespace OpSync.Codec.Tests.Keccak;
 
-/// <summary>Keccak as FIPS 202 describes it, in loops and with the constants computed: slow and easy to compare with the text.</summary>
+/// <summary>
+/// Keccak as FIPS 202 describes it, in loops and with the constants computed: slow and easy to compare with the text.
+/// </summary>
 internal static class KeccakReference
 {
     private const int Rate = 136;

@@ -19,7 +19,8 @@ public class ChainRulesMismatchTests
     [InlineData(Fork.Canyon, Fork.Regolith, ChainRulesMismatchKind.NewerFork, Fork.Canyon, false, "canyon_time")]
     [InlineData(Fork.Holocene, Fork.Isthmus, ChainRulesMismatchKind.OlderFork, Fork.Isthmus, true, "isthmus_time")]
     [InlineData(Fork.Regolith, Fork.Delta, ChainRulesMismatchKind.OlderFork, Fork.Canyon, true, "canyon_time")]
-    public void Block_of_another_fork_names_the_fork_and_has_its_own_hash(Fork chain, Fork rules, ChainRulesMismatchKind kind, Fork fork, bool isSet, string key)
+    public void Block_of_another_fork_names_the_fork_and_has_its_own_hash(
+        Fork chain, Fork rules, ChainRulesMismatchKind kind, Fork fork, bool isSet, string key)
     {
         SampleBlock block = BlockOf(chain);
         ChainRulesMismatch gap = Assert.NotNull(Find(With(ForkSchedule.FromGenesis(rules)), block.ToWire()));
@@ -31,7 +32,8 @@ public class ChainRulesMismatchTests
     public void Fork_that_is_set_too_late_is_told_from_a_missing_one()
     {
         Assert.True(ForkSchedule.TryCreate([0, 0, 0, 0, 0, 0, 0, 0, Time + 1], out ForkSchedule? forks, out _));
-        Assert.True(Find(With(forks), BlockOf(Fork.Isthmus).ToWire()) is { Kind: ChainRulesMismatchKind.NewerFork, IsForkSet: true });
+        Assert.True(
+            Find(With(forks), BlockOf(Fork.Isthmus).ToWire()) is { Kind: ChainRulesMismatchKind.NewerFork, IsForkSet: true });
     }
 
     [Theory]
@@ -39,10 +41,12 @@ public class ChainRulesMismatchTests
     [InlineData(2_000, SampleChain.GenesisTime + 1, 0)]
     public void Other_timestamp_tells_the_block_time_that_would_fit(ulong milliseconds, ulong genesisTime, ulong expected)
     {
-        Assert.True(ForkSchedule.TryCreate([0, 0, 0, 0, 0, 0, 0, 0, genesisTime == SampleChain.GenesisTime ? Time : Time + 1], out ForkSchedule? forks, out _));
+        Assert.True(ForkSchedule.TryCreate(
+            [0, 0, 0, 0, 0, 0, 0, 0, genesisTime == SampleChain.GenesisTime ? Time : Time + 1], out ForkSchedule? forks, out _));
         SampleBlock block = BlockOf(genesisTime == SampleChain.GenesisTime ? Fork.Isthmus : Fork.Holocene);
         ChainRulesMismatch gap = Assert.NotNull(Find(With(forks, milliseconds, genesisTime), block.ToWire()));
-        Assert.Equal((ChainRulesMismatchKind.OtherTime, Time, expected, block.Facts.Hash), (gap.Kind, gap.Time, gap.BlockTime, gap.Hash));
+        Assert.Equal(
+            (ChainRulesMismatchKind.OtherTime, Time, expected, block.Facts.Hash), (gap.Kind, gap.Time, gap.BlockTime, gap.Hash));
     }
 
     [Fact]
@@ -82,7 +86,8 @@ public class ChainRulesMismatchTests
         for (int length = 0; length < wire.Length; length += 7) Assert.Null(Find(rules, wire[..length]));
     }
 
-    private static SampleBlock BlockOf(Fork fork) => new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small, Fork = fork }).Blocks(Number).Last();
+    private static SampleBlock BlockOf(Fork fork) =>
+        new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small, Fork = fork }).Blocks(Number).Last();
 
     private static ChainRulesMismatch? Find(ChainSpec rules, byte[] response)
     {
@@ -91,7 +96,8 @@ public class ChainRulesMismatchTests
         return reader.FindRulesMismatch(response, Number);
     }
 
-    private static ChainSpec With(ForkSchedule forks, ulong milliseconds = 1_000 * SampleChain.BlockSeconds, ulong genesisTime = SampleChain.GenesisTime) =>
+    private static ChainSpec With(
+        ForkSchedule forks, ulong milliseconds = 1_000 * SampleChain.BlockSeconds, ulong genesisTime = SampleChain.GenesisTime) =>
         new(SampleChainOptions.DefaultChainId, default, genesisTime, default, forks, new BlockTime(0, milliseconds));
 
     /// <summary>The block with new fields at the end of its fixed part.</summary>

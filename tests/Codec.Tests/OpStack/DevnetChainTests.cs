@@ -33,7 +33,12 @@ public class DevnetChainTests
         Assert.Equal(DevnetChain.Last + 1, next);
         Assert.Equal(Fork.Lagoon, DevnetChain.Spec.ForkAt(DevnetChain.Spec.TimestampOf(450)));
         Assert.Equal(Fork.Karst, DevnetChain.Spec.ForkAt(DevnetChain.Spec.TimestampOf(449)));
-        Assert.Equal([Fork.Regolith, Fork.Delta, Fork.Ecotone, Fork.Fjord, Fork.Granite, Fork.Holocene, Fork.Isthmus, Fork.Jovian, Fork.Karst, Fork.Lagoon], forks.Order());
+        Assert.Equal(
+            [
+                Fork.Regolith, Fork.Delta, Fork.Ecotone, Fork.Fjord, Fork.Granite,
+                Fork.Holocene, Fork.Isthmus, Fork.Jovian, Fork.Karst, Fork.Lagoon
+            ],
+            forks.Order());
     }
 
     [Fact]
@@ -71,7 +76,9 @@ public class DevnetChainTests
             }
 
             JsonNode ours = JsonNode.Parse(buffer.WrittenSpan)!;
-            Assert.True(JsonNode.DeepEquals(expected, ours), $"block {number}:\n{expected.ToJsonString()}\nis written as\n{ours.ToJsonString()}");
+            Assert.True(
+                JsonNode.DeepEquals(expected, ours),
+                $"block {number}:\n{expected.ToJsonString()}\nis written as\n{ours.ToJsonString()}");
         }
     }
 

@@ -183,7 +183,8 @@ public class ExecutionPayloadViewTests
         return new Hash32(bytes);
     }
 
-    private static void AssertFault(PayloadFault expected, ExecutionPayload payload, PayloadVersion version, Action<byte[]> change)
+    private static void AssertFault(
+        PayloadFault expected, ExecutionPayload payload, PayloadVersion version, Action<byte[]> change)
     {
         byte[] ssz = payload.ToSsz(version);
         int prefix = version.HasEnvelope() ? 32 : 0;
@@ -193,7 +194,8 @@ public class ExecutionPayloadViewTests
         Assert.Equal(expected, ExecutionPayloadView.Read(ssz, version, out _));
     }
 
-    private static void Set(byte[] bytes, int at, uint value) => BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(at), value);
+    private static void Set(byte[] bytes, int at, uint value) =>
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(at), value);
 
     private static void Add(byte[] bytes, int at, int by) =>
         Set(bytes, at, (uint)(BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(at)) + by));

@@ -219,7 +219,8 @@ public class RealBlockTests
         Assert.Equal(view.Timestamp, Networks.OpMainnet.TimestampOf(view.Number));
     }
 
-    public static TheoryData<string> Headers => [.. Directory.GetFiles(RealBlock.HeaderFolder).Select(f => Path.GetFileName(f)!).Order()];
+    public static TheoryData<string> Headers =>
+        [.. Directory.GetFiles(RealBlock.HeaderFolder).Select(f => Path.GetFileName(f)!).Order()];
 
     private static bool IsAccepted(ReadOnlySpan<byte> ssz, RealBlock block) =>
         ExecutionPayloadView.Read(ssz, block.Version, out ExecutionPayloadView view) == PayloadFault.None

@@ -84,13 +84,18 @@ public class RollupConfigTests
     [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201", 1_799_683_201ul)]
     [InlineData("\"karst_time\": 1783526401, \"interop_time\": 1799683201", 1_799_683_201ul)]
     [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201, \"interop_time\": 1799683201", 1_799_683_201ul)]
-    [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201, \"interop_time\": 1783526402", 1_799_683_201ul)]   // op-node too reads the new one
-    [InlineData("\"karst_time\": 1783526401, \"interop_time\": 1783526400", null)]   // older than Karst, and the file is still read
+    // op-node too reads the new one
+    [InlineData("\"karst_time\": 1783526401, \"lagoon_time\": 1799683201, \"interop_time\": 1783526402", 1_799_683_201ul)]
+    // older than Karst, and the file is still read
+    [InlineData("\"karst_time\": 1783526401, \"interop_time\": 1783526400", null)]
     [InlineData("\"interop_time\": 1799683201", null)]
     [InlineData("\"interop_time\": 0", null)]
     public void Lagoon_is_read_under_its_new_and_its_old_key(string keys, ulong? expected)
     {
-        string json = Example.Replace("\"jovian_time\": null", $"\"jovian_time\": {(keys.Contains("karst", StringComparison.Ordinal) ? "1764691201" : "null")}, {keys}", StringComparison.Ordinal);
+        string json = Example.Replace(
+            "\"jovian_time\": null",
+            $"\"jovian_time\": {(keys.Contains("karst", StringComparison.Ordinal) ? "1764691201" : "null")}, {keys}",
+            StringComparison.Ordinal);
         Assert.Equal(expected, Read(json).Forks[Fork.Lagoon]);
     }
 
@@ -139,10 +144,15 @@ public class RollupConfigTests
     [InlineData("\"l2_chain_id\": 10", "\"l2_chain_id\": 0", "l2_chain_id")]
     [InlineData("\"l2_chain_id\": 10", "\"l2_chain_id\": -1", "l2_chain_id")]
     [InlineData("\"l2_chain_id\": 10", "\"l2_chain_id\": -1", "l2_chain_id: must be a whole number, not negative")]
-    [InlineData("\"l2_time\": 1686068903", "\"l2_time\": 1686068903000", "genesis.l2_time: 1686068903000 is beyond the year 5000; it is a number of seconds, not milliseconds")]
+    [InlineData(
+        "\"l2_time\": 1686068903", "\"l2_time\": 1686068903000",
+        "genesis.l2_time: 1686068903000 is beyond the year 5000; it is a number of seconds, not milliseconds")]
     [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": 5", "opsync_block_times: must be a list")]
-    [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [5]", "opsync_block_times[0]: must be an object")]
-    [InlineData("\"hash\": \"0x438335a20d98863a4c0c97999eb2481921ccd28553eac6f913af7c12aec04108\"", "\"hash\": 5", "genesis.l1.hash: must be a text")]
+    [InlineData(
+        "\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [5]", "opsync_block_times[0]: must be an object")]
+    [InlineData(
+        "\"hash\": \"0x438335a20d98863a4c0c97999eb2481921ccd28553eac6f913af7c12aec04108\"",
+        "\"hash\": 5", "genesis.l1.hash: must be a text")]
     [InlineData("\"block_time\": 2", "\"block_time\": 0", "block_time")]
     [InlineData("\"block_time\": 2", "\"block_time\": 2, \"block_time\": 1", "block_time")]
     [InlineData("\"block_time\": 2", "\"block_time\": 18446744073709551615", "block_time")]
@@ -153,12 +163,25 @@ public class RollupConfigTests
     [InlineData("\"genesis\":", "\"genesys\":", "genesis")]
     [InlineData("\"ecotone_time\": 1710374401", "\"ecotone_time\": 5", "Ecotone")]
     [InlineData("\"delta_time\": 1708560000,", "", "Delta")]
-    [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 5, \"milliseconds\": 1}]", "opsync_block_times")]
+    [InlineData(
+        "\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 5, \"milliseconds\": 1}]",
+        "opsync_block_times")]
     [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 5}]", "opsync_block_times")]
     [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [null]", "opsync_block_times")]
-    [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 105235063, \"milliseconds\": 4294967295001}]", "opsync_block_times")]
-    [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 5, \"milliseconds\": 1}, {\"from_number\": 105235063, \"milliseconds\": 1}]", "opsync_block_times")]
-    [InlineData("\"block_time\": 2", "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 105235063, \"milliseconds\": 1}, {\"from_number\": 105235063, \"milliseconds\": 1}]", "opsync_block_times")]
+    [InlineData(
+        "\"block_time\": 2",
+        "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 105235063, \"milliseconds\": 4294967295001}]",
+        "opsync_block_times")]
+    [InlineData(
+        "\"block_time\": 2",
+        "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 5, \"milliseconds\": "
+            + "1}, {\"from_number\": 105235063, \"milliseconds\": 1}]",
+        "opsync_block_times")]
+    [InlineData(
+        "\"block_time\": 2",
+        "\"block_time\": 2, \"opsync_block_times\": [{\"from_number\": 105235063, \"milliseconds\": "
+            + "1}, {\"from_number\": 105235063, \"milliseconds\": 1}]",
+        "opsync_block_times")]
     public void Wrong_value_is_named(string good, string bad, string named)
     {
         Assert.Contains(good, Example, StringComparison.Ordinal);

@@ -65,7 +65,9 @@ public class RollupVariantsTests
         foreach (Fork fork in Enum.GetValues<Fork>()) json.Remove(RollupConfig.KeyOf(fork));
         json.Remove(RollupConfig.InteropKey);
         json["mantle_skadi_time"] = 1_797_610_000;
-        foreach (string key in (string[])["canyon", "delta", "ecotone", "fjord", "granite", "holocene", "isthmus", "jovian", "mantle_arsia"]) json[key + "_time"] = 1_797_611_000;
+        foreach (string key in
+            (string[])["canyon", "delta", "ecotone", "fjord", "granite", "holocene", "isthmus", "jovian", "mantle_arsia"])
+            json[key + "_time"] = 1_797_611_000;
         ChainSpec chain = Read(json);
 
         Assert.Equal(PayloadVersion.V1, chain.VersionAt(1_797_609_999));

@@ -29,7 +29,8 @@ public class SuperchainRegistryTests
         JsonNode system = ours["genesis"]!["system_config"]!;
         Assert.Equal(Keys(real["genesis"]!["system_config"]!).Except(ours.ContainsKey("base") ? OfOpNode : []), Keys(system));
         Assert.Equal(Keys(real["chain_op_config"]!), Keys(ours["chain_op_config"]!));
-        Assert.Single(SuperchainRegistry.Names, other => SuperchainRegistry.TryGet(other, out ChainSpec? c, out _) && (c.ChainId == chain.ChainId || c.Genesis.Hash == chain.Genesis.Hash));
+        Assert.Single(SuperchainRegistry.Names, other => SuperchainRegistry.TryGet(other, out ChainSpec? c, out _)
+            && (c.ChainId == chain.ChainId || c.Genesis.Hash == chain.Genesis.Hash));
     }
 
     [Theory]
@@ -122,5 +123,6 @@ public class SuperchainRegistryTests
         Assert.False(SuperchainRegistry.IsRemovedFromRegistry("base-mainnet"));
     }
 
-    private static IEnumerable<string> Keys(JsonNode json) => json.AsObject().Select(static p => p.Key).Except(Optional).Order(StringComparer.Ordinal);
+    private static IEnumerable<string> Keys(JsonNode json) =>
+        json.AsObject().Select(static p => p.Key).Except(Optional).Order(StringComparer.Ordinal);
 }

@@ -17,7 +17,10 @@ public class FileTextTests
         { "UTF-16", Encoding.Unicode.GetBytes(Text) },
         { "UTF-16 with a mark", [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(Text)] },
         { "UTF-16 from the high byte on", Encoding.BigEndianUnicode.GetBytes(Text) },
-        { "UTF-16 from the high byte on, with a mark", [.. Encoding.BigEndianUnicode.Preamble, .. Encoding.BigEndianUnicode.GetBytes(Text)] },
+        {
+            "UTF-16 from the high byte on, with a mark",
+            [.. Encoding.BigEndianUnicode.Preamble, .. Encoding.BigEndianUnicode.GetBytes(Text)]
+        },
     };
 
     public static TheoryData<byte[], string> Others => new()
@@ -25,7 +28,10 @@ public class FileTextTests
         { Encoding.Latin1.GetBytes("a\nb\r\nDuë\n"), "not UTF-8, line 3" },
         { Encoding.Latin1.GetBytes("a\rb\rDuë\r"), "not UTF-8, line 3" },   // old Mac line ends
         { [.. "ok\n"u8, 0xe9, 0x97], "not UTF-8, line 2" },   // cut off inside a letter
-        { [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes("a\r\nb\n"), 0x00, 0xd8, (byte)'c', 0], "neither UTF-8 nor UTF-16, line 3" },
+        {
+            [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes("a\r\nb\n"), 0x00, 0xd8, (byte)'c', 0],
+            "neither UTF-8 nor UTF-16, line 3"
+        },
         { [.. Encoding.Unicode.Preamble, (byte)'a'], "neither UTF-8 nor UTF-16, line 1" },
         { [.. Encoding.UTF32.Preamble, .. Encoding.UTF32.GetBytes("a")], "neither UTF-8 nor UTF-16, line 1" },
     };

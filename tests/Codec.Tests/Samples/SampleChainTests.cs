@@ -70,7 +70,8 @@ public class SampleChainTests
                 transaction.S.WriteBigEndian(s);
                 Assert.True(s.AsSpan().SequenceCompareTo(halfOrder) <= 0);
                 Assert.True(senders.Add(sender));
-                Assert.True(UInt256.AddSaturated(view.BaseFeePerGas, transaction.MaxPriorityFeePerGas).CompareTo(transaction.MaxFeePerGas) <= 0);
+                Assert.True(UInt256.AddSaturated(view.BaseFeePerGas, transaction.MaxPriorityFeePerGas)
+                    .CompareTo(transaction.MaxFeePerGas) <= 0);
             }
         }
     }

@@ -10,7 +10,9 @@ namespace OpSync.Codec.Tests.Secp256k1;
 public sealed class DerSignatureTests : IDisposable
 {
     private static readonly BigInteger s_order =
-        new(Convert.FromHexString("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141"), isUnsigned: true, isBigEndian: true);
+        new(
+            Convert.FromHexString("fffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141"),
+            isUnsigned: true, isBigEndian: true);
 
     private readonly byte[] _hash = Seeds.Create(45).NextBytes(32);
     private readonly NodeKey _key = NodeKey.Create();

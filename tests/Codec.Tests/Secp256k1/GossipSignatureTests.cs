@@ -18,13 +18,15 @@ public class GossipSignatureTests
     public void Signer_of_every_published_envelope_is_recovered()
     {
         using JsonDocument document =
-            JsonDocument.Parse(File.ReadAllBytes(RepositoryRoot.Combine("tests", "Vectors", "real-blocks", "gossip", "envelopes.json")));
+            JsonDocument.Parse(
+                File.ReadAllBytes(RepositoryRoot.Combine("tests", "Vectors", "real-blocks", "gossip", "envelopes.json")));
         int signers = 0;
         foreach (JsonElement envelope in document.RootElement.EnumerateArray())
         {
             Assert.True(Hex.TryDecode(envelope.GetProperty("data").GetString(), out byte[]? data));
             JsonElement check = envelope.GetProperty("check");
-            if (!check.TryGetProperty("recoveredSigner", out JsonElement expected) || expected.ValueKind != JsonValueKind.Object) continue;
+            if (!check.TryGetProperty("recoveredSigner", out JsonElement expected) || expected.ValueKind != JsonValueKind.Object)
+                continue;
 
             Assert.Equal(SnappyFault.None, SnappyBlock.TryReadLength(data, out int length, out _));
             Assert.Equal(check.GetProperty("decodedLength").GetInt32(), length);
@@ -38,7 +40,8 @@ public class GossipSignatureTests
                 byte[] signed = new byte[96];   // a domain of zeros, the chain id, the payload's hash
                 BinaryPrimitives.WriteUInt64BigEndian(signed.AsSpan(56), ulong.Parse(chain.Name, CultureInfo.InvariantCulture));
                 payload.CopyTo(signed.AsSpan(64));
-                Assert.True(Secp256k1Ecdsa.TryRecoverAddress(Keccak256.Hash(signed).Bytes, message.AsSpan(0, 65), out Address signer));
+                Assert.True(
+                    Secp256k1Ecdsa.TryRecoverAddress(Keccak256.Hash(signed).Bytes, message.AsSpan(0, 65), out Address signer));
                 Assert.Equal(chain.Value.GetString(), signer.ToString());
                 signers++;
             }

@@ -73,7 +73,9 @@ public class TransactionTests
             types.Add(view.Type);
         }
 
-        Assert.Equal([TransactionType.Legacy, TransactionType.AccessList, TransactionType.DynamicFee, TransactionType.SetCode], types.Order());
+        Assert.Equal(
+            [TransactionType.Legacy, TransactionType.AccessList, TransactionType.DynamicFee, TransactionType.SetCode],
+            types.Order());
     }
 
     /// <summary>The example in EIP-155.</summary>
@@ -96,7 +98,8 @@ public class TransactionTests
     [Fact]
     public void Legacy_transaction_without_chain_id_has_none()
     {
-        byte[] raw = RealBlock.Bytes(RealBlock.Text(Vectors().Single(v => RealBlock.Text(v, "name") == "legacy-without-chain"), "raw"));
+        byte[] raw = RealBlock.Bytes(
+            RealBlock.Text(Vectors().Single(v => RealBlock.Text(v, "name") == "legacy-without-chain"), "raw"));
         TransactionView.TryRead(raw, out TransactionView view);
         Assert.Null(view.ChainId);
         Assert.True(view.V == 27 || view.V == 28);
@@ -179,7 +182,11 @@ public class TransactionTests
     {
         int rounds = Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? LongRounds : 1;
         RealBlock block = RealBlock.Load("op-mainnet-109279675");
-        List<byte[]> samples = [.. Vectors().Select(v => RealBlock.Bytes(RealBlock.Text(v, "raw"))), .. block.Payload.Transactions.Select(t => t.ToArray())];
+        List<byte[]> samples =
+        [
+            .. Vectors().Select(v => RealBlock.Bytes(RealBlock.Text(v, "raw"))),
+            .. block.Payload.Transactions.Select(t => t.ToArray())
+        ];
         int accepted = 0;
         foreach (byte[] sample in samples)
         {
@@ -200,7 +207,8 @@ public class TransactionTests
 
     private static JsonElement[] Vectors()
     {
-        using JsonDocument document = JsonDocument.Parse(File.ReadAllBytes(RepositoryRoot.Combine("tests", "Vectors", "transactions", "viem.json")));
+        using JsonDocument document = JsonDocument.Parse(
+            File.ReadAllBytes(RepositoryRoot.Combine("tests", "Vectors", "transactions", "viem.json")));
         return [.. document.RootElement.EnumerateArray().Select(e => e.Clone())];
     }
 }

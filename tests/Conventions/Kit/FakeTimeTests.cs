@@ -88,5 +88,6 @@ public class FakeTimeTests
     }
 
     private ITimer Timer(string name, int seconds, int period = 0) => _time.CreateTimer(
-        _ => _fired.Add($"{name}@{_time.Elapsed.TotalSeconds}"), null, TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(period));
+        _ => _fired.Add($"{name}@{_time.Elapsed.TotalSeconds}"), null,
+        TimeSpan.FromSeconds(seconds), TimeSpan.FromSeconds(period));
 }

@@ -14,7 +14,8 @@ public class SkipTests
     {
         Assert.Null(Caught(() => Skip.Unless(true, "because")));
         Assert.Null(Caught(() => Skip.UnlessTool("dotnet")));
-        Assert.EndsWith("'no-such-tool' is not installed.", Caught(() => Skip.UnlessTool("no-such-tool")), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "'no-such-tool' is not installed.", Caught(() => Skip.UnlessTool("no-such-tool")), StringComparison.Ordinal);
         Assert.Contains("OPSYNC_NO_SUCH", Caught(() => Skip.UnlessVariable("OPSYNC_NO_SUCH")), StringComparison.Ordinal);
     }
 

@@ -25,7 +25,8 @@ internal static partial class ProjectRules
         ["Gateway"] = ["Contracts", "Model", "Codec", Orleans],
         ["Demo"] = ["Silo", "Storage", "Libp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
         ["Hosting"] = ["Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
-        ["Cli"] = ["Hosting", "Demo", "Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
+        ["Cli"] =
+            ["Hosting", "Demo", "Silo", "Gateway", "Storage", "Libp2p", "Devp2p", "Contracts", "Sync", "Model", "Codec", Orleans],
     };
 
     /// <summary>The only packages that these projects may reference.</summary>
@@ -53,15 +54,19 @@ internal static partial class ProjectRules
         }
 
         if (!Packages.TryGetValue(name, out string[]? packages)) yield break;
-        foreach (XElement reference in document.Descendants("PackageReference").Concat(document.Descendants("FrameworkReference")))
+        foreach (XElement reference in document.Descendants("PackageReference")
+            .Concat(document.Descendants("FrameworkReference")))
         {
             string package = reference.Attribute("Include")?.Value ?? "";
-            if (!packages.Contains(package)) yield return $"{name} refers to the package {package}; it may refer to {List(packages)} only.";
+            if (!packages.Contains(package))
+                yield return $"{name} refers to the package {package}; it may refer to {List(packages)} only.";
         }
     }
 
-    /// <summary>What the code of a project uses and its project file does not name, and the other way round. A project sees all that its
-    /// references refer to, so the project file alone says little.</summary>
+    /// <summary>
+    /// What the code of a project uses and its project file does not name, and the other way round. A project sees all that its
+    /// references refer to, so the project file alone says little.
+    /// </summary>
     public static IEnumerable<string> HiddenArrows(SourceFile project, IEnumerable<SourceFile> code)
     {
         string name = project.Parts[1];
@@ -113,7 +118,8 @@ internal static partial class ProjectRules
         foreach (XElement reference in document.Descendants("ProjectReference"))
         {
             string include = (reference.Attribute("Include")?.Value ?? "").Replace('\\', '/');
-            string path = Path.GetRelativePath("/", Path.GetFullPath(Path.Combine("/", Path.GetDirectoryName(project.Path)!, include)));
+            string path = Path.GetRelativePath(
+                "/", Path.GetFullPath(Path.Combine("/", Path.GetDirectoryName(project.Path)!, include)));
             string[] parts = path.Replace('\\', '/').Split('/');
             yield return parts is ["src", _, _] ? parts[1] : path;
         }

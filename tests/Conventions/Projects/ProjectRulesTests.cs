@@ -14,7 +14,10 @@ public class ProjectRulesTests
     public void Import_cycle_through_three_folders_is_found(string last, int folders)
     {
         SourceFile[] files =
-            [new("src/Cli/A/X.cs", "using OpSync.Cli.B;"), new("src/Cli/B/X.cs", "using OpSync.Cli.C;"), new("src/Cli/C/X.cs", last)];
+        [
+            new("src/Cli/A/X.cs", "using OpSync.Cli.B;"),
+            new("src/Cli/B/X.cs", "using OpSync.Cli.C;"), new("src/Cli/C/X.cs", last)
+        ];
         Assert.Equal(folders, ProjectRules.FolderCycles(files).Count());
     }
 
@@ -66,14 +69,17 @@ public class ProjectRulesTests
     [InlineData("Codec", "// OpSync.Codec", false)]
     public void Use_that_the_project_file_does_not_name_is_found(string named, string code, bool allowed)
     {
-        SourceFile project = new("src/Sync/OpSync.Sync.csproj", $"<Project><ProjectReference Include=\"../{named}/OpSync.{named}.csproj\" /></Project>");
+        SourceFile project = new(
+            "src/Sync/OpSync.Sync.csproj",
+            $"<Project><ProjectReference Include=\"../{named}/OpSync.{named}.csproj\" /></Project>");
         Assert.Equal(allowed, !ProjectRules.HiddenArrows(project, [new SourceFile("src/Sync/A.cs", code)]).Any());
     }
 
     [Fact]
     public void Gap_of_the_solution_is_found()
     {
-        const string Solution = "Project(\"{X}\") = \"A\", \"src\\A\\A.csproj\", \"{Y}\"\nProject(\"{X}\") = \"src\", \"src\", \"{Z}\"\n";
+        const string Solution =
+            "Project(\"{X}\") = \"A\", \"src\\A\\A.csproj\", \"{Y}\"\nProject(\"{X}\") = \"src\", \"src\", \"{Z}\"\n";
         Assert.Empty(ProjectRules.SolutionGaps(Solution, ["src/A/A.csproj"]));
         Assert.Single(ProjectRules.SolutionGaps(Solution, ["src/A/A.csproj", "src/B/B.csproj"]));
         Assert.Single(ProjectRules.SolutionGaps(Solution, []));

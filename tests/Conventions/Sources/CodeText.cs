@@ -50,7 +50,9 @@ internal static class CodeText
     {
         if (text[start] != '/' || start + 1 == text.Length) return start;
         if (text[start + 1] == '/') return EndOr(text.IndexOf('\n', start), text.Length);
-        return text[start + 1] == '*' ? EndOr(text.IndexOf("*/", start + 2, StringComparison.Ordinal) + 2, text.Length, 2) : start;
+        return text[start + 1] == '*'
+            ? EndOr(text.IndexOf("*/", start + 2, StringComparison.Ordinal) + 2, text.Length, 2)
+            : start;
     }
 
     /// <summary>Returns <paramref name="start"/> where no literal begins; else its end, and where its first quote is.</summary>
@@ -69,7 +71,8 @@ internal static class CodeText
         int quotes = 0;
         while (at + quotes < text.Length && text[at + quotes] == '"') quotes++;
         if (quotes >= 3)
-            return EndOr(text.IndexOf(new string('"', quotes), at + quotes, StringComparison.Ordinal) + quotes, text.Length, quotes);
+            return EndOr(
+                text.IndexOf(new string('"', quotes), at + quotes, StringComparison.Ordinal) + quotes, text.Length, quotes);
         if (!isVerbatim) return EndOfQuoted(text, at, '"');
 
         for (at++; at < text.Length; at++)

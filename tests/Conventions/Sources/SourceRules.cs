@@ -16,7 +16,8 @@ internal static partial class SourceRules
         "src/Sync/Fetching/ByteBudget.cs",
 
         // They carry out what the pure choice beside them says, through two ports alone, so that worlds can run them as they are.
-        "src/Sync/Heads/ForkChoice/HeadReconciler.cs", "src/Sync/Heads/ForkChoice/HeadBackfill.cs", "src/Sync/Heads/ForkChoice/HeadStore.cs",
+        "src/Sync/Heads/ForkChoice/HeadReconciler.cs",
+        "src/Sync/Heads/ForkChoice/HeadBackfill.cs", "src/Sync/Heads/ForkChoice/HeadStore.cs",
         "src/Sync/Heads/ForkChoice/StoredBranches.cs",
         "src/Sync/Nodes/NodeRunner.cs", "src/Sync/Nodes/NodeStepExecutor.cs",
     ];
@@ -37,11 +38,14 @@ internal static partial class SourceRules
         foreach (var (type, _, lines) in types.Where(t => t.Name != name))
         {
             if (lines > CompanionLinesMax)
-                yield return $"{file.Path} has the public type {type} of {lines} lines beside {name}; it deserves a file of its own.";
+                yield return $"{file.Path} has the public type {type} of {lines} lines beside {name}; "
+                    + $"it deserves a file of its own.";
         }
     }
 
-    /// <summary>Public types of one name in different namespaces: whoever reads the name must not have to look which one is meant.</summary>
+    /// <summary>
+    /// Public types of one name in different namespaces: whoever reads the name must not have to look which one is meant.
+    /// </summary>
     public static IEnumerable<string> Namesakes(IEnumerable<SourceFile> files) =>
         from file in files
         from type in TopLevelTypes(file)
@@ -56,11 +60,22 @@ internal static partial class SourceRules
         if (lines > FileLinesMax) yield return $"{file.Path} has {lines} lines; {FileLinesMax} is the limit.";
     }
 
-    /// <summary>Finds lines over the limit. A line without a space after its indentation cannot be wrapped and is allowed.</summary>
-    public static IEnumerable<string> LongLines(SourceFile file, int max) =>
-        from line in file.Text.Split('\n').Index()
-        where line.Item.Length > max && line.Item.Trim().Contains(' ', StringComparison.Ordinal)
-        select $"{file.Path}:{line.Index + 1} has {line.Item.Length} characters; {max} is the limit.";
+    /// <summary>
+    /// Finds lines over the limit. Raw string literals are exempt, because a line break changes their value, and so are lines
+    /// that are mostly one unbroken literal, such as a test vector.
+    /// </summary>
+    public static IEnumerable<string> LongLines(SourceFile file, int max)
+    {
+        bool isRaw = false;
+        foreach ((int index, string line) in file.Text.Split('\n').Index())
+        {
+            int delimiters = RawDelimiter().Count(line);
+            bool isExempt = isRaw || delimiters > 0 || line.Split(' ').Any(word => word.Length > max * 3 / 4);
+            isRaw ^= delimiters % 2 == 1;
+            if (line.Length > max && !isExempt)
+                yield return $"{file.Path}:{index + 1} has {line.Length} characters; {max} is the limit.";
+        }
+    }
 
     public static IEnumerable<string> LeftOvers(SourceFile file)
     {
@@ -80,12 +95,14 @@ internal static partial class SourceRules
 
     public static IEnumerable<string> LineEnds(SourceFile file)
     {
-        if (file.Text.Contains('\r', StringComparison.Ordinal)) yield return $"{file.Path} has a carriage return; lines end in LF.";
+        if (file.Text.Contains('\r', StringComparison.Ordinal))
+            yield return $"{file.Path} has a carriage return; lines end in LF.";
     }
 
     public static IEnumerable<string> LocalPaths(SourceFile file)
     {
-        foreach (Match match in LocalPath().Matches(file.Text)) yield return $"{At(file, match)} names a path of one machine: {match.Value}.";
+        foreach (Match match in LocalPath().Matches(file.Text))
+            yield return $"{At(file, match)} names a path of one machine: {match.Value}.";
     }
 
     /// <summary>Types that stand directly in the file's namespace, with the lines they span.</summary>
@@ -101,8 +118,10 @@ internal static partial class SourceRules
             // A body in braces, or none: a positional record may have parentheses before its semicolon.
             int end = code.AsSpan(match.Index).IndexOfAny('{', ';') + match.Index;
             if (end >= match.Index && code[end] == '{') end = CodeText.Closing(code, end);
-            bool isPublic = match.Groups["modifiers"].Value.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Contains("public");
-            yield return (match.Groups["name"].Value, isPublic, code.AsSpan(match.Index, Math.Max(0, end - match.Index)).Count('\n') + 1);
+            bool isPublic = match.Groups["modifiers"]
+                .Value.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Contains("public");
+            yield return (
+                match.Groups["name"].Value, isPublic, code.AsSpan(match.Index, Math.Max(0, end - match.Index)).Count('\n') + 1);
         }
     }
 
@@ -120,11 +139,15 @@ internal static partial class SourceRules
         RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex Declaration();
 
+    [GeneratedRegex("\"{3,}")]
+    private static partial Regex RawDelimiter();
+
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX|NotImplementedException)\b")]
     private static partial Regex LeftOver();
 
     [GeneratedRegex(
-        @"\b(DateTime|DateTimeOffset\.(Utc)?Now|TimeProvider|Stopwatch|Timer|PeriodicTimer|Task|ValueTask|async|await|Thread|ThreadPool|ILogger\w*|" +
+        @"\b(DateTime|DateTimeOffset\.(Utc)?Now|TimeProvider|Stopwatch|Timer|PeriodicTimer|Task|ValueTask|" +
+        @"async|await|Thread|ThreadPool|ILogger\w*|" +
         @"System\.Net|Socket|File|FileStream|Directory|Environment|Console|Random\.Shared|Guid\.NewGuid)\b")]
     private static partial Regex Impure();
 

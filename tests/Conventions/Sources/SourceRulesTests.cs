@@ -31,6 +31,8 @@ public class SourceRulesTests
     [InlineData("12 45\n12 456\n", true)]
     [InlineData("12 45\n12 45", false)]
     [InlineData("  3456789", false)]
+    [InlineData("\"\"\"\n12 456\n\"\"\"", false)]
+    [InlineData("\"\"\"\n\"\"\"\n12 456", true)]
     public void Long_line_is_found(string text, bool found) =>
         Finds(file => SourceRules.LongLines(file, max: 5), "src/X/A.cs", text, found);
 
@@ -44,7 +46,8 @@ public class SourceRulesTests
     public void Lines_end_in_line_feeds() => Holds(SourceRules.LineEnds, SourceTree.All);
 
     [Fact]
-    public void Nothing_names_paths_of_one_machine() => Holds(SourceRules.LocalPaths, SourceTree.All.Where(f => f.Parts[^1] != Self));
+    public void Nothing_names_paths_of_one_machine() =>
+        Holds(SourceRules.LocalPaths, SourceTree.All.Where(f => f.Parts[^1] != Self));
 
     private const string Self = nameof(SourceRulesTests) + ".cs";
 
@@ -66,7 +69,9 @@ public class SourceRulesTests
     [InlineData("/// <summary>a public class B</summary>\npublic enum A { X = 1 }", false)]
     [InlineData("public delegate Task<int> B(int x);", true)]
     public void Public_type_in_the_file_of_another_is_found(string text, bool found, int lines = 0) =>
-        Finds(SourceRules.PublicTypes, "src/X/A.cs", "namespace X;\n" + text + new string('\n', lines) + (lines > 0 ? "}" : ""), found);
+        Finds(
+            SourceRules.PublicTypes, "src/X/A.cs",
+            "namespace X;\n" + text + new string('\n', lines) + (lines > 0 ? "}" : ""), found);
 
     [Theory]
     [InlineData("X", "public class A;", false)]
@@ -75,14 +80,18 @@ public class SourceRulesTests
     [InlineData("Y", "public enum A { }", true)]
     public void Public_types_of_one_name_are_found(string folder, string type, bool found)
     {
-        SourceFile[] files = [new("src/X/A.cs", "namespace X;\npublic partial class A;"), new($"src/{folder}/B.cs", $"namespace {folder};\n{type}")];
+        SourceFile[] files =
+        [
+            new("src/X/A.cs", "namespace X;\npublic partial class A;"), new($"src/{folder}/B.cs", $"namespace {folder};\n{type}")
+        ];
         Assert.Equal(found, SourceRules.Namesakes(files).Any());
     }
 
     [Theory]
     [InlineData(500, false)]
     [InlineData(501, true)]
-    public void Long_file_is_found(int lines, bool found) => Finds(SourceRules.Length, "src/A.cs", new string('\n', lines), found);
+    public void Long_file_is_found(int lines, bool found) =>
+        Finds(SourceRules.Length, "src/A.cs", new string('\n', lines), found);
 
     [Theory]
     [InlineData("// TODO later", true)]

@@ -22,7 +22,8 @@ internal static class SourceTree
 
     /// <summary>Files below a folder whose name ends so.</summary>
     public static IEnumerable<SourceFile> Below(string folder, string extension) =>
-        All.Where(f => f.Path.StartsWith(folder + "/", StringComparison.Ordinal) && f.Path.EndsWith(extension, StringComparison.Ordinal));
+        All.Where(f => f.Path.StartsWith(folder + "/", StringComparison.Ordinal)
+            && f.Path.EndsWith(extension, StringComparison.Ordinal));
 
     private static IEnumerable<SourceFile> Read(DirectoryInfo folder)
     {

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace OpSync.Dashboard.Kit;
 
-/// <summary>The machine's own Chromium, driven by Playwright. With PAGE_SCREENSHOTS set to a directory, pictures go there.</summary>
+/// <summary>
+/// The machine's own Chromium, driven by Playwright. With PAGE_SCREENSHOTS set to a directory, pictures go there.
+/// </summary>
 public sealed class Browser : IAsyncLifetime
 {
     /// <summary>What a process of a loaded machine may take; nothing passes sooner or later because of it.</summary>
@@ -35,7 +37,9 @@ public sealed class Browser : IAsyncLifetime
         _playwright?.Dispose();
     }
 
-    /// <summary>A tab of its own with nothing kept from others. Whatever the page complains of fails the test at its end.</summary>
+    /// <summary>
+    /// A tab of its own with nothing kept from others. Whatever the page complains of fails the test at its end.
+    /// </summary>
     internal async Task<Tab> OpenAsync(int width = 1_400, int height = 900, bool dark = false)
     {
         Skip.Unless(_browser is not null, "No Chromium is installed.");

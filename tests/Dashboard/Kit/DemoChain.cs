@@ -30,7 +30,8 @@ public sealed class DemoChain : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         string output = (await Opsync.RunAsync(
-            "demo-chain", "--rollup", Rollup, "--data-dir", _temp["source"], "--blocks", Blocks.ToString(CultureInfo.InvariantCulture), "--profile", "Small"))
+            "demo-chain", "--rollup", Rollup, "--data-dir", _temp["source"],
+            "--blocks", Blocks.ToString(CultureInfo.InvariantCulture), "--profile", "Small"))
             .ExpectExit(0).Output;
         string[] tip = output.Split(' ')[0].Split(':');
         (Last, LastHash) = (ulong.Parse(tip[0], CultureInfo.InvariantCulture), tip[1]);
@@ -41,10 +42,12 @@ public sealed class DemoChain : IAsyncLifetime
         "blocks", "show", $"{number}", "--rollup", Rollup, "--data-dir", _temp["source"], "--json")).ExpectExit(0).Json["hash"]!;
 
     /// <summary>Starts a peer that serves the chain.</summary>
-    internal Task<Server> StartHonestAsync() => KeepAsync(Server.StartHonestAsync("--rollup", Rollup, "--data-dir", _temp["source"]));
+    internal Task<Server> StartHonestAsync() =>
+        KeepAsync(Server.StartHonestAsync("--rollup", Rollup, "--data-dir", _temp["source"]));
 
     /// <summary>Starts a peer that gives forged blocks and headers.</summary>
-    internal Task<Server> StartLyingAsync() => KeepAsync(Server.StartLyingAsync("--rollup", Rollup, "--data-dir", _temp["source"]));
+    internal Task<Server> StartLyingAsync() =>
+        KeepAsync(Server.StartLyingAsync("--rollup", Rollup, "--data-dir", _temp["source"]));
 
     /// <summary>Starts a service of the chain, on a free port or on the one that is given.</summary>
     internal Task<Service> StartServiceAsync(string dataDir, string listen = "127.0.0.1:0", params string[] arguments) =>

@@ -17,7 +17,9 @@ internal sealed class Tab : IAsyncDisposable
         page.Console += (_, message) =>
         {
             // A request that was refused or found nobody is logged by the browser itself; the tests make them on purpose.
-            if (message.Type is "error" or "warning" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal)) _complaints.Enqueue(message.Text);
+            if (message.Type is "error" or "warning"
+                && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
+                _complaints.Enqueue(message.Text);
         };
     }
 
@@ -28,8 +30,9 @@ internal sealed class Tab : IAsyncDisposable
 
     public ILocator this[string selector] => Page.Locator(selector);
 
-    public async Task SeeAsync(string selector, string text) => await Assertions.Expect(Page.Locator(selector).First).ToContainTextAsync(
-        text, new LocatorAssertionsToContainTextOptions { Timeout = Browser.PatienceMs });
+    public async Task SeeAsync(string selector, string text) =>
+        await Assertions.Expect(Page.Locator(selector).First).ToContainTextAsync(
+            text, new LocatorAssertionsToContainTextOptions { Timeout = Browser.PatienceMs });
 
     public async Task SeeAsync(string selector) => await Assertions.Expect(Page.Locator(selector).First).ToBeVisibleAsync(
         new LocatorAssertionsToBeVisibleOptions { Timeout = Browser.PatienceMs });

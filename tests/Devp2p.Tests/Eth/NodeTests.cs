@@ -414,7 +414,8 @@ public class NodeTests
         public ValueTask ReadHeadersAsync(HeadersQuery query, EthResponseBuilder answer, CancellationToken cancellationToken) =>
             throw new IOException("disk");
 
-        public ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken) =>
+        public ValueTask ReadBodiesAsync(
+            ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken) =>
             throw new IOException("disk");
 
         public ValueTask<ulong?> FindNumberAsync(Hash32 hash, CancellationToken cancellationToken) =>

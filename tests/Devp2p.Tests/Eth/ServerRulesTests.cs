@@ -42,7 +42,8 @@ public class ServerRulesTests
     {
         HeadersQuery query = new(start, startHash is { } number ? WindowBlocks.HashOf(number) : null, count, 0, isDownwards);
         Assert.Null(await AnswerAsync(new WindowBlocks(100, 460), query));
-        using EthResponseBuilder? answer = await AnswerAsync(new WindowBlocks(100, 460), query with { Start = 300, StartHash = null });
+        using EthResponseBuilder? answer = await AnswerAsync(
+            new WindowBlocks(100, 460), query with { Start = 300, StartHash = null });
         Assert.Equal(count, answer!.Count);
     }
 

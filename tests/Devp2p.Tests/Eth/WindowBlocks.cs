@@ -23,7 +23,8 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
         get
         {
             int last = Last;
-            return new ServedBlockRange((ulong)First, (ulong)last, s_ids[last].Hash, DevnetFile.Genesis.Timestamp + (2 * (ulong)last));
+            return new ServedBlockRange(
+                (ulong)First, (ulong)last, s_ids[last].Hash, DevnetFile.Genesis.Timestamp + (2 * (ulong)last));
         }
     }
 
@@ -42,7 +43,8 @@ internal sealed class WindowBlocks(int first, int last) : IEthBlocks
         }
     }
 
-    public async ValueTask ReadBodiesAsync(ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken)
+    public async ValueTask ReadBodiesAsync(
+        ReadOnlyMemory<Hash32> hashes, EthResponseBuilder answer, CancellationToken cancellationToken)
     {
         int count = 0;
         while (count < hashes.Length && Find(hashes.Span[count]) is var number && number >= First && number <= Last) count++;

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Blocks;
 
-/// <summary>A data directory that cannot be used is refused with words that help, and one in use survives whatever its user does.</summary>
+/// <summary>
+/// A data directory that cannot be used is refused with words that help, and one in use survives whatever its user does.
+/// </summary>
 public sealed class DataDirectoryTests(SharedChains chains)
 {
     [Long]

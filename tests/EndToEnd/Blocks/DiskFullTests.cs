@@ -19,11 +19,13 @@ public sealed class DiskFullTests
         await using SmallDisk disk = await SmallDisk.MountAsync(temp["disk"], megabytes: 14);
         string data = Path.Combine(disk.Path, "data");
         string[] tip = (await Opsync.RunAsync(
-            "demo-chain", "--rollup", temp["rollup.json"], "--data-dir", temp["source"], "--blocks", $"{Blocks}")).ExpectExit(0).Output.Split(' ');
+            "demo-chain", "--rollup", temp["rollup.json"], "--data-dir", temp["source"], "--blocks", $"{Blocks}"))
+            .ExpectExit(0).Output.Split(' ');
         await using Server server = await Server.StartAsync("--rollup", temp["rollup.json"], "--data-dir", temp["source"]);
         string[] sync =
         [
-            "sync", "--rollup", temp["rollup.json"], "--peer", server.Address, "--first", "1", "--last", $"{Blocks}", "--anchor", tip[0],
+            "sync", "--rollup", temp["rollup.json"], "--peer", server.Address,
+            "--first", "1", "--last", $"{Blocks}", "--anchor", tip[0],
             "--data-dir", data, "--peer-rate", "5000", "--json",
         ];
 

@@ -42,7 +42,8 @@ public sealed class GapsTests(SharedChains chains)
     [InlineData("5..9,12..14", 13ul, "6 blocks go, from 5 to 12; 2 stay.")]
     [InlineData("5..9,12..14", 5ul, "No block below 5 is stored; all 8 stay.")]
     [InlineData("5..9", 100ul, "5 blocks go, from 5 to 9; 0 stay.")]
-    public void Prune_says_what_goes(string stored, ulong below, string expected) => Assert.Equal(expected, PruneCommand.Describe([.. Runs(stored)], below));
+    public void Prune_says_what_goes(string stored, ulong below, string expected) =>
+        Assert.Equal(expected, PruneCommand.Describe([.. Runs(stored)], below));
 
     [Fact]
     public async Task Missing_blocks_are_listed_and_filled_in()
@@ -54,20 +55,27 @@ public sealed class GapsTests(SharedChains chains)
         {
             foreach (BlockRange stored in Runs("1..10,21..30,41..50"))
             {
-                IReadOnlyList<StoredBlock> blocks = await source.Blocks.ReadAsync(stored, TrustRank.Caller, (int)stored.Count, long.MaxValue, Token);
+                IReadOnlyList<StoredBlock> blocks = await source.Blocks.ReadAsync(
+                    stored, TrustRank.Caller, (int)stored.Count, long.MaxValue, Token);
                 await target.Blocks.AppendAsync([.. blocks.Select(static b => new AppendItem(b, TrustRank.Configured))], Token);
             }
         }
 
         Opsync.Result missing = (await Opsync.RunAsync("blocks", "missing", "--data-dir", temp["data"])).ExpectExit(0);
-        int filled = await Program.CreateRoot().Parse(["blocks", "fill", "--data-dir", temp["data"], "--peer", chain.Server.Address, "--peer-rate", "1000"]).InvokeAsync(cancellationToken: Token);
+        int filled = await Program.CreateRoot()
+            .Parse(["blocks", "fill", "--data-dir", temp["data"], "--peer", chain.Server.Address, "--peer-rate", "1000"])
+            .InvokeAsync(cancellationToken: Token);
 
         Assert.Equal("11..20  10 blocks\n31..40  10 blocks\n", missing.Output);
         Assert.Equal(0, filled);
         await using DataDirectory now = DataDirectory.OpenReader(temp["data"]);
-        Assert.Equal([new BlockRange(1, 50)], (await now.Blocks.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Configured, Token)).Select(static i => i.Range));
+        Assert.Equal(
+            [new BlockRange(1, 50)],
+            (await now.Blocks.GetIslandsAsync(BlocksCommand.AllHeights, TrustRank.Configured, Token))
+                .Select(static i => i.Range));
     }
 
     private static IEnumerable<BlockRange> Runs(string text) =>
-        text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(static r => r.Split("..")).Select(static r => new BlockRange(ulong.Parse(r[0], null), ulong.Parse(r[1], null)));
+        text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(static r => r.Split(".."))
+            .Select(static r => new BlockRange(ulong.Parse(r[0], null), ulong.Parse(r[1], null)));
 }

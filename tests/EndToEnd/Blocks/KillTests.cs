@@ -22,7 +22,8 @@ public sealed class KillTests(SharedChains chains)
         long stored = 0;
         for (int kill = 0; kill < kills; kill++)
         {
-            using Process process = Opsync.Start([.. sync, "--peer-rate", "50"]);   // far from the end, however late the kill comes
+            // far from the end, however late the kill comes
+            using Process process = Opsync.Start([.. sync, "--peer-rate", "50"]);
             long reached = await StoreWatch.UntilAsync(temp["target"], stored + 60, process);
             process.Kill();
             await process.WaitForExitAsync(TestContext.Current.CancellationToken);
@@ -36,7 +37,9 @@ public sealed class KillTests(SharedChains chains)
         Assert.Equal(blocks, (long)json["stored"]!);
         Assert.True(stored < blocks, "the kills came too late to show anything");
         long requests = (long)json["peers"]!.AsArray().Single()!["ok"]!;
-        Assert.InRange(requests, 1, (blocks - stored) * 1.05);   // of this run alone: nothing that was durable is asked for again, but for second copies
-        (await Opsync.RunAsync(["blocks", "verify", .. chain.Names, "--data-dir", temp["target"], "--anchor", chain.Anchor])).ExpectExit(0);
+        // of this run alone: nothing that was durable is asked for again, but for second copies
+        Assert.InRange(requests, 1, (blocks - stored) * 1.05);
+        (await Opsync.RunAsync(["blocks", "verify", .. chain.Names, "--data-dir", temp["target"], "--anchor", chain.Anchor]))
+            .ExpectExit(0);
     }
 }

@@ -14,8 +14,12 @@ public sealed class MigrateTests
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         await using PostgresServer postgres = await PostgresServer.StartAsync();
         string database = await postgres.CreateDatabaseAsync();
-        Assert.Contains("applied 0001-orleans", (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0).Output, StringComparison.Ordinal);
-        Assert.Contains("up to date", (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "applied 0001-orleans", (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0).Output,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "up to date", (await Opsync.RunAsync("migrate", "--postgres", database)).ExpectExit(0).Output,
+            StringComparison.Ordinal);
         (await Opsync.RunAsync("migrate", "--postgres", "Nonsense")).ExpectExit(2);
         (await Opsync.RunAsync("migrate", "--postgres", "Host=/nowhere;Username=u")).ExpectExit(1);
     }

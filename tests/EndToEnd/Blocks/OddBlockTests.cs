@@ -27,12 +27,17 @@ public sealed class OddBlockTests
         string directory = temp[$"d/{chain.ChainId}"];
         string[] names = ["--rollup", temp["r.json"]];
 
-        (await Opsync.RunAsync(["import", temp["in"], .. names, "--data-dir", directory, "--anchor", $"{block.Number}:{block.Hash}"])).ExpectExit(0);
-        JsonObject shown = (await Opsync.RunAsync(["blocks", "show", "1", "--json", .. names, "--data-dir", directory])).ExpectExit(0).Json;
-        (await Opsync.RunAsync(["export", temp["out"], .. names, "--data-dir", directory, "--first", "1", "--last", "1"])).ExpectExit(0);
+        (await Opsync.RunAsync(
+            ["import", temp["in"], .. names, "--data-dir", directory, "--anchor", $"{block.Number}:{block.Hash}"])).ExpectExit(0);
+        JsonObject shown = (await Opsync.RunAsync(["blocks", "show", "1", "--json", .. names, "--data-dir", directory]))
+            .ExpectExit(0).Json;
+        (await Opsync.RunAsync(["export", temp["out"], .. names, "--data-dir", directory, "--first", "1", "--last", "1"]))
+            .ExpectExit(0);
         await using Service service = await Service.StartAsync([.. names, "--data-dir", temp["d"]]);
-        JsonNode rest = (await service.Http.GetFromJsonAsync<JsonNode>($"/v1/chains/{chain.ChainId}/blocks/1?format=json", Token))!;
-        JsonNode full = await CallAsync(service, chain, withTransactions: true), hashes = await CallAsync(service, chain, withTransactions: false);
+        JsonNode rest = (await service.Http.GetFromJsonAsync<JsonNode>(
+            $"/v1/chains/{chain.ChainId}/blocks/1?format=json", Token))!;
+        JsonNode full = await CallAsync(service, chain, withTransactions: true),
+            hashes = await CallAsync(service, chain, withTransactions: false);
 
         Assert.Equal(File.ReadAllBytes(temp["in"]), File.ReadAllBytes(temp["out"]));
         Assert.Equal(Odd, rest["executionPayload"]!["transactions"]!.AsArray().Select(t => (string)t!).TakeLast(Odd.Length));
@@ -45,7 +50,9 @@ public sealed class OddBlockTests
     private static async Task<JsonNode> CallAsync(Service service, ChainSpec chain, bool withTransactions)
     {
         using HttpResponseMessage response = await service.Http.PostAsJsonAsync(
-            $"/rpc/{chain.ChainId}", new { jsonrpc = "2.0", id = 1, method = "eth_getBlockByNumber", @params = new object[] { "0x1", withTransactions } }, Token);
+            $"/rpc/{chain.ChainId}",
+            new { jsonrpc = "2.0", id = 1, method = "eth_getBlockByNumber", @params = new object[] { "0x1", withTransactions } },
+            Token);
         return (await response.Content.ReadFromJsonAsync<JsonNode>(Token))!["result"]!;
     }
 

@@ -20,7 +20,10 @@ public sealed class PostgresBlocksTests(SharedChains chains)
         string database = await server.CreateDatabaseAsync();
         using TempDirectory temp = new();
         await using (Service service = await Service.StartAsync(
-            [.. chain.Names, "--data-dir", temp["data"], "--peer", chain.Server.Address, "--p2p-peer-rate", "10000", "--postgres", database]))
+            [
+                .. chain.Names, "--data-dir", temp["data"], "--peer", chain.Server.Address,
+                "--p2p-peer-rate", "10000", "--postgres", database
+            ]))
         {
             string range = await service.PostRangeAsync(chain.First, chain.Last, chain.LastHash);
             JsonNode done = await service.UntilAsync(range, r => (string?)r["state"] != "running");
@@ -29,7 +32,8 @@ public sealed class PostgresBlocksTests(SharedChains chains)
 
         string[] where = [.. chain.Names, "--postgres", database, "--json"];
         Assert.Equal(blocks, (long)(await Opsync.RunAsync(["blocks", "verify", .. where])).ExpectExit(0).Json["verified"]!);
-        Opsync.Result pruned = await Opsync.RunAsync(["blocks", "prune", "--below", $"{chain.First + ((ulong)blocks / 2)}", .. where]);
+        Opsync.Result pruned = await Opsync.RunAsync(
+            ["blocks", "prune", "--below", $"{chain.First + ((ulong)blocks / 2)}", .. where]);
         Assert.Equal(blocks / 2, (long)pruned.ExpectExit(0).Json["pruned"]!);
     }
 }

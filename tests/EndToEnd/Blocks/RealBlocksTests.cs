@@ -19,11 +19,14 @@ public sealed class RealBlocksTests
         using TempDirectory temp = new();
         RealBlocks blocks = RealBlocks.Load(prefix, first, last);
         await blocks.WriteArchiveAsync(temp["source.opsync"]);
-        (await Opsync.RunAsync("import", temp["source.opsync"], "--network", network, "--anchor", blocks.Anchor, "--data-dir", temp["source"])).ExpectExit(0);
+        (await Opsync.RunAsync(
+            "import", temp["source.opsync"], "--network", network, "--anchor", blocks.Anchor, "--data-dir", temp["source"]))
+            .ExpectExit(0);
         await using Server server = await Server.StartAsync("--network", network, "--data-dir", temp["source"]);
 
         Opsync.Result sync = await Opsync.RunAsync(
-            "sync", "--network", network, "--peer", server.Address, "--first", $"{first}", "--last", $"{last}", "--anchor", blocks.Anchor,
+            "sync", "--network", network, "--peer", server.Address,
+            "--first", $"{first}", "--last", $"{last}", "--anchor", blocks.Anchor,
             "--data-dir", temp["target"], "--json");
 
         JsonObject json = sync.ExpectExit(0).Json;
@@ -31,15 +34,20 @@ public sealed class RealBlocksTests
         Assert.Equal(last - first + 1, (ulong)json["stored"]!);
         JsonNode peer = json["peers"]!.AsArray().Single()!;
         Assert.Equal(server.PeerId, (string?)peer["peerId"]);
-        Assert.InRange((long)peer["ok"]! + (long)peer["timeouts"]!, (long)(last - first + 1), long.MaxValue);   // a late answer counts as a timeout, and is used
+        // a late answer counts as a timeout, and is used
+        Assert.InRange((long)peer["ok"]! + (long)peer["timeouts"]!, (long)(last - first + 1), long.MaxValue);
         Assert.Equal(0, (long)peer["rejected"]! + (long)peer["malformed"]!);
 
-        (await Opsync.RunAsync("export", temp["out.opsync"], "--network", network, "--first", $"{first}", "--last", $"{last}", "--data-dir", temp["target"])).ExpectExit(0);
+        (await Opsync.RunAsync(
+            "export", temp["out.opsync"], "--network", network,
+            "--first", $"{first}", "--last", $"{last}", "--data-dir", temp["target"]))
+            .ExpectExit(0);
         IReadOnlyList<byte[]> exported = RealBlocks.ReadArchiveSsz(temp["out.opsync"]);
         Assert.Equal(blocks.Ssz.Count, exported.Count);
         for (int i = 0; i < exported.Count; i++) Assert.Equal(blocks.Ssz[i], exported[i]);
 
-        Opsync.Result verify = await Opsync.RunAsync("blocks", "verify", "--network", network, "--data-dir", temp["target"], "--anchor", blocks.Anchor, "--json");
+        Opsync.Result verify = await Opsync.RunAsync(
+            "blocks", "verify", "--network", network, "--data-dir", temp["target"], "--anchor", blocks.Anchor, "--json");
         Assert.Equal((long)(last - first + 1), (long)verify.ExpectExit(0).Json["verified"]!);
         Assert.Equal(0, await server.StopAsync());
     }

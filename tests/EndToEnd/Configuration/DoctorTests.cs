@@ -173,7 +173,8 @@ public sealed class DoctorTests : IDisposable
     [InlineData("The clock of server-2 is 30 s ahead", 0.1, 0.2, 30.0)]
     public void Clock_that_most_disagree_with_is_ours(string? expected, params double[] ahead)
     {
-        CheckResult trial = ClockSkewHandler.Evaluate(ahead.Index().ToDictionary(static a => $"server-{a.Index}", static a => a.Item))!;
+        CheckResult trial = ClockSkewHandler.Evaluate(
+            ahead.Index().ToDictionary(static a => $"server-{a.Index}", static a => a.Item))!;
         if (expected is null) Assert.Null(trial.Level);
         else Assert.Contains(expected, trial.Text, StringComparison.Ordinal);
     }
@@ -182,7 +183,8 @@ public sealed class DoctorTests : IDisposable
     public void Head_that_moves_is_behind_and_one_that_stands_still_is_wrong()
     {
         DateTimeOffset now = DateTimeOffset.UnixEpoch.AddDays(20_000);
-        ProbedNode node = new(new Uri("http://10.0.0.7:9545"), ProbedNodeKind.OpNode) { ChainId = 10, Head = (100, now.AddHours(-1)) };
+        ProbedNode node =
+            new(new Uri("http://10.0.0.7:9545"), ProbedNodeKind.OpNode) { ChainId = 10, Head = (100, now.AddHours(-1)) };
 
         Assert.Null(Judge(node with { Head = (100, now.AddSeconds(-2)) }, null));
         Assert.Equal(Severity.Notice, Judge(node, node with { Head = (900, now.AddMinutes(-30)) }));

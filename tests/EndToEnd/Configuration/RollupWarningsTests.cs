@@ -21,7 +21,8 @@ public sealed class RollupWarningsTests
     [Fact]
     public void Fork_that_changes_the_payload_is_named_with_what_follows() => Assert.EndsWith(
         "Without it, blocks from Isthmus on are refused.",
-        Assert.Single(Notes(json => Remove(json, "isthmus_time", "jovian_time", "karst_time", "interop_time"))), StringComparison.Ordinal);
+        Assert.Single(Notes(json => Remove(json, "isthmus_time", "jovian_time", "karst_time", "interop_time"))),
+        StringComparison.Ordinal);
 
     [Fact]
     public void Null_says_that_no_time_is_meant() => Assert.Empty(Notes(json =>
@@ -53,7 +54,10 @@ public sealed class RollupWarningsTests
     public void Other_keys_that_op_node_and_its_relatives_read_resemble_none() => Assert.Empty(Notes(json =>
     {
         Rename(json, "interop_time", "lagoon_time");
-        foreach (string key in (string[])["alt_da", "superchain_config_address", "pectra_blob_schedule_time", "volta_time", "mantle_skadi_time", "cel2_time"]) json[key] = 1;
+        foreach (string key in (string[])[
+            "alt_da", "superchain_config_address", "pectra_blob_schedule_time", "volta_time", "mantle_skadi_time", "cel2_time"
+        ])
+            json[key] = 1;
     }));
 
     [Fact]
@@ -64,7 +68,8 @@ public sealed class RollupWarningsTests
             Rename(json, "interop_time", "lagoon_time");
             json["grand_opening_time"] = 1_797_610_999;
         }));
-        Assert.Equal("grand_opening_time: no fork that OpSync knows. If it changes blocks, those from then on are refused.", note);
+        Assert.Equal(
+            "grand_opening_time: no fork that OpSync knows. If it changes blocks, those from then on are refused.", note);
     }
 
     [Fact]
@@ -120,7 +125,12 @@ public sealed class RollupWarningsTests
     [Fact]
     public void Old_name_of_Lagoon_is_told_with_what_became_of_it()
     {
-        Assert.Equal(["interop_time is taken for lagoon_time, its name of today. Rename it: older versions of op-node wrote it, and new ones ignore it."], Notes(_ => { }));
+        Assert.Equal(
+            [
+                "interop_time is taken for lagoon_time, its name of today. Rename it: "
+                    + "older versions of op-node wrote it, and new ones ignore it."
+            ],
+            Notes(_ => { }));
         Assert.Empty(Notes(json => json["lagoon_time"] = (ulong)json["interop_time"]!));
         Assert.Equal(
             ["interop_time 1797610493 is ignored, because lagoon_time says 1797610999: it is the old name of the same key."],
@@ -142,7 +152,11 @@ public sealed class RollupWarningsTests
         Assert.Equal(0, await service.StopAsync());
 
         check.ExpectExit(0);
-        string[] warnings = [.. check.Error.Split('\n').Where(l => l.StartsWith("warning: chains[0].rollup (--rollup): ", StringComparison.Ordinal))];
+        string[] warnings =
+        [
+            .. check.Error.Split('\n')
+                .Where(l => l.StartsWith("warning: chains[0].rollup (--rollup): ", StringComparison.Ordinal))
+        ];
         Assert.Equal(2, warnings.Length);
         Assert.Contains("Did you mean 'lagoon_time'?", warnings[0], StringComparison.Ordinal);
         Assert.Contains("No time is set for Lagoon.", warnings[1], StringComparison.Ordinal);
@@ -160,7 +174,9 @@ public sealed class RollupWarningsTests
 
         Opsync.Result check = (await Opsync.RunAsync("config", "check", "--rollup", temp["r.json"])).ExpectExit(2);
 
-        Assert.Contains("but Isthmus is not set. 'isthmsu_time' is no known key and is ignored. Did you mean 'isthmus_time'?", check.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "but Isthmus is not set. 'isthmsu_time' is no known key and is ignored. Did you mean 'isthmus_time'?",
+            check.Error, StringComparison.Ordinal);
     }
 
     private static JsonObject Load() => JsonNode.Parse(File.ReadAllBytes(Rollup))!.AsObject();

@@ -12,7 +12,9 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Configuration;
 
-/// <summary>Files as editors, other systems and templates save them give the same as a clean one, or are refused with the cause.</summary>
+/// <summary>
+/// Files as editors, other systems and templates save them give the same as a clean one, or are refused with the cause.
+/// </summary>
 public sealed class SavedFilesTests : IDisposable
 {
     private const string Secret = "4f1c0d0b0a0908070605040302010f0e1112131415161718191a1b1c1d1e1f20";
@@ -34,7 +36,8 @@ public sealed class SavedFilesTests : IDisposable
     public static TheoryData<string> Encodings => ["bom", "utf16", "utf16be", "crlf", "cr", "blank lines", "trailing spaces"];
 
     /// <summary>How JSON is written besides.</summary>
-    public static TheoryData<string> Spellings => ["comments", "trailing commas", "text", "point", "exponent", .. Encodings.Select(static row => row.Data)];
+    public static TheoryData<string> Spellings =>
+        ["comments", "trailing commas", "text", "point", "exponent", .. Encodings.Select(static row => row.Data)];
 
     public void Dispose() => _temp.Dispose();
 
@@ -61,7 +64,8 @@ public sealed class SavedFilesTests : IDisposable
 
         Assert.True(RollupConfig.TryRead(Encoding.UTF8.GetBytes(Rollup), out ChainSpec? expected, out _));
         Assert.Equal(RollupConfig.Write(expected), RollupConfig.Write(file.Chain));
-        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Rollup), JsonNode.Parse(file.Json.Span)), Encoding.UTF8.GetString(file.Json.Span));
+        Assert.True(
+            JsonNode.DeepEquals(JsonNode.Parse(Rollup), JsonNode.Parse(file.Json.Span)), Encoding.UTF8.GetString(file.Json.Span));
     }
 
     [Theory]
@@ -72,7 +76,8 @@ public sealed class SavedFilesTests : IDisposable
         SettingValues values = Values("""{ "chains": [ { "network": "op-mainnet" } ] }"""u8.ToArray());
         values.AddText("http.jwtSecret", file, "test");
 
-        Assert.Equal(Convert.FromHexString(Secret), new ServiceConfigParser(values, Role.Up).Parse()!.Gateway!.JwtSecret!.Bytes.ToArray());
+        Assert.Equal(
+            Convert.FromHexString(Secret), new ServiceConfigParser(values, Role.Up).Parse()!.Gateway!.JwtSecret!.Bytes.ToArray());
         Assert.True(TextFile.TryReadTrimmed(file, out string? token, out _));
         Assert.Equal(Secret, token);
         using PeerIdentity clean = IdentityFile.Load(Write(Encoding.ASCII.GetBytes(Secret))), saved = IdentityFile.Load(file);
@@ -86,7 +91,9 @@ public sealed class SavedFilesTests : IDisposable
         string file = Write([.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes("// ours\r\n" + Rollup)]);
         await using Service service = await Service.StartAsync("--rollup", file, "--data-dir", _temp["data"]);
 
-        using HttpResponseMessage answer = await service.Http.PostAsJsonAsync("/rpc/901", new { jsonrpc = "2.0", id = 1, method = "optimism_rollupConfig", @params = Array.Empty<int>() }, TestContext.Current.CancellationToken);
+        using HttpResponseMessage answer = await service.Http.PostAsJsonAsync(
+            "/rpc/901", new { jsonrpc = "2.0", id = 1, method = "optimism_rollupConfig", @params = Array.Empty<int>() },
+            TestContext.Current.CancellationToken);
 
         JsonNode json = (await answer.Content.ReadFromJsonAsync<JsonNode>(TestContext.Current.CancellationToken))!;
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Rollup), json["result"]), json.ToJsonString());
@@ -109,18 +116,30 @@ public sealed class SavedFilesTests : IDisposable
     public void Number_in_other_words_is_named()
     {
         Assert.Contains("block_time: must be a whole number", Assert.Throws<UsageException>(
-            () => RollupFile.Read(Write(Encoding.UTF8.GetBytes(Rollup.Replace("\"block_time\": 2", "\"block_time\": \"two\"", StringComparison.Ordinal))))).Message, StringComparison.Ordinal);
-        Assert.Contains("must be a whole number, not '12.5'", Assert.Single(Values("""{ "memoryBudgetMib": "12.5" }"""u8.ToArray()).Problems).ToString(), StringComparison.Ordinal);
-        Assert.Contains("must be a number, not 'fast'", Assert.Single(Values("""{ "p2p": { "peerRate": "fast" } }"""u8.ToArray()).Problems).ToString(), StringComparison.Ordinal);
+            () => RollupFile.Read(Write(Encoding.UTF8.GetBytes(
+                Rollup.Replace("\"block_time\": 2", "\"block_time\": \"two\"", StringComparison.Ordinal))))).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "must be a whole number, not '12.5'",
+            Assert.Single(Values("""{ "memoryBudgetMib": "12.5" }"""u8.ToArray()).Problems).ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "must be a number, not 'fast'",
+            Assert.Single(Values("""{ "p2p": { "peerRate": "fast" } }"""u8.ToArray()).Problems).ToString(),
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public void Times_in_milliseconds_are_named()
     {
         string late = Regex.Replace(Rollup, "_time\": ([0-9]{10})", "_time\": ${1}000");
-        Assert.Contains("seconds, not milliseconds", Assert.Throws<UsageException>(() => RollupFile.Read(Write(Encoding.UTF8.GetBytes(late)))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "seconds, not milliseconds",
+            Assert.Throws<UsageException>(() => RollupFile.Read(Write(Encoding.UTF8.GetBytes(late)))).Message,
+            StringComparison.Ordinal);
         string fork = Rollup.Replace("\"interop_time\": 1797610493", "\"lagoon_time\": 1797610493000", StringComparison.Ordinal);
-        Assert.Equal(["lagoon_time 1797610493000 is beyond the year 5000. Times are in seconds, not milliseconds."], RollupFile.Read(Write(Encoding.UTF8.GetBytes(fork))).Notes);
+        Assert.Equal(
+            ["lagoon_time 1797610493000 is beyond the year 5000. Times are in seconds, not milliseconds."],
+            RollupFile.Read(Write(Encoding.UTF8.GetBytes(fork))).Notes);
     }
 
     [Fact]
@@ -141,7 +160,8 @@ public sealed class SavedFilesTests : IDisposable
     [Fact]
     public void File_beyond_the_limit_is_not_read()
     {
-        Assert.True(TextFile.TryRead(Write(new byte[TextFile.SizeMax].Select(static _ => (byte)' ').ToArray()), out ReadOnlyMemory<byte> text, out _));
+        Assert.True(TextFile.TryRead(
+            Write(new byte[TextFile.SizeMax].Select(static _ => (byte)' ').ToArray()), out ReadOnlyMemory<byte> text, out _));
         Assert.Equal(TextFile.SizeMax, text.Length);
         Assert.False(TextFile.TryRead(Write(new byte[TextFile.SizeMax + 1]), out _, out string? error));
         Assert.Equal("is larger than 1 MiB", error);
@@ -160,7 +180,8 @@ public sealed class SavedFilesTests : IDisposable
         "trailing commas" => Encoding.UTF8.GetBytes(Regex.Replace(text, @"(\s*)([}\]])", ",$1$2")),
         "text" => Encoding.UTF8.GetBytes(Regex.Replace(text, @": ([0-9.]+|true)", ": \"$1\"")),
         "point" => Encoding.UTF8.GetBytes(Regex.Replace(text, @": ([0-9]+)(?=[,\s])", ": $1.0")),
-        "exponent" => Encoding.UTF8.GetBytes(Regex.Replace(text, @": ([0-9])([0-9]{9})(?=[,\s])", ": $1.$2e+09").Replace(": 1000000 ", ": 1e+06 ", StringComparison.Ordinal)),
+        "exponent" => Encoding.UTF8.GetBytes(Regex.Replace(text, @": ([0-9])([0-9]{9})(?=[,\s])", ": $1.$2e+09")
+            .Replace(": 1000000 ", ": 1e+06 ", StringComparison.Ordinal)),
         _ => throw new ArgumentOutOfRangeException(nameof(form), form, null),
     };
 

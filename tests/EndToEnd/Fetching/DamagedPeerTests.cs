@@ -24,7 +24,8 @@ public sealed class DamagedPeerTests(SharedChains chains)
         await using (StateDirectory state = StateDirectory.Open(temp["data"]))
         {
             byte[] damaged = [1, 0, 0, 0, .. "{\"score\":"u8];
-            Assert.True((await state.State.WriteAsync(new StateKey("peer", ids[0], "peer"), null, damaged, TestContext.Current.CancellationToken)).Done);
+            Assert.True((await state.State.WriteAsync(
+                new StateKey("peer", ids[0], "peer"), null, damaged, TestContext.Current.CancellationToken)).Done);
             Assert.True((await state.State.WriteAsync(
                 new StateKey("node", "spoilt", "node"), null, damaged, TestContext.Current.CancellationToken)).Done);
         }

@@ -14,7 +14,8 @@ public sealed class DemoTests
     [InlineData("huge", 20, 1)]
     public async Task Demo_fills_verifies_and_serves_on(string profile, int blocks, int peers)
     {
-        JsonObject json = (await Opsync.RunApartAsync("demo", "--profile", profile, "--blocks", $"{blocks}", "--peers", $"{peers}", "--json")).ExpectExit(0).Json;
+        JsonObject json = (await Opsync.RunApartAsync(
+            "demo", "--profile", profile, "--blocks", $"{blocks}", "--peers", $"{peers}", "--json")).ExpectExit(0).Json;
 
         Assert.True((bool)json["ok"]!);
         Assert.Equal(blocks, (long)json["verified"]!);

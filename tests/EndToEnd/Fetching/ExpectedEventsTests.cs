@@ -11,7 +11,9 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Fetching;
 
-/// <summary>What is to be expected is told in a line that says what to do, and nothing of anybody's is lost without a word.</summary>
+/// <summary>
+/// What is to be expected is told in a line that says what to do, and nothing of anybody's is lost without a word.
+/// </summary>
 public sealed class ExpectedEventsTests(SharedChains chains)
 {
     [Theory]
@@ -24,12 +26,16 @@ public sealed class ExpectedEventsTests(SharedChains chains)
         taken.Start();
         string port = $"{((IPEndPoint)taken.LocalEndpoint).Port}";
         SettingValues values = new();
-        foreach ((string path, string value) in ((string, string)[])[("http.listen", "127.0.0.1:0"), ("p2p.listen", "none"), ("chains[0].network", "op-mainnet"), (setting, address.Replace("PORT", port, StringComparison.Ordinal))])
+        foreach ((string path, string value) in ((string, string)[])[
+            ("http.listen", "127.0.0.1:0"), ("p2p.listen", "none"), ("chains[0].network", "op-mainnet"),
+            (setting, address.Replace("PORT", port, StringComparison.Ordinal))
+        ])
         {
             values.AddText(path, value, "test");
         }
 
-        string message = Assert.Throws<IOException>(() => PortCheck.Check(new ServiceConfigParser(values, Role.Up).Parse()!)).Message;
+        string message = Assert.Throws<IOException>(
+            () => PortCheck.Check(new ServiceConfigParser(values, Role.Up).Parse()!)).Message;
 
         Assert.Contains($":{port}: another program has this port. {expected}", message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', message);
@@ -58,7 +64,9 @@ public sealed class ExpectedEventsTests(SharedChains chains)
 
         site.CheckHeight("--first", 105_235_063);
 
-        Assert.Contains("below the genesis block 105235063", Assert.Throws<UsageException>(() => site.CheckHeight("--first", 105_235_062)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "below the genesis block 105235063",
+            Assert.Throws<UsageException>(() => site.CheckHeight("--first", 105_235_062)).Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -77,7 +85,9 @@ public sealed class ExpectedEventsTests(SharedChains chains)
         using TempDirectory temp = new();
         await File.WriteAllTextAsync(temp["blocks"], "older", TestContext.Current.CancellationToken);
 
-        (await Opsync.RunAsync(["export", .. chain.Names, "--data-dir", chain.DataDir, "--first", "1", "--last", "2", temp["blocks"]])).ExpectExit(0);
+        (await Opsync.RunAsync(
+            ["export", .. chain.Names, "--data-dir", chain.DataDir, "--first", "1", "--last", "2", temp["blocks"]]))
+            .ExpectExit(0);
 
         Assert.True(new FileInfo(temp["blocks"]).Length > 1_000);
     }

@@ -21,7 +21,8 @@ public sealed class HeadersTests(SharedChains chains)
         using TempDirectory temp = new();
         await using Server liar = await Server.StartLyingAsync([.. chain.Names, "--data-dir", chain.DataDir]);
 
-        JsonObject json = (await Opsync.RunAsync([.. chain.Sync(temp["target"]), .. Rate, "--peer", liar.Address])).ExpectExit(0).Json;
+        JsonObject json = (await Opsync.RunAsync([.. chain.Sync(temp["target"]), .. Rate, "--peer", liar.Address]))
+            .ExpectExit(0).Json;
 
         Assert.True((long)json["headersLinked"]! > 0, json.ToJsonString());
         Assert.All(json["peers"]!.AsArray(), static p => Assert.Equal((0L, 0L), ((long)p!["rejected"]!, (long)p["malformed"]!)));
@@ -31,7 +32,8 @@ public sealed class HeadersTests(SharedChains chains)
     private static async Task CheckAsync(ServedChain chain, string target, JsonObject json)
     {
         Assert.Equal(("complete", chain.Last), ((string?)json["result"], (ulong)json["stored"]!));
-        Opsync.Result verified = await Opsync.RunAsync(["blocks", "verify", .. chain.Names, "--data-dir", target, "--anchor", chain.Anchor, "--json"]);
+        Opsync.Result verified = await Opsync.RunAsync(
+            ["blocks", "verify", .. chain.Names, "--data-dir", target, "--anchor", chain.Anchor, "--json"]);
         Assert.Equal(chain.Last, (ulong)verified.ExpectExit(0).Json["verified"]!);
     }
 }

@@ -27,7 +27,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     [Fact]
     public async Task A_wrong_anchor_is_a_mismatch_with_both_hashes_and_nobody_is_charged()
     {
-        await using Server second = await Server.StartAsync([.. _chain.Names, "--data-dir", _chain.DataDir, "--key", NewKey().File]);
+        await using Server second = await Server.StartAsync(
+            [.. _chain.Names, "--data-dir", _chain.DataDir, "--key", NewKey().File]);
         await MismatchAsync([_chain.Server.Address, second.Address]);
 
         // The word of one alone takes the time in which others could be heard.
@@ -39,7 +40,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     private async Task MismatchAsync(string[] peers)
     {
-        JsonObject json = (await SyncAsync([.. peers.SelectMany(static p => new[] { "--peer", p }), "--anchor", WrongAnchor])).ExpectExit(1).Json;
+        JsonObject json = (await SyncAsync([.. peers.SelectMany(static p => new[] { "--peer", p }), "--anchor", WrongAnchor]))
+            .ExpectExit(1).Json;
 
         Assert.Equal("anchorMismatch", (string?)json["result"]);
         Assert.Contains($"{_chain.Last}", (string?)json["reason"], StringComparison.Ordinal);
@@ -54,14 +56,22 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     public async Task A_configuration_that_lacks_a_fork_is_named_nobody_is_charged_and_the_corrected_one_works_at_once()
     {
         ServedChain chain = await chains.SmallAsync();
-        string rollup = _temp["rollup.json"], right = await File.ReadAllTextAsync(chain.Names[1], TestContext.Current.CancellationToken);
+        string rollup = _temp["rollup.json"],
+            right = await File.ReadAllTextAsync(chain.Names[1], TestContext.Current.CancellationToken);
         JsonObject wrong = JsonNode.Parse(right)!.AsObject();
         Assert.True(wrong.Remove("isthmus_time"));
         await File.WriteAllTextAsync(rollup, wrong.ToJsonString(), TestContext.Current.CancellationToken);
-        string[] sync = ["sync", "--rollup", rollup, "--peer", chain.Server.Address, "--first", $"{chain.Last - 9}", "--last", $"{chain.Last}", "--anchor", chain.Anchor, "--data-dir", _temp["small"], "--json"];
+        string[] sync =
+        [
+            "sync", "--rollup", rollup, "--peer", chain.Server.Address, "--first", $"{chain.Last - 9}",
+            "--last", $"{chain.Last}", "--anchor", chain.Anchor, "--data-dir", _temp["small"], "--json"
+        ];
 
-        JsonObject json = await Opsync.RunUntilAsync(j => ((string)j["reason"]!).Contains("Is `isthmus_time` missing?", StringComparison.Ordinal), sync);
-        Assert.Contains($"the only peer, {chain.Server.PeerId}, sends payloads of a newer fork than rollup.json knows", (string)json["reason"]!, StringComparison.Ordinal);
+        JsonObject json = await Opsync.RunUntilAsync(
+            j => ((string)j["reason"]!).Contains("Is `isthmus_time` missing?", StringComparison.Ordinal), sync);
+        Assert.Contains(
+            $"the only peer, {chain.Server.PeerId}, sends payloads of a newer fork than rollup.json knows",
+            (string)json["reason"]!, StringComparison.Ordinal);
         Assert.Equal(0, (double)json["peers"]!.AsArray().Single()!["score"]!);
 
         await File.WriteAllTextAsync(rollup, right, TestContext.Current.CancellationToken);
@@ -75,19 +85,27 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         using TempDirectory other = new();
         RealBlocks sepolia = RealBlocks.Load("op-sepolia", 26207960, 26207962);
         await sepolia.WriteArchiveAsync(other["sepolia.opsync"]);
-        (await Opsync.RunAsync("import", other["sepolia.opsync"], "--network", "op-sepolia", "--anchor", sepolia.Anchor, "--data-dir", other["data"])).ExpectExit(0);
+        (await Opsync.RunAsync(
+            "import", other["sepolia.opsync"], "--network", "op-sepolia",
+            "--anchor", sepolia.Anchor, "--data-dir", other["data"]))
+            .ExpectExit(0);
         await using Server otherChain = await Server.StartAsync("--network", "op-sepolia", "--data-dir", other["data"]);
         string stranger = NewKey().PeerId, unreachableId = NewKey(KeyType.Ed25519).PeerId;
         string wrongId = _chain.Server.Address.Replace(_chain.Server.PeerId, stranger, StringComparison.Ordinal);
 
         string[] useless =
         [
-            "--peer", wrongId, "--peer", $"/ip4/127.0.0.1/tcp/1/p2p/{unreachableId}", "--peer", otherChain.Address, "--anchor", _chain.Anchor,
+            "--peer", wrongId, "--peer", $"/ip4/127.0.0.1/tcp/1/p2p/{unreachableId}",
+            "--peer", otherChain.Address, "--anchor", _chain.Anchor,
         ];
 
         // Alone they are the reason why nothing moves.
         await Opsync.RunUntilAsync(
-            j => new[] { $"{stranger} another peer answers", $"{unreachableId} cannot be reached", $"{otherChain.PeerId} does not serve this chain", "is dialled again" }
+            j => new[]
+            {
+                $"{stranger} another peer answers", $"{unreachableId} cannot be reached",
+                $"{otherChain.PeerId} does not serve this chain", "is dialled again"
+            }
                 .All(text => ((string)j["reason"]!).Contains(text, StringComparison.Ordinal)),
             ["sync", .. _chain.Names, "--first", $"{_chain.First}", .. Target, .. useless]);
 
@@ -107,7 +125,10 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     {
         JsonObject json = await Opsync.RunUntilAsync(
             j => (ulong)j["stored"]! > _chain.Last - _chain.First && (long)j["peers"]![0]!["notFound"]! > 0,
-            ["sync", .. _chain.Names, "--first", $"{_chain.First - 3}", .. Target, "--peer", _chain.Server.Address, "--anchor", _chain.Anchor]);
+            [
+                "sync", .. _chain.Names, "--first", $"{_chain.First - 3}",
+                .. Target, "--peer", _chain.Server.Address, "--anchor", _chain.Anchor
+            ]);
 
         Assert.Equal("incomplete", (string?)json["result"]);
         Assert.Equal(_chain.Last - _chain.First + 1, (ulong)json["stored"]!);
@@ -123,7 +144,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         Dictionary<string, DateTime> before = Directory.GetFiles(_temp["source"]).ToDictionary(f => f, File.GetLastWriteTimeUtc);
 
         Opsync.Result result = await Opsync.RunAsync(
-            "sync", "--network", "op-sepolia", "--peer", _chain.Server.Address, "--first", "1", "--last", "2", "--anchor", WrongAnchor.Replace($"{_chain.Last}", "2", StringComparison.Ordinal),
+            "sync", "--network", "op-sepolia", "--peer", _chain.Server.Address, "--first", "1",
+            "--last", "2", "--anchor", WrongAnchor.Replace($"{_chain.Last}", "2", StringComparison.Ordinal),
             "--data-dir", _temp["source"]);
 
         result.ExpectExit(1);
@@ -134,7 +156,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     [Fact]
     public async Task An_import_with_a_wrong_anchor_stores_nothing()
     {
-        Opsync.Result result = await Opsync.RunAsync("import", chains.MainnetArchive, "--network", "op-mainnet", "--anchor", WrongAnchor, "--data-dir", _temp["new"]);
+        Opsync.Result result = await Opsync.RunAsync(
+            "import", chains.MainnetArchive, "--network", "op-mainnet", "--anchor", WrongAnchor, "--data-dir", _temp["new"]);
 
         result.ExpectExit(1);
         Assert.Contains("mismatch", result.Error, StringComparison.OrdinalIgnoreCase);
@@ -146,7 +169,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     [Fact]
     public async Task An_import_needs_no_anchor_below_a_stored_block_that_names_it_and_one_elsewhere()
     {
-        RealBlocks upper = RealBlocks.Load("op-mainnet", _chain.Last - 2, _chain.Last), lower = RealBlocks.Load("op-mainnet", _chain.First, _chain.Last - 3);
+        RealBlocks upper = RealBlocks.Load("op-mainnet", _chain.Last - 2, _chain.Last),
+            lower = RealBlocks.Load("op-mainnet", _chain.First, _chain.Last - 3);
         await upper.WriteArchiveAsync(_temp["upper.opsync"]);
         await lower.WriteArchiveAsync(_temp["lower.opsync"]);
         string[] import = ["--network", "op-mainnet", "--data-dir", _temp["joined"]];
@@ -159,7 +183,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         import = ["--network", "op-mainnet", "--data-dir", _temp["joined from above"]];
         (await Opsync.RunAsync(["import", _temp["upper.opsync"], .. import, "--anchor", upper.Anchor])).ExpectExit(0);
         (await Opsync.RunAsync(["import", _temp["lower.opsync"], .. import])).ExpectExit(0);
-        Opsync.Result verify = await Opsync.RunAsync("blocks", "verify", "--data-dir", _temp["joined from above"], "--anchor", _chain.Anchor, "--json");
+        Opsync.Result verify = await Opsync.RunAsync(
+            "blocks", "verify", "--data-dir", _temp["joined from above"], "--anchor", _chain.Anchor, "--json");
         Assert.Equal(6, (long)verify.ExpectExit(0).Json["verified"]!);
     }
 
@@ -168,7 +193,9 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     public async Task A_range_left_open_by_a_mistake_does_not_block_the_next_one()
     {
         // Nobody has this anchor's height: the range stays open when the time is over.
-        (await SyncAsync(["--peer", _chain.Server.Address, "--anchor", $"{_chain.Last + 50}:0x{new string('2', 64)}", "--timeout", "1"])).ExpectExit(3);
+        (await SyncAsync(
+            ["--peer", _chain.Server.Address, "--anchor", $"{_chain.Last + 50}:0x{new string('2', 64)}", "--timeout", "1"]))
+            .ExpectExit(3);
 
         (await SyncAsync(["--peer", _chain.Server.Address, "--anchor", _chain.Anchor])).ExpectExit(0);
     }
@@ -180,7 +207,8 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
         bytes[^1000] ^= 1;
         await File.WriteAllBytesAsync(_temp["damaged.opsync"], bytes, TestContext.Current.CancellationToken);
 
-        Opsync.Result result = await Opsync.RunAsync("import", _temp["damaged.opsync"], "--network", "op-mainnet", "--anchor", _chain.Anchor, "--data-dir", _temp["new"]);
+        Opsync.Result result = await Opsync.RunAsync(
+            "import", _temp["damaged.opsync"], "--network", "op-mainnet", "--anchor", _chain.Anchor, "--data-dir", _temp["new"]);
 
         result.ExpectExit(1);
         Assert.Contains($"{_chain.Last}", result.Error, StringComparison.Ordinal);
@@ -191,18 +219,28 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
     public async Task Blocks_can_be_counted_listed_shown_and_pruned()
     {
         await chains.ImportMainnetAsync(_temp["source"]);
-        Assert.Equal(6, (long)(await Opsync.RunAsync("blocks", "count", "--data-dir", _temp["source"], "--json")).ExpectExit(0).Json["blocks"]!);
-        JsonNode island = (await Opsync.RunAsync("blocks", "islands", "--data-dir", _temp["source"], "--json")).ExpectExit(0).Json["islands"]!.AsArray().Single()!;
+        Assert.Equal(6, (long)(await Opsync.RunAsync("blocks", "count", "--data-dir", _temp["source"], "--json"))
+            .ExpectExit(0).Json["blocks"]!);
+        JsonNode island = (await Opsync.RunAsync("blocks", "islands", "--data-dir", _temp["source"], "--json"))
+            .ExpectExit(0).Json["islands"]!.AsArray().Single()!;
         Assert.Equal((_chain.First, _chain.Last), ((ulong)island["first"]!, (ulong)island["last"]!));
         JsonObject shown = (await Opsync.RunAsync(
-            "blocks", "show", $"{_chain.Last}", "--network", "op-mainnet", "--data-dir", _temp["source"], "--ssz", _temp["block.ssz"], "--json")).ExpectExit(0).Json;
+            "blocks", "show", $"{_chain.Last}", "--network", "op-mainnet",
+            "--data-dir", _temp["source"], "--ssz", _temp["block.ssz"], "--json")).ExpectExit(0).Json;
         Assert.Equal(_chain.Anchor, $"{(ulong)shown["number"]!}:{(string)shown["hash"]!}");
         Assert.Equal("Configured", (string?)shown["rank"]);
-        Assert.Equal(chains.MainnetBlocks.Ssz[^1], await File.ReadAllBytesAsync(_temp["block.ssz"], TestContext.Current.CancellationToken));
+        Assert.Equal(
+            chains.MainnetBlocks.Ssz[^1],
+            await File.ReadAllBytesAsync(_temp["block.ssz"], TestContext.Current.CancellationToken));
         (await Opsync.RunAsync("blocks", "show", "5", "--network", "op-mainnet", "--data-dir", _temp["source"])).ExpectExit(1);
 
-        Assert.Equal(2, (long)(await Opsync.RunAsync("blocks", "prune", "--below", $"{_chain.First + 2}", "--data-dir", _temp["source"], "--json")).ExpectExit(0).Json["pruned"]!);
-        Assert.Equal(4, (long)(await Opsync.RunAsync("blocks", "count", "--data-dir", _temp["source"], "--json")).ExpectExit(0).Json["blocks"]!);
+        Assert.Equal(
+            2,
+            (long)(await Opsync.RunAsync(
+                "blocks", "prune", "--below", $"{_chain.First + 2}", "--data-dir", _temp["source"], "--json"))
+                .ExpectExit(0).Json["pruned"]!);
+        Assert.Equal(4, (long)(await Opsync.RunAsync("blocks", "count", "--data-dir", _temp["source"], "--json"))
+            .ExpectExit(0).Json["blocks"]!);
     }
 
     private (string File, string PeerId) NewKey(KeyType type = KeyType.Secp256k1)
@@ -215,5 +253,6 @@ public sealed class SyncFailureTests(SharedChains chains) : IAsyncLifetime
 
     private string[] Target => ["--last", $"{_chain.Last}", "--data-dir", _temp["target"], "--json"];
 
-    private Task<Opsync.Result> SyncAsync(params string[] arguments) => Opsync.RunAsync(["sync", .. _chain.Names, "--first", $"{_chain.First}", .. Target, .. arguments]);
+    private Task<Opsync.Result> SyncAsync(params string[] arguments) =>
+        Opsync.RunAsync(["sync", .. _chain.Names, "--first", $"{_chain.First}", .. Target, .. arguments]);
 }

@@ -38,7 +38,9 @@ internal sealed class RealBlocks
         Hash32 hash = default;
         for (ulong number = first; number <= last; number++)
         {
-            string file = RepositoryRoot.Combine("tests", "Vectors", "real-blocks", "blocks", string.Create(CultureInfo.InvariantCulture, $"{network}-{number}.json"));
+            string file = RepositoryRoot.Combine(
+                "tests", "Vectors", "real-blocks", "blocks",
+                string.Create(CultureInfo.InvariantCulture, $"{network}-{number}.json"));
             JsonNode json = JsonNode.Parse(File.ReadAllText(file))!;
             PayloadVersion version = (PayloadVersion)(int)json["vectors"]!["payloadSszVersion"]!;
             hash = Hash32.Parse((string)json["hash"]!);
@@ -75,7 +77,8 @@ internal sealed class RealBlocks
         int at = ArchiveHeader.Size;
         while (at < bytes.Length)
         {
-            Assert.Equal(OperationStatus.Done, ArchiveRecord.Read(bytes.AsSpan(at), PayloadByNumber.SizeMax, out ArchiveRecord record));
+            Assert.Equal(
+                OperationStatus.Done, ArchiveRecord.Read(bytes.AsSpan(at), PayloadByNumber.SizeMax, out ArchiveRecord record));
             at += ArchiveRecord.Size + (record.HasSignature ? ArchiveRecord.SignatureSize : 0);
             Assert.Equal(PayloadFault.None, reader.Read(bytes.AsSpan(at, record.PayloadSize), record.Number, out _));
             blocks.Add(reader.Ssz.ToArray());
@@ -112,7 +115,8 @@ internal sealed class RealBlocks
             payload.ParentBeaconBlockRoot = Hash32.Parse((string)envelope["parentBeaconBlockRoot"]!);
         }
 
-        foreach (JsonNode? transaction in p["transactions"]!.AsArray()) payload.Transactions.Add(Convert.FromHexString(((string)transaction!)[2..]));
+        foreach (JsonNode? transaction in p["transactions"]!.AsArray())
+            payload.Transactions.Add(Convert.FromHexString(((string)transaction!)[2..]));
         return payload.ToSsz(version);
 
         Hash32 H(string name) => Hash32.Parse((string)p[name]!);

@@ -17,6 +17,7 @@ internal sealed record ServedChain(string[] Names, string DataDir, ulong First, 
     /// <summary>Command line of a sync of everything from its server.</summary>
     public string[] Sync(string target) =>
     [
-        "sync", .. Names, "--peer", Server.Address, "--first", $"{First}", "--last", $"{Last}", "--anchor", Anchor, "--data-dir", target, "--json",
+        "sync", .. Names, "--peer", Server.Address, "--first", $"{First}",
+        "--last", $"{Last}", "--anchor", Anchor, "--data-dir", target, "--json",
     ];
 }

@@ -7,7 +7,9 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Kit;
 
-/// <summary>Chains that many tests fetch from. Each is made and served when the first test asks, and no test changes it.</summary>
+/// <summary>
+/// Chains that many tests fetch from. Each is made and served when the first test asks, and no test changes it.
+/// </summary>
 public sealed class SharedChains : IAsyncDisposable
 {
     private const int SmallBlocks = 1_000;
@@ -41,14 +43,17 @@ public sealed class SharedChains : IAsyncDisposable
     internal async Task ImportMainnetAsync(string directory)
     {
         await MainnetAsync();
-        (await Opsync.RunAsync("import", MainnetArchive, "--network", "op-mainnet", "--anchor", MainnetBlocks.Anchor, "--data-dir", directory)).ExpectExit(0);
+        (await Opsync.RunAsync(
+            "import", MainnetArchive, "--network", "op-mainnet", "--anchor", MainnetBlocks.Anchor, "--data-dir", directory))
+            .ExpectExit(0);
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (Lazy<Task<ServedChain>> chain in new[] { _small, _mainnet })
         {
-            if (chain is { IsValueCreated: true, Value.IsCompletedSuccessfully: true }) await (await chain.Value).Server.DisposeAsync();
+            if (chain is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
+                await (await chain.Value).Server.DisposeAsync();
         }
 
         _temp.Dispose();
@@ -58,15 +63,23 @@ public sealed class SharedChains : IAsyncDisposable
     {
         int blocks = IsLong ? SmallBlocksLong : SmallBlocks;
         string[] names = ["--rollup", _temp["rollup.json"]];
-        string made = (await Opsync.RunAsync(["demo-chain", .. names, "--data-dir", _temp["small"], "--blocks", $"{blocks}", "--profile", "small"])).ExpectExit(0).Output;
-        return new ServedChain(names, _temp["small"], 1, (ulong)blocks, made.Split(' ')[0], await Server.StartAsync([.. names, "--data-dir", _temp["small"]]));
+        string made = (await Opsync.RunAsync(
+            ["demo-chain", .. names, "--data-dir", _temp["small"], "--blocks", $"{blocks}", "--profile", "small"]))
+            .ExpectExit(0).Output;
+        return new ServedChain(
+            names, _temp["small"], 1, (ulong)blocks, made.Split(' ')[0],
+            await Server.StartAsync([.. names, "--data-dir", _temp["small"]]));
     }
 
     private async Task<ServedChain> MakeMainnetAsync()
     {
         string[] names = ["--network", "op-mainnet"];
         await MainnetBlocks.WriteArchiveAsync(MainnetArchive);
-        (await Opsync.RunAsync(["import", MainnetArchive, .. names, "--anchor", MainnetBlocks.Anchor, "--data-dir", _temp["mainnet"]])).ExpectExit(0);
-        return new ServedChain(names, _temp["mainnet"], 109279674, 109279679, MainnetBlocks.Anchor, await Server.StartAsync([.. names, "--data-dir", _temp["mainnet"]]));
+        (await Opsync.RunAsync(
+            ["import", MainnetArchive, .. names, "--anchor", MainnetBlocks.Anchor, "--data-dir", _temp["mainnet"]]))
+            .ExpectExit(0);
+        return new ServedChain(
+            names, _temp["mainnet"], 109279674, 109279679, MainnetBlocks.Anchor,
+            await Server.StartAsync([.. names, "--data-dir", _temp["mainnet"]]));
     }
 }

@@ -25,7 +25,8 @@ internal static class StoreWatch
         {
             await timer.WaitForNextTickAsync(TestContext.Current.CancellationToken);
             Assert.False(writer.HasExited, $"it ended with {count} blocks stored");
-            Assert.True(TimeProvider.System.GetElapsedTime(started) < TestTime.Max, $"{count} blocks are stored, {blocks} never were");
+            Assert.True(
+                TimeProvider.System.GetElapsedTime(started) < TestTime.Max, $"{count} blocks are stored, {blocks} never were");
             try
             {
                 count = await CountAsync(directory);

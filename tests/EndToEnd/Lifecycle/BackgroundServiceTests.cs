@@ -153,7 +153,8 @@ public sealed class BackgroundServiceTests : IDisposable
             Assert.True(plan is not null, string.Join('\n', values.FormatErrors()));
             CancellationTokenSource stop = new();
             TaskCompletionSource<WebApplication> begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            Task run = Task.Run(() => ServerHost.RunAsync(plan, OpSync.Cli.Server.HostConsole.Instance, stop.Token, begun.SetResult));
+            Task run = Task.Run(
+                () => ServerHost.RunAsync(plan, OpSync.Cli.Server.HostConsole.Instance, stop.Token, begun.SetResult));
             if (await Task.WhenAny(run, begun.Task).WaitAsync(TestTime.Max, Token) == run) await run;
             return new Running(run, await begun.Task, stop);
         }

@@ -31,7 +31,8 @@ public sealed class RemoteTests : IDisposable
         listener.Start();
         Task<string> asked = AnswerAsync(listener, Status);
 
-        Opsync.Result result = await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}/ops/sync", "--json");
+        Opsync.Result result = await Opsync.RunAsync(
+            "status", "--gateway", $"http://{listener.LocalEndpoint}/ops/sync", "--json");
 
         Assert.Equal("9.9.9", (string)result.ExpectExit(0).Json["version"]!);
         Assert.StartsWith("GET /ops/sync/v1/status ", await asked, StringComparison.Ordinal);
@@ -142,7 +143,8 @@ public sealed class RemoteTests : IDisposable
         Task<string> asked = AnswerAsync(listener, Status);
         await File.WriteAllTextAsync(_temp["token"], "abc-DEF\r\n", Encoding.Unicode, Token);
 
-        (await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}", "--token-file", _temp["token"])).ExpectExit(0);
+        (await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}", "--token-file", _temp["token"]))
+            .ExpectExit(0);
 
         Assert.Contains("Authorization: Bearer abc-DEF\n", (await asked).ReplaceLineEndings("\n"), StringComparison.Ordinal);
     }
@@ -171,7 +173,9 @@ public sealed class RemoteTests : IDisposable
         StringBuilder head = new();
         while (await reader.ReadLineAsync(Token) is { Length: > 0 } line) head.AppendLine(line);
 
-        await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n{body}"), Token);
+        await client.GetStream().WriteAsync(
+            Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {body.Length}\r\nConnection: close\r\n\r\n{body}"),
+            Token);
         return head.ToString();
     }
 }

@@ -11,7 +11,9 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Lifecycle;
 
-/// <summary>Many clients stream the same range from a service while it is filled, one of them a hundred times slower than the rest.</summary>
+/// <summary>
+/// Many clients stream the same range from a service while it is filled, one of them a hundred times slower than the rest.
+/// </summary>
 public sealed class StreamTests
 {
     private const int Clients = 10;
@@ -32,7 +34,8 @@ public sealed class StreamTests
         Skip.UnlessLinux();
         using TempDirectory temp = new();
         string[] names = ["--rollup", temp["rollup.json"]];
-        string[] tip = (await Opsync.RunAsync(["demo-chain", .. names, "--data-dir", temp["source"], "--blocks", $"{Blocks}"])).ExpectExit(0).Output.Split(' ')[0].Split(':');
+        string[] tip = (await Opsync.RunAsync(["demo-chain", .. names, "--data-dir", temp["source"], "--blocks", $"{Blocks}"]))
+            .ExpectExit(0).Output.Split(' ')[0].Split(':');
         ulong last = ulong.Parse(tip[0], CultureInfo.InvariantCulture), first = last - (ulong)Blocks + 1;
         await using Server server = await Server.StartAsync([.. names, "--data-dir", temp["source"]]);
         await using Service service = await Service.StartAsync(
@@ -62,16 +65,23 @@ public sealed class StreamTests
         Assert.Equal(0, await service.StopAsync());
         Assert.Equal(0, await server.StopAsync());
 
-        // Each block once, what a busy machine answered too late, and what second copies of slow requests may cost (RangeSyncOptions.HedgeShareMax).
+        // Each block once, what a busy machine answered too late, and what second copies of slow requests may cost
+        // (RangeSyncOptions.HedgeShareMax).
         Match served = Regex.Match(await server.Errors, "Stopped: ([0-9]+) blocks served, 0 requests refused");
         Assert.True(served.Success, await server.Errors);
         Assert.InRange(long.Parse(served.Groups[1].Value, CultureInfo.InvariantCulture), Blocks, (Blocks * 105 / 100) + timeouts);
     }
 
-    /// <summary>Reads a stream to its end and checks the order; gives the number of blocks. The first client is the slow one.</summary>
+    /// <summary>
+    /// Reads a stream to its end and checks the order; gives the number of blocks. The first client is the slow one.
+    /// </summary>
     private static async Task<int> ReadAsync(Service service, string path, ulong first, int client, Progress progress)
     {
-        using HttpClient http = new(new SocketsHttpHandler { ConnectCallback = ConnectAsync }) { BaseAddress = new Uri(service.Address), Timeout = Timeout.InfiniteTimeSpan };
+        using HttpClient http = new(new SocketsHttpHandler { ConnectCallback = ConnectAsync })
+        {
+            BaseAddress = new Uri(service.Address),
+            Timeout = Timeout.InfiniteTimeSpan
+        };
         using HttpResponseMessage response = await http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, Token);
         response.EnsureSuccessStatusCode();
         await using Stream stream = await response.Content.ReadAsStreamAsync(Token);
@@ -112,14 +122,17 @@ public sealed class StreamTests
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    /// <summary>The most bytes of blocks that were on their way to callers, while the payloads in memory stay within their own limit.</summary>
+    /// <summary>
+    /// The most bytes of blocks that were on their way to callers, while the payloads in memory stay within their own limit.
+    /// </summary>
     private static async Task<long> WatchAsync(Service service, Task end)
     {
         long most = 0;
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(100));
         do
         {
-            Dictionary<string, double> values = (await service.Http.GetStringAsync("/metrics", Token)).Replace("{}", "", StringComparison.Ordinal).Split('\n')
+            Dictionary<string, double> values = (await service.Http.GetStringAsync("/metrics", Token))
+                .Replace("{}", "", StringComparison.Ordinal).Split('\n')
                 .Where(l => l.StartsWith("opsync_", StringComparison.Ordinal) && !l.Contains('{', StringComparison.Ordinal))
                 .Select(l => l.Split(' ')).ToDictionary(w => w[0], w => double.Parse(w[1], CultureInfo.InvariantCulture));
             Assert.Equal(MemoryMib << 20, values["opsync_silo_budget_capacity_bytes"]);
@@ -151,7 +164,8 @@ public sealed class StreamTests
         public async Task WaitForTurnAsync(int bytes)
         {
             using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(5));
-            while (!_released && (Of(0) + bytes) * SlowFactor > Math.Max(Fastest, StepMax * SlowFactor)) await timer.WaitForNextTickAsync(Token);
+            while (!_released && (Of(0) + bytes) * SlowFactor > Math.Max(Fastest, StepMax * SlowFactor))
+                await timer.WaitForNextTickAsync(Token);
         }
     }
 }

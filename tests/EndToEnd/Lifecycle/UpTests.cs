@@ -40,37 +40,59 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         try
         {
             Task<string> errors = up.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
-            string gateway = await up.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken).AsTask().WaitAsync(TestTime.Max, TestContext.Current.CancellationToken)
+            string gateway = await up.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken)
+                .AsTask().WaitAsync(TestTime.Max, TestContext.Current.CancellationToken)
                 ?? throw new InvalidOperationException(await errors);
             string[] remote = ["--gateway", gateway, "--token-file", _temp["token"], "--json"];
 
             (await Opsync.RunAsync("status", "--gateway", gateway, "--json")).ExpectExit(1);
             JsonObject done = (await Opsync.RunAsync(
-                ["sync", "--network", "op-mainnet", "--first", $"{chain.First}", "--last", $"{chain.Last}", "--anchor", chain.Anchor, "--timeout", "60", .. remote])).ExpectExit(0).Json;
+                [
+                    "sync", "--network", "op-mainnet", "--first", $"{chain.First}",
+                    "--last", $"{chain.Last}", "--anchor", chain.Anchor, "--timeout", "60", .. remote
+                ])).ExpectExit(0).Json;
             Assert.Equal(("complete", chain.Last - chain.First + 1), ((string)done["state"]!, (ulong)done["stored"]!));
 
             // Ids in tables are there to be copied.
-            Assert.Contains(chain.Server.Address[(chain.Server.Address.LastIndexOf('/') + 1)..], (await Opsync.RunAsync(["peers", "list", .. remote[..^1]])).ExpectExit(0).Output, StringComparison.Ordinal);
-            Assert.Equal(chain.Last, (ulong)(await Opsync.RunAsync(["status", .. remote])).ExpectExit(0).Json["chains"]![0]!["stored"]!["number"]!);
-            Assert.Equal(chain.Server.PeerId, (string)(await Opsync.RunAsync(["peers", "list", .. remote])).ExpectExit(0).Json["items"]![0]!["peerId"]!);
+            Assert.Contains(
+                chain.Server.Address[(chain.Server.Address.LastIndexOf('/') + 1)..],
+                (await Opsync.RunAsync(["peers", "list", .. remote[..^1]])).ExpectExit(0).Output, StringComparison.Ordinal);
+            Assert.Equal(
+                chain.Last,
+                (ulong)(await Opsync.RunAsync(["status", .. remote])).ExpectExit(0).Json["chains"]![0]!["stored"]!["number"]!);
+            Assert.Equal(
+                chain.Server.PeerId,
+                (string)(await Opsync.RunAsync(["peers", "list", .. remote])).ExpectExit(0).Json["items"]![0]!["peerId"]!);
             const string nobody = "16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
-            Opsync.Result added = (await Opsync.RunAsync(["peers", "add", $"/ip4/127.0.0.1/tcp/1/p2p/{nobody}", "--chain", "op-mainnet", .. remote])).ExpectExit(0);
+            Opsync.Result added = (await Opsync.RunAsync(
+                ["peers", "add", $"/ip4/127.0.0.1/tcp/1/p2p/{nobody}", "--chain", "op-mainnet", .. remote])).ExpectExit(0);
             Assert.Equal(nobody, (string)added.Json["peerId"]!);
-            Assert.Equal(nobody, (string)(await Opsync.RunAsync(["peers", "remove", nobody, .. remote])).ExpectExit(0).Json["id"]!);
+            Assert.Equal(
+                nobody, (string)(await Opsync.RunAsync(["peers", "remove", nobody, .. remote])).ExpectExit(0).Json["id"]!);
             Assert.Single((await Opsync.RunAsync(["peers", "list", .. remote])).ExpectExit(0).Json["items"]!.AsArray());
-            Assert.Equal("subnet", (string)(await Opsync.RunAsync(["peers", "block", "198.51.100.7/24", .. remote])).ExpectExit(0).Json["kind"]!);
-            Assert.Contains("198.51.100.0/24", (await Opsync.RunAsync(["peers", "blocked", .. remote[..^1]])).ExpectExit(0).Output, StringComparison.Ordinal);
-            Assert.Equal("198.51.100.0/24", (string)(await Opsync.RunAsync(["peers", "unblock", "198.51.100.0/24", .. remote])).ExpectExit(0).Json["id"]!);
+            Assert.Equal(
+                "subnet",
+                (string)(await Opsync.RunAsync(["peers", "block", "198.51.100.7/24", .. remote])).ExpectExit(0).Json["kind"]!);
+            Assert.Contains(
+                "198.51.100.0/24", (await Opsync.RunAsync(["peers", "blocked", .. remote[..^1]])).ExpectExit(0).Output,
+                StringComparison.Ordinal);
+            Assert.Equal(
+                "198.51.100.0/24",
+                (string)(await Opsync.RunAsync(["peers", "unblock", "198.51.100.0/24", .. remote])).ExpectExit(0).Json["id"]!);
             Assert.Empty((await Opsync.RunAsync(["peers", "blocked", .. remote])).ExpectExit(0).Json["items"]!.AsArray());
-            Assert.Equal("complete", (string)(await Opsync.RunAsync(["ranges", "show", (string)done["id"]!, .. remote])).ExpectExit(0).Json["state"]!);
+            Assert.Equal(
+                "complete",
+                (string)(await Opsync.RunAsync(["ranges", "show", (string)done["id"]!, .. remote])).ExpectExit(0).Json["state"]!);
 
             await AssertMetricsAreDocumentedAsync(gateway, token.Output.Trim());
 
             await Opsync.SignalAsync(up, "-TERM");
-            await up.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
+            await up.WaitForExitAsync(TestContext.Current.CancellationToken)
+                .WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
             Assert.True(up.ExitCode == 0, await errors);
             Assert.All((await errors).TrimEnd().Split('\n'), line => Assert.NotNull(JsonNode.Parse(line)));
-            Assert.Single((await errors).Split('\n'), line => line.Contains("Listening on", StringComparison.Ordinal));   // one address
+            // one address
+            Assert.Single((await errors).Split('\n'), line => line.Contains("Listening on", StringComparison.Ordinal));
         }
         finally
         {
@@ -79,7 +101,8 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         }
 
         // What it stored, other commands read.
-        JsonObject verified = (await Opsync.RunAsync("blocks", "verify", "--data-dir", _temp["data/10"], "--anchor", chain.Anchor, "--json")).ExpectExit(0).Json;
+        JsonObject verified = (await Opsync.RunAsync(
+            "blocks", "verify", "--data-dir", _temp["data/10"], "--anchor", chain.Anchor, "--json")).ExpectExit(0).Json;
         Assert.Equal(6, (long)verified["verified"]!);
     }
 
@@ -99,11 +122,13 @@ public sealed class UpTests(SharedChains chains) : IDisposable
             """,
             TestContext.Current.CancellationToken);
 
-        Opsync.Result result = (await Opsync.RunAsync("config", "check", "--config", _temp["wrong.json"], "--set", "otlp.endpoint=nowhere")).ExpectExit(2);
+        Opsync.Result result = (await Opsync.RunAsync(
+            "config", "check", "--config", _temp["wrong.json"], "--set", "otlp.endpoint=nowhere")).ExpectExit(2);
 
         foreach (string expected in new[]
         {
-            "dataDri (wrong.json): is no setting. Did you mean 'dataDir'?", "memoryBudgetMib", "chains[0].network", "chains[1].peers", "http.tokens[0].hash",
+            "dataDri (wrong.json): is no setting. Did you mean 'dataDir'?",
+            "memoryBudgetMib", "chains[0].network", "chains[1].peers", "http.tokens[0].hash",
             "http.tokens[0].scopes", "log.level", "otlp.endpoint (--set)",
         })
         {
@@ -111,7 +136,8 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         }
 
         (await Opsync.RunAsync("up", "--config", _temp["wrong.json"])).ExpectExit(2);
-        Opsync.Result open = (await Opsync.RunAsync("config", "check", "--network", "op-mainnet", "--http-listen", "0.0.0.0:1")).ExpectExit(2);
+        Opsync.Result open =
+            (await Opsync.RunAsync("config", "check", "--network", "op-mainnet", "--http-listen", "0.0.0.0:1")).ExpectExit(2);
         Assert.Contains("opsync token new", open.Error, StringComparison.Ordinal);
     }
 
@@ -122,9 +148,13 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         taken.Start();
         int port = ((IPEndPoint)taken.LocalEndpoint).Port;
 
-        Opsync.Result up = await Opsync.RunAsync("up", "--network", "op-sepolia", "--data-dir", _temp["taken"], "--http-listen", "127.0.0.1:0", "--p2p-listen", $"/ip4/127.0.0.1/tcp/{port}");
+        Opsync.Result up = await Opsync.RunAsync(
+            "up", "--network", "op-sepolia", "--data-dir", _temp["taken"],
+            "--http-listen", "127.0.0.1:0", "--p2p-listen", $"/ip4/127.0.0.1/tcp/{port}");
 
-        Assert.Contains($"Cannot listen on 127.0.0.1:{port}: another program has this port.", up.ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            $"Cannot listen on 127.0.0.1:{port}: another program has this port.",
+            up.ExpectExit(1).Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -133,22 +163,27 @@ public sealed class UpTests(SharedChains chains) : IDisposable
         using TcpListener silent = new(IPAddress.Loopback, 0);   // a database that takes connections and says nothing
         silent.Start();
         using Process up = Opsync.Start(
-            "up", "--network", "op-sepolia", "--data-dir", _temp["silent"], "--p2p-listen", "none", "--http-listen", "127.0.0.1:0",
+            "up", "--network", "op-sepolia", "--data-dir", _temp["silent"],
+            "--p2p-listen", "none", "--http-listen", "127.0.0.1:0",
             "--postgres", $"Host=127.0.0.1;Port={((IPEndPoint)silent.LocalEndpoint).Port};Username=u;Database=d");
         using TcpClient connected = await silent.AcceptTcpClientAsync(TestContext.Current.CancellationToken);
-        await connected.GetStream().ReadExactlyAsync(new byte[1], TestContext.Current.CancellationToken);   // it waits for the answer now
+        // it waits for the answer now
+        await connected.GetStream().ReadExactlyAsync(new byte[1], TestContext.Current.CancellationToken);
 
         await Opsync.SignalAsync(up, "-TERM");
 
-        await up.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
+        await up.WaitForExitAsync(TestContext.Current.CancellationToken)
+            .WaitAsync(TestTime.Max, TestContext.Current.CancellationToken);
         Assert.Equal(0, up.ExitCode);
     }
 
     /// <summary>Every measure has its name in docs/monitoring.md, or that of its instrument.</summary>
     private static async Task AssertMetricsAreDocumentedAsync(string gateway, string token)
     {
-        using HttpClient client = new() { BaseAddress = new Uri(gateway), DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
-        string page = await File.ReadAllTextAsync(RepositoryRoot.Combine("docs/monitoring.md"), TestContext.Current.CancellationToken);
+        using HttpClient client =
+            new() { BaseAddress = new Uri(gateway), DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
+        string page = await File.ReadAllTextAsync(
+            RepositoryRoot.Combine("docs/monitoring.md"), TestContext.Current.CancellationToken);
         string[] names =
         [
             .. (await client.GetStringAsync("/metrics", TestContext.Current.CancellationToken)).Split('\n')
@@ -157,6 +192,9 @@ public sealed class UpTests(SharedChains chains) : IDisposable
 
         Assert.True(names.Length > 15, string.Join(' ', names));
         Assert.All(names, n => Assert.True(
-            page.Contains($"`{n}`", StringComparison.Ordinal) || page.Contains(n.Replace("_total", "", StringComparison.Ordinal).Replace('_', '.') + "{", StringComparison.Ordinal), n));
+            page.Contains($"`{n}`", StringComparison.Ordinal)
+                || page.Contains(
+                    n.Replace("_total", "", StringComparison.Ordinal).Replace('_', '.') + "{", StringComparison.Ordinal),
+            n));
     }
 }

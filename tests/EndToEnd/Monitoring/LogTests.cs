@@ -21,7 +21,8 @@ public sealed partial class LogTests(SharedChains chains)
     {
         using TempDirectory temp = new();
         using Process up = Opsync.Start(
-            "up", "--network", "op-mainnet", "--data-dir", temp["data"], "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0");
+            "up", "--network", "op-mainnet", "--data-dir", temp["data"],
+            "--p2p-listen", "/ip4/127.0.0.1/tcp/0", "--http-listen", "127.0.0.1:0");
         Task<string> log = up.StandardError.ReadToEndAsync(Token);
         string? address = await up.StandardOutput.ReadLineAsync(Token);
         Assert.True(address is not null, address is null ? await log : "");

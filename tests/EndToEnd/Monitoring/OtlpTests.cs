@@ -32,11 +32,14 @@ public sealed class OtlpTests(SharedChains chains)
         Assert.Equal(["opsync"], collector.Services.Keys);
         foreach ((string name, string unit) in new[]
         {
-            ("opsync.chain.blocks", "{block}"), ("opsync.silo.budget.used", "By"), ("opsync.storage.commit.duration", "s"), ("opsync.gateway.block.bytes", "By"),
+            ("opsync.chain.blocks", "{block}"), ("opsync.silo.budget.used", "By"),
+            ("opsync.storage.commit.duration", "s"), ("opsync.gateway.block.bytes", "By"),
             ("http.server.request.duration", "s"),
         })
         {
-            Assert.True(collector.Units.TryGetValue(name, out string? told) && told == unit, $"{name} has the unit '{told}'; heard: {string.Join(' ', collector.Units.Keys.Order())}");
+            Assert.True(
+                collector.Units.TryGetValue(name, out string? told) && told == unit,
+                $"{name} has the unit '{told}'; heard: {string.Join(' ', collector.Units.Keys.Order())}");
         }
 
         OtlpReceiver.Span life = Assert.Single(collector.Spans, s => s.Name == "range");
@@ -56,7 +59,8 @@ public sealed class OtlpTests(SharedChains chains)
         using TempDirectory temp = new();
         await using OtlpReceiver collector = await OtlpReceiver.StartAsync();
         string[] slow = ["--data-dir", temp["data"], "--set", $"chains[0].dataDir={temp["blocks"]}", "--p2p-peer-rate", "20"];
-        await using Service service = await Service.StartAsync([.. chain.Names, .. slow, "--peer", chain.Server.Address, "--otlp-endpoint", collector.Address]);
+        await using Service service = await Service.StartAsync(
+            [.. chain.Names, .. slow, "--peer", chain.Server.Address, "--otlp-endpoint", collector.Address]);
         string range = await service.PostRangeAsync(chain.First, chain.Last, chain.LastHash);
         long stored = (long)(await service.UntilAsync(range, static r => (long)r["stored"]! > 0))["stored"]!;
         await collector.FirstSpans;
@@ -74,7 +78,8 @@ public sealed class OtlpTests(SharedChains chains)
         string id = life.Attributes["opsync.range"].Text(1);
         Assert.Equal(2, collector.Spans.Where(s => s.Name == "range" && s != life && s.Attributes["opsync.range"].Text(1) == id)
             .Min(static s => s.Attributes["opsync.generation"].Whole(3)));
-        Assert.Equal(("By", "s"), (collector.Units["opsync.silo.budget.used"], collector.Units["opsync.storage.commit.duration"]));
+        Assert.Equal(
+            ("By", "s"), (collector.Units["opsync.silo.budget.used"], collector.Units["opsync.storage.commit.duration"]));
         Assert.DoesNotContain(collector.Units.Keys, static name => name.StartsWith("opsync.gateway", StringComparison.Ordinal));
     }
 
@@ -102,8 +107,10 @@ public sealed class OtlpTests(SharedChains chains)
         SettingValues values = new();
         foreach ((string path, string value) in new[]
         {
-            ("dataDir", temp["data"]), ("chains[0].rollup", chain.Names[1]), ("chains[0].dataDir", temp["blocks"]), ("chains[0].peers", chain.Server.Address),
-            ("p2p.listen", "none"), ("p2p.peerRate", "100"), ("health.listen", "127.0.0.1:0"), ("postgres", "Host=unused"), ("log.level", "error"), ("otlp.endpoint", collector),
+            ("dataDir", temp["data"]), ("chains[0].rollup", chain.Names[1]),
+            ("chains[0].dataDir", temp["blocks"]), ("chains[0].peers", chain.Server.Address),
+            ("p2p.listen", "none"), ("p2p.peerRate", "100"), ("health.listen", "127.0.0.1:0"),
+            ("postgres", "Host=unused"), ("log.level", "error"), ("otlp.endpoint", collector),
         }) values.AddText(path, value, "test");
         ServiceConfig? plan = new ServiceConfigParser(values, Role.Silo).Parse();
         Assert.True(plan is not null, string.Join('\n', values.Problems));
@@ -117,7 +124,8 @@ public sealed class OtlpTests(SharedChains chains)
     }
 
     private static Task<Service> StartAsync(ServedChain chain, TempDirectory temp, string collector) =>
-        Service.StartAsync([.. chain.Names, "--data-dir", temp["data"], "--peer", chain.Server.Address, "--otlp-endpoint", collector]);
+        Service.StartAsync(
+            [.. chain.Names, "--data-dir", temp["data"], "--peer", chain.Server.Address, "--otlp-endpoint", collector]);
 
     private static async Task<string> FillAsync(Service service, ServedChain chain)
     {

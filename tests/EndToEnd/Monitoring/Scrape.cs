@@ -5,8 +5,11 @@ namespace OpSync.EndToEnd.Monitoring;
 /// <summary>What dashboards and alerts rely on in a text of Prometheus.</summary>
 internal static partial class Scrape
 {
-    /// <summary>The type of each metric, the names of the labels of each sample, and the bounds of each histogram: one line for each, such as
-    /// <c>opsync_chain_blocks gauge</c>, <c>opsync_chain_blocks{chain}</c> and <c>http_server_request_duration_seconds le=0.005</c>.</summary>
+    /// <summary>
+    /// The type of each metric, the names of the labels of each sample, and the bounds of each histogram: one line for each, such
+    /// as <c>opsync_chain_blocks gauge</c>, <c>opsync_chain_blocks{chain}</c> and
+    /// <c>http_server_request_duration_seconds le=0.005</c>.
+    /// </summary>
     public static HashSet<string> Shape(string text)
     {
         HashSet<string> shape = [];

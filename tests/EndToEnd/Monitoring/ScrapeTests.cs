@@ -27,13 +27,19 @@ public sealed class ScrapeTests(SharedChains chains)
         ServedChain chain = await chains.MainnetAsync();
         using TempDirectory temp = new();
         await using Service service = await Service.StartAsync(
-            [.. chain.Names, "--data-dir", temp["data"], "--peer", chain.Server.Address, "--set", "p2p.listen=/ip4/127.0.0.1/tcp/0"]);
+            [
+                .. chain.Names, "--data-dir", temp["data"],
+                "--peer", chain.Server.Address, "--set", "p2p.listen=/ip4/127.0.0.1/tcp/0"
+            ]);
         string range = await service.PostRangeAsync(chain.First, chain.Last, chain.LastHash);
         await service.UntilAsync(range, static r => (string?)r["state"] == "complete");
         foreach (HttpRequestMessage request in new[]
         {
             new HttpRequestMessage(HttpMethod.Patch, "/v1/status"),   // refused before it has a route
-            new HttpRequestMessage(HttpMethod.Post, "/rpc/10") { Content = JsonContent.Create(new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["method"] = "eth_chainId" }) },
+            new HttpRequestMessage(HttpMethod.Post, "/rpc/10")
+            {
+                Content = JsonContent.Create(new JsonObject { ["jsonrpc"] = "2.0", ["id"] = 1, ["method"] = "eth_chainId" })
+            },
         })
         {
             using HttpResponseMessage answer = await service.Http.SendAsync(request, Token);
@@ -44,7 +50,8 @@ public sealed class ScrapeTests(SharedChains chains)
         using PeriodicTimer timer = new(Period);
         HashSet<string> shape;
         do shape = Scrape.Shape(await service.Http.GetStringAsync("/metrics", Token));
-        while (Scrape.Missing(recorded, shape).Length > 0 && TimeProvider.System.GetElapsedTime(started) < Patience && await timer.WaitForNextTickAsync(Token));
+        while (Scrape.Missing(recorded, shape).Length > 0
+            && TimeProvider.System.GetElapsedTime(started) < Patience && await timer.WaitForNextTickAsync(Token));
 
         if (Surface.IsRecording) await Surface.RecordAsync("metrics.txt", await service.Http.GetStringAsync("/metrics", Token));
         Assert.True(recorded.Length > 100);

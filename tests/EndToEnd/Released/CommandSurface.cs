@@ -14,7 +14,10 @@ namespace OpSync.EndToEnd.Released;
 /// <summary>What the command line offers: taken from what parses it and from what makes its help.</summary>
 internal static partial class CommandSurface
 {
-    /// <summary>Commands with their arguments, flags, and the values that a flag is limited to. Those that the help hides are nobody's to rely on.</summary>
+    /// <summary>
+    /// Commands with their arguments, flags, and the values that a flag is limited to.
+    /// Those that the help hides are nobody's to rely on.
+    /// </summary>
     public static IEnumerable<string> Commands() => Of(Program.CreateRoot(), "opsync", []);
 
     /// <summary>Keys of <c>opsync.json</c>.</summary>
@@ -28,7 +31,9 @@ internal static partial class CommandSurface
     public static IEnumerable<string> ExitCodes() =>
         typeof(ExitCode).GetFields(BindingFlags.Public | BindingFlags.Static).Select(f => $"{f.GetRawConstantValue()} {f.Name}");
 
-    /// <summary>Members of what <c>--json</c> prints of a command's own work. What it prints of a service is the gateway's.</summary>
+    /// <summary>
+    /// Members of what <c>--json</c> prints of a command's own work. What it prints of a service is the gateway's.
+    /// </summary>
     public static IEnumerable<string> JsonFields() =>
         typeof(CliJson).GetProperties().Where(p => p.PropertyType.IsAssignableTo(typeof(JsonTypeInfo)))
             .Select(p => (JsonTypeInfo)p.GetValue(CliJson.Default)!)
@@ -45,10 +50,13 @@ internal static partial class CommandSurface
         foreach (Option option in command.Options.Concat(inherited).Where(o => !o.Hidden))
         {
             foreach (string name in option.Aliases.Append(option.Name)) yield return $"{path} {name}";
-            foreach (CompletionItem value in option.GetCompletions(CompletionContext.Empty).Where(v => !bool.TryParse(v.Label, out _))) yield return $"{path} {option.Name} {value.Label}";
+            foreach (CompletionItem value in option.GetCompletions(CompletionContext.Empty)
+                .Where(v => !bool.TryParse(v.Label, out _)))
+                yield return $"{path} {option.Name} {value.Label}";
         }
 
-        Option[] handedDown = [.. command.Options.Concat(inherited).Where(o => o is { Recursive: true } and not HelpOption)];   // every command has help
+        // every command has help
+        Option[] handedDown = [.. command.Options.Concat(inherited).Where(o => o is { Recursive: true } and not HelpOption)];
         foreach (string entry in command.Subcommands.Where(c => !c.Hidden).SelectMany(
             c => c.Aliases.Append(c.Name).SelectMany(n => Of(c, $"{path} {n}", handedDown)))) yield return entry;
     }

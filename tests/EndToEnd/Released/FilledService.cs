@@ -22,9 +22,13 @@ public sealed class FilledService : IAsyncLifetime
 
         // Without a listener it would speak no protocols: --set wins over the 'none' that services of tests get.
         _service = await Service.StartAsync(
-            [.. ReleasedFiles.First.Names, "--data-dir", _temp["data"], "--peer", _peer.Address, "--p2p-peer-rate", "1000", "--set", "p2p.listen=/ip4/127.0.0.1/tcp/0"]);
+            [
+                .. ReleasedFiles.First.Names, "--data-dir", _temp["data"], "--peer", _peer.Address,
+                "--p2p-peer-rate", "1000", "--set", "p2p.listen=/ip4/127.0.0.1/tcp/0"
+            ]);
         string[] anchor = ReleasedFiles.First.Anchor.Split(':');
-        string range = await _service.PostRangeAsync(1, ulong.Parse(anchor[0], System.Globalization.CultureInfo.InvariantCulture), anchor[1]);
+        string range = await _service.PostRangeAsync(
+            1, ulong.Parse(anchor[0], System.Globalization.CultureInfo.InvariantCulture), anchor[1]);
         JsonNode done = await _service.UntilAsync(range, r => (string?)r["state"] != "running");
         Assert.Equal("complete", (string?)done["state"]);
     }

@@ -18,15 +18,19 @@ internal static partial class ServiceSurface
     /// <summary>Routes that the OpenAPI document leaves out.</summary>
     private static readonly string[] Undocumented = ["/", "/page/{name}", "/rpc/{chain}", Document];
 
-    /// <summary>Every method of JSON-RPC, with parameters that give an answer; those that change something get none, and refuse.</summary>
+    /// <summary>
+    /// Every method of JSON-RPC, with parameters that give an answer; those that change something get none, and refuse.
+    /// </summary>
     private static readonly (string Method, JsonArray Parameters)[] Calls =
     [
         ("eth_chainId", []), ("net_version", []), ("web3_clientVersion", []), ("eth_blockNumber", []), ("eth_syncing", []),
-        ("eth_getBlockByNumber", ["0x40", true]), ("eth_getBlockByHash", [ReleasedFiles.First.Anchor.Split(':')[1], true]), ("eth_getBlockTransactionCountByNumber", ["0x40"]),
+        ("eth_getBlockByNumber", ["0x40", true]), ("eth_getBlockByHash", [ReleasedFiles.First.Anchor.Split(':')[1], true]),
+        ("eth_getBlockTransactionCountByNumber", ["0x40"]),
         ("optimism_version", []), ("optimism_rollupConfig", []), ("optimism_syncStatus", []),
         ("opp2p_self", []), ("opp2p_peers", [false]), ("opp2p_peerStats", []), ("opp2p_discoveryTable", []),
         ("opp2p_listBlockedPeers", []), ("opp2p_listBlockedAddrs", []), ("opp2p_listBlockedSubnets", []),
-        ("opp2p_blockPeer", []), ("opp2p_unblockPeer", []), ("opp2p_blockAddr", []), ("opp2p_unblockAddr", []), ("opp2p_blockSubnet", []), ("opp2p_unblockSubnet", []),
+        ("opp2p_blockPeer", []), ("opp2p_unblockPeer", []), ("opp2p_blockAddr", []),
+        ("opp2p_unblockAddr", []), ("opp2p_blockSubnet", []), ("opp2p_unblockSubnet", []),
         ("opp2p_protectPeer", []), ("opp2p_unprotectPeer", []), ("opp2p_connectPeer", []), ("opp2p_disconnectPeer", []),
         ("admin_postUnsafePayload", []),
     ];
@@ -43,14 +47,16 @@ internal static partial class ServiceSurface
             // No route takes this method, and the refusal names those that it does take.
             using HttpRequestMessage request = new(HttpMethod.Patch, Placeholder().Replace(path, Chain));
             using HttpResponseMessage refusal = await service.SendAsync(request, Token);
-            if (refusal.StatusCode == HttpStatusCode.MethodNotAllowed) found.AddRange(refusal.Content.Headers.Allow.Select(method => $"{path} {method}"));
+            if (refusal.StatusCode == HttpStatusCode.MethodNotAllowed)
+                found.AddRange(refusal.Content.Headers.Allow.Select(method => $"{path} {method}"));
         }
 
         foreach ((string path, JsonNode? operations) in paths)
         {
             foreach ((string method, JsonNode? operation) in operations!.AsObject())
             {
-                found.AddRange((operation!["parameters"]?.AsArray() ?? []).Where(p => (string?)p!["in"] == "query").Select(p => $"{path} {method.ToUpperInvariant()} ?{p!["name"]}"));
+                found.AddRange((operation!["parameters"]?.AsArray() ?? []).Where(p => (string?)p!["in"] == "query")
+                    .Select(p => $"{path} {method.ToUpperInvariant()} ?{p!["name"]}"));
             }
         }
 
@@ -83,11 +89,13 @@ internal static partial class ServiceSurface
 
     /// <summary>Protocols that are spoken with peers.</summary>
     public static async Task<IEnumerable<string>> ProtocolsAsync(HttpClient service) =>
-        (await CallAsync(service, "opp2p_self", []))["result"]!["protocols"]!.AsArray().Select(p => ((string)p!).Replace(Chain, "{chain}", StringComparison.Ordinal))
+        (await CallAsync(service, "opp2p_self", []))["result"]!["protocols"]!.AsArray()
+            .Select(p => ((string)p!).Replace(Chain, "{chain}", StringComparison.Ordinal))
             .Concat([MultistreamSelect.ProtocolId, NoiseUpgrade.ProtocolId, YamuxSession.ProtocolId]);
 
     /// <summary>Kinds of live events that come until all that are wanted have come.</summary>
-    public static async Task<HashSet<string>> EventsAsync(HttpClient service, IReadOnlyCollection<string> wanted, TimeSpan patience)
+    public static async Task<HashSet<string>> EventsAsync(
+        HttpClient service, IReadOnlyCollection<string> wanted, TimeSpan patience)
     {
         const string field = "event: ";
         HashSet<string> found = [];
@@ -118,7 +126,8 @@ internal static partial class ServiceSurface
 
     private static IEnumerable<string> Members(JsonNode? value, string path) => value switch
     {
-        JsonObject members => members.Select(m => (Path: $"{path}.{PeerId().Replace(m.Key, "{peer}")}", m.Value)).SelectMany(m => Members(m.Value, m.Path).Prepend(m.Path)),
+        JsonObject members => members.Select(m => (Path: $"{path}.{PeerId().Replace(m.Key, "{peer}")}", m.Value))
+            .SelectMany(m => Members(m.Value, m.Path).Prepend(m.Path)),
         JsonArray items => items.SelectMany(i => Members(i, path + "[]")),
         _ => [],
     };

@@ -3,10 +3,14 @@ using Xunit;
 
 namespace OpSync.EndToEnd.Released;
 
-/// <summary>Compares what this build offers with what a released version offered. Additions are fine; users rely on the rest.</summary>
+/// <summary>
+/// Compares what this build offers with what a released version offered. Additions are fine; users rely on the rest.
+/// </summary>
 internal static class Surface
 {
-    /// <summary>If set, today's lists are written to the directory that it names, and not compared: so a released version is recorded.</summary>
+    /// <summary>
+    /// If set, today's lists are written to the directory that it names, and not compared: so a released version is recorded.
+    /// </summary>
     private const string RecordVariable = "OPSYNC_RECORD_SURFACE";
 
     /// <summary>True if today's lists are written and not compared.</summary>
@@ -27,7 +31,8 @@ internal static class Surface
         string[] recorded = [.. ReleasedFiles.SurfaceFiles(name).SelectMany(File.ReadLines)];
         Assert.NotEmpty(recorded);
         string[] missing = [.. recorded.Except(today)];
-        Assert.True(missing.Length == 0, $"A released version offered this, and this build does not:\n{string.Join('\n', missing)}");
+        Assert.True(
+            missing.Length == 0, $"A released version offered this, and this build does not:\n{string.Join('\n', missing)}");
     }
 
     /// <summary>Writes a file into the directory of the record.</summary>

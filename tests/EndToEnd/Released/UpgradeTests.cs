@@ -11,7 +11,9 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 {
     private const long Blocks = 64;
 
-    /// <summary>Nobody is dialled, so that a range can only end by what is stored, and no address of back then is bothered.</summary>
+    /// <summary>
+    /// Nobody is dialled, so that a range can only end by what is stored, and no address of back then is bothered.
+    /// </summary>
     private static readonly string[] Alone = ["--p2p-allow-only", "--p2p-allow", "192.0.2.1"];
 
     private readonly TempDirectory _temp = new();
@@ -73,7 +75,10 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
 
         ServedChain other = await chains.SmallAsync();
         JsonObject done = (await Opsync.RunAsync(
-            ["sync", "--first", "1", "--last", $"{Blocks}", "--anchor", released.Anchor, "--peer", other.Server.Address, "--json", .. stored])).ExpectExit(0).Json;
+            [
+                "sync", "--first", "1", "--last", $"{Blocks}", "--anchor", released.Anchor,
+                "--peer", other.Server.Address, "--json", .. stored
+            ])).ExpectExit(0).Json;
 
         Assert.Equal(Blocks, (long)done["stored"]!);
         Assert.All(done["peers"]!.AsArray(), p => Assert.Equal(0, (long)p!["requests"]!));
@@ -110,7 +115,9 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
         Assert.Equal(Blocks, await VerifyAsync(released, stored));
     }
 
-    /// <summary>Starts the service: the open range ends without a request, and what was known of ranges and peers is known.</summary>
+    /// <summary>
+    /// Starts the service: the open range ends without a request, and what was known of ranges and peers is known.
+    /// </summary>
     private static async Task AssertGoesOnAsync(ReleasedFiles released, string answers, params string[] where)
     {
         JsonNode before = await released.AnswersAsync(answers, Token);
@@ -122,16 +129,21 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
         Assert.Equal((32, 0, 0), ((int)done["stored"]!, (int)done["bytes"]!, done["shares"]!.AsArray().Count));
         Assert.NotNull(done["ended"]);
         Assert.Equal(open["began"] is null, done["began"] is null);   // it was not always noted
-        JsonArray ranges = await ListAsync(service, "ranges"), peers = await ListAsync(service, "peers"), blocked = await ListAsync(service, "blocked");
-        foreach (JsonNode? range in before["ranges"]!.AsArray().Where(r => r != open)) AssertHas(ranges, "id", range!, [.. range!.AsObject().Select(m => m.Key)]);
-        foreach (JsonNode? entry in before["blocked"]!.AsArray()) AssertHas(blocked, "subject", entry!, "kind", "byOperator", "until");
+        JsonArray ranges = await ListAsync(service, "ranges"),
+            peers = await ListAsync(service, "peers"), blocked = await ListAsync(service, "blocked");
+        foreach (JsonNode? range in before["ranges"]!.AsArray().Where(r => r != open))
+            AssertHas(ranges, "id", range!, [.. range!.AsObject().Select(m => m.Key)]);
+        foreach (JsonNode? entry in before["blocked"]!.AsArray())
+            AssertHas(blocked, "subject", entry!, "kind", "byOperator", "until");
         foreach (JsonNode? peer in before["peers"]!.AsArray())
         {
             // The score fades with time. The counters and the ledger, which it comes from, stay.
             JsonNode now = AssertHas(
-                peers, "peerId", peer!, "addresses", "chains", "configured", "protected", "bannedUntil", "requests", "ok", "notFound", "rateLimited", "timeouts", "failed",
+                peers, "peerId", peer!, "addresses", "chains", "configured", "protected",
+                "bannedUntil", "requests", "ok", "notFound", "rateLimited", "timeouts", "failed",
                 "malformed", "rejected", "bytes");
-            foreach (JsonNode? entry in peer!["ledger"]!.AsArray()) Assert.Contains(now["ledger"]!.AsArray(), e => JsonNode.DeepEquals(e, entry));
+            foreach (JsonNode? entry in peer!["ledger"]!.AsArray())
+                Assert.Contains(now["ledger"]!.AsArray(), e => JsonNode.DeepEquals(e, entry));
         }
 
         Assert.Equal(0, await service.StopAsync());
@@ -141,7 +153,9 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
     private static JsonNode AssertHas(JsonArray items, string key, JsonNode expected, params string[] members)
     {
         JsonNode found = Assert.Single(items, i => JsonNode.DeepEquals(i![key], expected[key]))!;
-        Assert.All(members, m => Assert.True(JsonNode.DeepEquals(expected[m], found[m]), $"{m} was {expected[m]?.ToJsonString()} and is {found[m]?.ToJsonString()}"));
+        Assert.All(members, m => Assert.True(
+            JsonNode.DeepEquals(expected[m], found[m]),
+            $"{m} was {expected[m]?.ToJsonString()} and is {found[m]?.ToJsonString()}"));
         return found;
     }
 
@@ -149,5 +163,6 @@ public sealed class UpgradeTests(SharedChains chains) : IDisposable
         JsonNode.Parse(await service.Http.GetStringAsync($"/v1/{what}", Token))!["items"]!.AsArray();
 
     private static async Task<long> VerifyAsync(ReleasedFiles released, string[] stored) =>
-        (long)(await Opsync.RunAsync(["blocks", "verify", "--anchor", released.Anchor, "--json", .. stored])).ExpectExit(0).Json["verified"]!;
+        (long)(await Opsync.RunAsync(["blocks", "verify", "--anchor", released.Anchor, "--json", .. stored]))
+            .ExpectExit(0).Json["verified"]!;
 }

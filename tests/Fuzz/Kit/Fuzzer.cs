@@ -23,7 +23,9 @@ internal static class Fuzzer
     /// <summary>Attempts to make a failing input smaller.</summary>
     private const int ShrinkAttemptsMax = 2_000;
 
-    /// <summary>Allocations of static constructors and pools happen once; a bound passed this often in a row is a fault.</summary>
+    /// <summary>
+    /// Allocations of static constructors and pools happen once; a bound passed this often in a row is a fault.
+    /// </summary>
     private const int AllocationAttempts = 3;
 
     /// <summary>A long run goes on with each target for this time.</summary>
@@ -70,8 +72,11 @@ internal static class Fuzzer
 
         Write(string.Create(
             CultureInfo.InvariantCulture,
-            $"{target.Name}: {run} runs, {accepted} accepted, {seen.Count} verdicts, {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s"));
-        Assert.True(run < usual || seen.Count >= target.VerdictsMin, $"{target.Name} reached {seen.Count} verdicts, not {target.VerdictsMin}.");
+            $"{target.Name}: {run} runs, {accepted} accepted, {seen.Count} verdicts, "
+                + $"{Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s"));
+        Assert.True(
+            run < usual || seen.Count >= target.VerdictsMin,
+            $"{target.Name} reached {seen.Count} verdicts, not {target.VerdictsMin}.");
         Assert.True(run < usual || accepted < run, $"{target.Name} accepted everything.");
     }
 

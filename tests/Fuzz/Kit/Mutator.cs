@@ -7,7 +7,8 @@ internal sealed class Mutator(FuzzTarget target)
 {
     private static readonly ulong[] Boundaries =
     [
-        0, 1, 2, 3, 4, 7, 8, 15, 16, 31, 32, 33, 55, 56, 63, 64, 127, 128, 129, 255, 256, 257, 1_023, 1_024, 1_025, 16_383, 16_384,
+        0, 1, 2, 3, 4, 7, 8, 15, 16, 31, 32, 33, 55, 56, 63, 64, 127,
+        128, 129, 255, 256, 257, 1_023, 1_024, 1_025, 16_383, 16_384,
         32_767, 32_768, 65_535, 65_536, 65_537, (1 << 24) - 1, 1 << 24, int.MaxValue, 1u << 31, uint.MaxValue, 1ul << 32,
         long.MaxValue, 1ul << 63, ulong.MaxValue - 1, ulong.MaxValue,
     ];
@@ -66,7 +67,9 @@ internal sealed class Mutator(FuzzTarget target)
                 return TakePart(random, other) is { } foreign ? Replace(input, start, end, foreign) : input[..start];
             default:  // a word
                 IReadOnlyList<byte[]> words = target.Dictionary;
-                return words.Count == 0 ? Replace(input, start, end, []) : Replace(input, start, end, words[random.Next(words.Count)]);
+                return words.Count == 0
+                    ? Replace(input, start, end, [])
+                    : Replace(input, start, end, words[random.Next(words.Count)]);
         }
     }
 
@@ -171,7 +174,9 @@ internal sealed class Mutator(FuzzTarget target)
                 int size = 1 << random.Next(4);
                 return at + size > input.Length
                     ? [.. input, .. new byte[length]]
-                    : SetNumber(random, input, new NumberField(at, size, random.Next(2) == 0 ? NumberForm.LittleEndian : NumberForm.BigEndian));
+                    : SetNumber(
+                        random, input,
+                        new NumberField(at, size, random.Next(2) == 0 ? NumberForm.LittleEndian : NumberForm.BigEndian));
         }
     }
 

@@ -2,7 +2,9 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>A secure channel whose remote has said everything it will ever say. Between two pieces everybody else has his turn.</summary>
+/// <summary>
+/// A secure channel whose remote has said everything it will ever say. Between two pieces everybody else has his turn.
+/// </summary>
 /// <param name="input">What is read.</param>
 /// <param name="chunkSize">Bytes of a piece.</param>
 /// <param name="breaks">The end is a lost connection.</param>

@@ -22,7 +22,8 @@ internal sealed class ScriptedStream(byte[] input, int chunkMax, bool breaks) : 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         int count = Math.Min(Math.Min(buffer.Length, chunkMax), input.Length - Taken);
-        if (count == 0 && breaks && buffer.Length > 0) return ValueTask.FromException<int>(new StreamResetException("The script ends."));
+        if (count == 0 && breaks && buffer.Length > 0)
+            return ValueTask.FromException<int>(new StreamResetException("The script ends."));
         input.AsSpan(Taken, count).CopyTo(buffer.Span);
         Taken += count;
         return ValueTask.FromResult(count);

@@ -1,6 +1,8 @@
 namespace OpSync.Fuzz.Kit;
 
-/// <summary>Ends the process when one input keeps a decoder busy for a minute or more: nothing else could report an endless loop.</summary>
+/// <summary>
+/// Ends the process when one input keeps a decoder busy for a minute or more: nothing else could report an endless loop.
+/// </summary>
 internal sealed class Watchdog : IDisposable
 {
     /// <summary>Runs take microseconds; an input that is still running at the second look in a row hangs.</summary>

@@ -25,7 +25,8 @@ internal static class SlowBase58
     public static string Encode(byte[] bytes)
     {
         string digits = "";
-        for (BigInteger value = new(bytes, isUnsigned: true, isBigEndian: true); !value.IsZero; value /= 58) digits = Alphabet[(int)(value % 58)] + digits;
+        for (BigInteger value = new(bytes, isUnsigned: true, isBigEndian: true); !value.IsZero; value /= 58)
+            digits = Alphabet[(int)(value % 58)] + digits;
         return new string('1', bytes.TakeWhile(b => b == 0).Count()) + digits;
     }
 
@@ -37,7 +38,8 @@ internal static class SlowBase58
     public static byte[]? Decode32(string text)
     {
         if (text.Any(c => !Alphabet32.Contains(c, StringComparison.Ordinal))) return null;
-        string bits = string.Concat(text.Select(c => Convert.ToString(Alphabet32.IndexOf(c, StringComparison.Ordinal), 2).PadLeft(5, '0')));
+        string bits = string.Concat(
+            text.Select(c => Convert.ToString(Alphabet32.IndexOf(c, StringComparison.Ordinal), 2).PadLeft(5, '0')));
         string spare = bits[(bits.Length / 8 * 8)..];
         if (spare.Length >= 5 || spare.Contains('1', StringComparison.Ordinal)) return null;
         return [.. bits.Chunk(8).Where(b => b.Length == 8).Select(b => Convert.ToByte(new string(b), 2))];

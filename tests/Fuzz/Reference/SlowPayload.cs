@@ -43,10 +43,13 @@ internal sealed class SlowPayload
             int fixedSize = (int)stream.Position - start, end = ssz.Length - start;
             long extraAt = BitConverter.ToUInt32(fields[10]), listAt = BitConverter.ToUInt32(fields[13]);
             long withdrawalsAt = version >= 2 ? BitConverter.ToUInt32(fields[14]) : end;
-            if (extraAt != fixedSize || listAt < extraAt || listAt - extraAt > 32 || listAt > end || withdrawalsAt != end) return null;
+            if (extraAt != fixedSize || listAt < extraAt || listAt - extraAt > 32 || listAt > end || withdrawalsAt != end)
+                return null;
             byte[] extra = Take(reader, (int)(listAt - extraAt));
             List<byte[]>? list = List(Take(reader, (int)(end - listAt)));
-            return list is null ? null : new() { Version = version, Root = root, Fields = fields, ExtraData = extra, Transactions = list };
+            return list is null
+                ? null
+                : new() { Version = version, Root = root, Fields = fields, ExtraData = extra, Transactions = list };
         }
         catch (EndOfStreamException)
         {

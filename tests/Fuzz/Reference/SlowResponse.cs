@@ -28,7 +28,8 @@ internal static class SlowResponse
         if (wire != (version >= 3 ? 1u : 0u)) return null;
         if (SlowSnappy.Stream(response.AsSpan(5), PayloadByNumber.SizeMax) is not { } stream) return null;
         if (SlowPayload.Decode(stream.Content, version) is not { } payload) return null;
-        if (payload.Number != number || VersionAt(payload.Timestamp) != version || payload.Transactions.Any(t => t.Length == 0)) return null;
+        if (payload.Number != number || VersionAt(payload.Timestamp) != version || payload.Transactions.Any(t => t.Length == 0))
+            return null;
         byte[] hash = payload.BlockHash();
         return hash.AsSpan().SequenceEqual(payload.StatedHash) ? (payload, stream.Content, hash) : null;
     }
@@ -44,6 +45,7 @@ internal static class SlowResponse
         }
 
         Assert.True(ForkSchedule.TryCreate(times, out ForkSchedule? forks, out string? error), error);
-        return new ChainSpec(4_242, new BlockId(0, new Hash32(new byte[32])), GenesisTime, default, forks, new BlockTime(0, 1_000 * BlockSeconds));
+        return new ChainSpec(
+            4_242, new BlockId(0, new Hash32(new byte[32])), GenesisTime, default, forks, new BlockTime(0, 1_000 * BlockSeconds));
     }
 }

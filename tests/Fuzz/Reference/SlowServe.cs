@@ -4,8 +4,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Fuzz.Reference;
 
-/// <summary>What a server has to answer one asker at one moment, by docs/protocols.md and block by block: no pages, no buckets but a
-/// count of tokens.</summary>
+/// <summary>
+/// What a server has to answer one asker at one moment, by docs/protocols.md and block by block: no pages, no buckets but a
+/// count of tokens.
+/// </summary>
 /// <param name="blocks">What it holds.</param>
 /// <param name="options">Its limits; a peer that has no token is refused at once.</param>
 /// <param name="newest">Highest number that is not in the future.</param>
@@ -54,7 +56,8 @@ internal sealed class SlowServe(ServedBlocks blocks, ServeOptions options, ulong
             if (sent == options.Bulk.HeadersMax || number < ServedBlocks.Genesis) end = Capped;
             else if (sent % options.Bulk.HeadersPerBlock == 0 && _tokens-- == 0) (end, _tokens) = (RateLimited, 0);
             else if (number == ServedBlocks.Unreadable) end = Failed;
-            else if (blocks.Find(number) is not { } block || expected is not null && !block.Hash.Bytes.SequenceEqual(expected)) end = NotFound;
+            else if (blocks.Find(number) is not { } block || expected is not null && !block.Hash.Bytes.SequenceEqual(expected))
+                end = NotFound;
             else if (blocks.HeaderOf(number) is not { } header) end = Failed;
             else if (sent > 0 && items.Count + 2L + header.Length + 2 + 5 > bytesMax) end = Capped;
             else

@@ -43,7 +43,9 @@ internal static class SlowSnappy
         return (ulong)content.Count == length ? [.. content] : null;
     }
 
-    /// <summary>Content of a framed stream and whether it has chunks without any, null where it is malformed or too large.</summary>
+    /// <summary>
+    /// Content of a framed stream and whether it has chunks without any, null where it is malformed or too large.
+    /// </summary>
     public static (byte[] Content, bool HasOptional)? Stream(ReadOnlySpan<byte> source, int lengthMax)
     {
         ReadOnlySpan<byte> name = "sNaPpY"u8;

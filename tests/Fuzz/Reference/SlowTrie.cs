@@ -15,7 +15,11 @@ internal static class SlowTrie
         int shared = 0;
         while (pairs.All(p => p.Key.Length > depth + shared && p.Key[depth + shared] == pairs[0].Key[depth + shared])) shared++;
         if (shared > 0)
-            return new List<object> { Compact(pairs[0].Key[depth..(depth + shared)], isLeaf: false), Reference(Node(pairs, depth + shared)) };
+            return new List<object>
+            {
+                Compact(pairs[0].Key[depth..(depth + shared)], isLeaf: false),
+                Reference(Node(pairs, depth + shared))
+            };
 
         List<object> branch = [];
         for (int nibble = 0; nibble < 16; nibble++)

@@ -43,7 +43,8 @@ internal sealed class SlowYamux
         {
             ReadOnlySpan<byte> header = input.AsSpan(at, HeaderSize);
             int type = header[1], flags = BinaryPrimitives.ReadUInt16BigEndian(header[2..]);
-            uint id = BinaryPrimitives.ReadUInt32BigEndian(header[4..]), length = BinaryPrimitives.ReadUInt32BigEndian(header[8..]);
+            uint id = BinaryPrimitives.ReadUInt32BigEndian(header[4..]),
+                length = BinaryPrimitives.ReadUInt32BigEndian(header[8..]);
             at += HeaderSize;
             if (header[0] != 0 || type > GoAway || type == Data && length > DataMax) return YamuxEnd.BadFrame;
             Frames++;
@@ -112,7 +113,8 @@ internal sealed class SlowYamux
         if (type == WindowUpdate)
         {
             stream.SendWindow += length;
-            return stream.SendWindow > uint.MaxValue ? YamuxEnd.WindowOverflow : Annoy(1);   // nothing is ever sent, so it is never due
+            // nothing is ever sent, so it is never due
+            return stream.SendWindow > uint.MaxValue ? YamuxEnd.WindowOverflow : Annoy(1);
         }
 
         if (stream.IsFinished) return YamuxEnd.DataAfterFin;

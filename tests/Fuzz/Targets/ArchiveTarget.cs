@@ -37,7 +37,8 @@ internal sealed class ArchiveTarget : FuzzTarget
             parent.CopyTo(ssz.AsSpan(payload + 472));
             byte[] wire = PayloadResponse.Encode(ssz, version);
             bool isSigned = random.Next(2) == 0;
-            file.AddRange([.. BitConverter.GetBytes(number), isSigned ? (byte)1 : (byte)0, .. BitConverter.GetBytes(wire.Length)]);
+            file.AddRange(
+                [.. BitConverter.GetBytes(number), isSigned ? (byte)1 : (byte)0, .. BitConverter.GetBytes(wire.Length)]);
             if (isSigned) file.AddRange(new byte[SignatureSize]);
             file.AddRange(wire);
         }
@@ -56,7 +57,8 @@ internal sealed class ArchiveTarget : FuzzTarget
             structure.Number(place, 8, NumberForm.LittleEndian);
             structure.Number(place + 8, 1, NumberForm.LittleEndian);
             structure.Number(place + 9, 4, NumberForm.LittleEndian);
-            place += RecordSize + (input[place + 8] == 1 ? SignatureSize : 0) + Math.Max(-1, BitConverter.ToInt32(input[(place + 9)..]) & 0xffffff);
+            place += RecordSize + (input[place + 8] == 1 ? SignatureSize : 0)
+                + Math.Max(-1, BitConverter.ToInt32(input[(place + 9)..]) & 0xffffff);
         }
 
         structure.Cut(Math.Min(input.Length, place));

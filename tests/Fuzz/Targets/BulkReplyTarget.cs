@@ -20,7 +20,11 @@ internal sealed class BulkReplyTarget : FuzzTarget
     public override byte[] Generate(Random random)
     {
         byte kind = (byte)random.Next(2);
-        if (random.Next(6) == 0) return [kind, .. BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))];
+        if (random.Next(6) == 0)
+            return
+            [
+                kind, .. BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))
+            ];
         List<byte> answer = [kind, 0];
         if (kind == 0)
         {
@@ -28,14 +32,22 @@ internal sealed class BulkReplyTarget : FuzzTarget
             {
                 int flags = random.Next(2);
                 byte[] wire = random.NextBytes(random.Next(1, 200));
-                answer.AddRange([.. BitConverter.GetBytes(wire.Length), .. BitConverter.GetBytes(First + (ulong)i), (byte)flags, .. random.NextBytes(65 * flags), .. wire]);
+                answer.AddRange(
+                    [
+                        .. BitConverter.GetBytes(wire.Length), .. BitConverter.GetBytes(First + (ulong)i),
+                        (byte)flags, .. random.NextBytes(65 * flags), .. wire
+                    ]);
             }
 
             return [.. answer, 0, 0, 0, 0, (byte)random.Next(5), .. BitConverter.GetBytes(random.Next(90_000))];
         }
 
         int spans = random.Next(8) == 0 ? 64 : random.Next(5);
-        answer.AddRange([.. BitConverter.GetBytes((ulong)random.Next()), .. BitConverter.GetBytes(random.Next()), .. BitConverter.GetBytes(random.Next()), (byte)spans]);
+        answer.AddRange(
+            [
+                .. BitConverter.GetBytes((ulong)random.Next()), .. BitConverter.GetBytes(random.Next()),
+                .. BitConverter.GetBytes(random.Next()), (byte)spans
+            ]);
         ulong at = (ulong)random.Next(100);
         for (int i = 0; i < spans; i++)
         {
@@ -141,7 +153,9 @@ internal sealed class BulkReplyTarget : FuzzTarget
         if (reply is null) return Verdict.Of(false, 256 | (int)fault << 3 | 5);
         FuzzFailure.Unless(spans.SequenceEqual(reply.Available.Select(h => (h.First, h.Last))), "spans:");
         FuzzFailure.UnlessEqual(BitConverter.ToUInt64(answer, 1) / 1_000.0, reply.BlocksPerSecond, "rate:");
-        FuzzFailure.UnlessEqual((BitConverter.ToInt32(answer, 9), BitConverter.ToInt32(answer, 13)), (reply.Burst, reply.HeadersPerBlock), "numbers:");
+        FuzzFailure.UnlessEqual(
+            (BitConverter.ToInt32(answer, 9), BitConverter.ToInt32(answer, 13)),
+            (reply.Burst, reply.HeadersPerBlock), "numbers:");
         return Verdict.Of(true, 256 | 6, spans.Count);
     }
 

@@ -86,7 +86,8 @@ internal sealed class GossipedBlockTarget : FuzzTarget
         Address?[] known = [signers.Current, signers.Previous];
         SlowGossipedBlock expected = SlowGossipedBlock.Read(
             data, version, [.. known.OfType<Address>().Select(static a => a.Bytes.ToArray())], now);
-        FuzzFailure.UnlessEqual(expected.Rule, rule.ProvesMisbehavior() ? GossipRule.BadSnappy : rule, "slow reader and reader disagree:");
+        FuzzFailure.UnlessEqual(
+            expected.Rule, rule.ProvesMisbehavior() ? GossipRule.BadSnappy : rule, "slow reader and reader disagree:");
         FuzzFailure.UnlessSame(expected.Signer ?? new byte[Address.Size], signer.Bytes, "signer:");
         if (rule == GossipRule.None) CheckBlock(expected.Payload!, expected.Ssz!, block);
         else FuzzFailure.UnlessEqual(default, block, "a block after a fault:");

@@ -8,7 +8,9 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>What an OpSync peer answers when it is asked for headers: 8 bytes for the number that was asked for, then the answer.</summary>
+/// <summary>
+/// What an OpSync peer answers when it is asked for headers: 8 bytes for the number that was asked for, then the answer.
+/// </summary>
 internal sealed class HeadersTarget : FuzzTarget
 {
     private const int NumberSize = 8;
@@ -21,7 +23,12 @@ internal sealed class HeadersTarget : FuzzTarget
     public override byte[] Generate(Random random)
     {
         ulong number = (ulong)random.Next(1 << random.Next(1, 30));
-        if (random.Next(6) == 0) return [.. BitConverter.GetBytes(number), .. BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))];
+        if (random.Next(6) == 0)
+            return
+            [
+                .. BitConverter.GetBytes(number),
+                .. BulkResponse.CreateError((BulkCode)random.Next(1, 5), TimeSpan.FromMilliseconds(random.Next(90_000)))
+            ];
 
         List<byte[]> headers = [];
         byte[] parent = random.NextBytes(Hash32.Size);
@@ -70,7 +77,9 @@ internal sealed class HeadersTarget : FuzzTarget
         return Verdict.Of(true, 32 + (int)reply.Code, reply.Hashes.Length);
     }
 
-    /// <summary>The hashes of an answer and the parent below them; empty for a refusal, null for what must not be accepted.</summary>
+    /// <summary>
+    /// The hashes of an answer and the parent below them; empty for a refusal, null for what must not be accepted.
+    /// </summary>
     private static List<byte[]>? Slow(byte[] answer, ulong number)
     {
         if (answer.Length == 0) return null;
@@ -94,7 +103,9 @@ internal sealed class HeadersTarget : FuzzTarget
             }
 
             byte[] hash = SlowKeccak.Hash(rlp), above = (byte[])fields[0];
-            if (above.Length != 32 || new BigInteger((byte[])fields[8], isUnsigned: true, isBigEndian: true) != (BigInteger)number - hashes.Count) return null;
+            if (above.Length != 32
+                || new BigInteger((byte[])fields[8], isUnsigned: true, isBigEndian: true) != (BigInteger)number - hashes.Count)
+                return null;
             if (parent is not null && !parent.AsSpan().SequenceEqual(hash)) return null;
             hashes.Add(hash);
             parent = above;

@@ -11,7 +11,8 @@ namespace OpSync.Fuzz.Targets;
 /// <summary>Everything that comes on an identify stream.</summary>
 internal sealed class IdentifyTarget : FuzzTarget
 {
-    private const int PartsMax = 10, AddressesMax = 32, ProtocolsMax = 512, ProtocolSizeMax = 256, ProtocolsSizeMax = 32_768, VersionMax = 128;
+    private const int PartsMax = 10, AddressesMax = 32, ProtocolsMax = 512,
+        ProtocolSizeMax = 256, ProtocolsSizeMax = 32_768, VersionMax = 128;
 
     public override string Name => "identify";
 
@@ -22,8 +23,10 @@ internal sealed class IdentifyTarget : FuzzTarget
         {
             List<byte[]> fields = [];
             if (random.Next(2) == 0) fields.Add(Proto.Bytes(1, Identities.All[0].PublicKey.Protobuf.Span));
-            for (int i = random.Next(random.Next(8) == 0 ? 40 : 4); i > 0; i--) fields.Add(Proto.Bytes(2, MultiaddrBytesTarget.Next(random)));
-            for (int i = random.Next(random.Next(8) == 0 ? 540 : 6); i > 0; i--) fields.Add(Proto.Bytes(3, Encoding.ASCII.GetBytes($"/p/{random.Next(1000)}")));
+            for (int i = random.Next(random.Next(8) == 0 ? 40 : 4); i > 0; i--)
+                fields.Add(Proto.Bytes(2, MultiaddrBytesTarget.Next(random)));
+            for (int i = random.Next(random.Next(8) == 0 ? 540 : 6); i > 0; i--)
+                fields.Add(Proto.Bytes(3, Encoding.ASCII.GetBytes($"/p/{random.Next(1000)}")));
             if (random.Next(2) == 0) fields.Add(Proto.Bytes(4, MultiaddrBytesTarget.Next(random)));
             if (random.Next(2) == 0) fields.Add(Proto.Bytes(5, "ipfs/0.1.0"u8));
             if (random.Next(2) == 0) fields.Add(Proto.Bytes(6, random.Next(4) == 0 ? random.NextBytes(200) : "opsync/1"u8));
@@ -56,7 +59,8 @@ internal sealed class IdentifyTarget : FuzzTarget
     public override byte[]? MutateDeeply(Random random, byte[] input)
     {
         int at = 0;
-        if (SlowProtobuf.Varint(input, ref at) is not { } length || length > (ulong)(input.Length - at) || length == 0) return null;
+        if (SlowProtobuf.Varint(input, ref at) is not { } length || length > (ulong)(input.Length - at) || length == 0)
+            return null;
         Structure structure = new();
         Proto.Describe(input, at, at + (int)length, structure);
         if (structure.Cuts.Count < 2) return null;
@@ -86,7 +90,8 @@ internal sealed class IdentifyTarget : FuzzTarget
         FuzzFailure.UnlessEqual(told.AgentVersion, info.AgentVersion, "agent:");
         FuzzFailure.UnlessEqual(told.ObservedAddress, info.ObservedAddress, "observed address:");
         FuzzFailure.Unless(told.Protocols.SequenceEqual(info.Protocols), "protocols:", string.Join(' ', info.Protocols));
-        FuzzFailure.Unless(told.ListenAddresses.SequenceEqual(info.ListenAddresses), "addresses:", string.Join(' ', info.ListenAddresses));
+        FuzzFailure.Unless(
+            told.ListenAddresses.SequenceEqual(info.ListenAddresses), "addresses:", string.Join(' ', info.ListenAddresses));
         return Verdict.Of(true, 8 + info.ListenAddresses.Count, info.Protocols.Count);
     }
 
@@ -101,7 +106,9 @@ internal sealed class IdentifyTarget : FuzzTarget
             int start = at;
 
             // The length has one form only; what is inside may have others.
-            if (SlowProtobuf.Varint(input, ref at) is not { } length || at > start + 1 && input[at - 1] == 0 || length > (ulong)(input.Length - at)) break;
+            if (SlowProtobuf.Varint(input, ref at) is not { } length
+                || at > start + 1 && input[at - 1] == 0 || length > (ulong)(input.Length - at))
+                break;
             if (++parts > PartsMax) return ([IdentifyVerdict.TooLarge], told);
             var fields = SlowProtobuf.Fields(input[at..(at + (int)length)]);
             at += (int)length;
@@ -118,7 +125,8 @@ internal sealed class IdentifyTarget : FuzzTarget
                     case 2 when addresses.Count < AddressesMax && Multiaddr.TryRead(bytes, out Multiaddr? address):
                         addresses.Add(address);
                         break;
-                    case 3 when protocols.Count < ProtocolsMax && protocols.Sum(p => p.Length) + bytes.Length <= ProtocolsSizeMax && bytes.Length is > 0 and <= ProtocolSizeMax && bytes.All(b => b < 0x80):
+                    case 3 when protocols.Count < ProtocolsMax && protocols.Sum(p => p.Length) + bytes.Length <= ProtocolsSizeMax
+                        && bytes.Length is > 0 and <= ProtocolSizeMax && bytes.All(b => b < 0x80):
                         protocols.Add(Encoding.ASCII.GetString(bytes));
                         break;
                     case 4 when Multiaddr.TryRead(bytes, out Multiaddr? observed):
@@ -134,8 +142,11 @@ internal sealed class IdentifyTarget : FuzzTarget
             }
         }
 
-        return ([parts == 0 ? IdentifyVerdict.Empty : IdentifyVerdict.Ok], told with { Protocols = protocols, ListenAddresses = addresses });
+        return (
+            [parts == 0 ? IdentifyVerdict.Empty : IdentifyVerdict.Ok],
+            told with { Protocols = protocols, ListenAddresses = addresses });
     }
 
-    private static string Printable(byte[] text) => string.Concat(text.Take(VersionMax).Select(b => b is >= 0x20 and < 0x7f ? (char)b : '?'));
+    private static string Printable(byte[] text) =>
+        string.Concat(text.Take(VersionMax).Select(b => b is >= 0x20 and < 0x7f ? (char)b : '?'));
 }

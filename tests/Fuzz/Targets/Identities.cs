@@ -9,7 +9,8 @@ internal static class Identities
     private static readonly byte[] s_static = [.. Enumerable.Range(1, 32).Select(i => (byte)(7 * i))];
 
     /// <summary>Two of each kind that can sign.</summary>
-    public static PeerIdentity[] All { get; } = [Create(KeyType.Ed25519, 1), Create(KeyType.Ed25519, 2), Create(KeyType.Secp256k1, 3), Create(KeyType.Secp256k1, 4)];
+    public static PeerIdentity[] All { get; } =
+        [Create(KeyType.Ed25519, 1), Create(KeyType.Ed25519, 2), Create(KeyType.Secp256k1, 3), Create(KeyType.Secp256k1, 4)];
 
     /// <summary>The static noise key of the remote.</summary>
     public static DhKeyPair Static { get; } = new(s_static);

@@ -31,7 +31,10 @@ internal sealed class L1AttributesTarget : FuzzTarget
     public override string Name => "l1-attributes";
 
     public override IReadOnlyList<byte[]> Dictionary { get; } =
-        [[0x01, 0x5d, 0x8e, 0xb9], [0x44, 0x0a, 0x5e, 0x20], [0x09, 0x89, 0x99, 0xbe], [0x3d, 0xb6, 0xbe, 0x2b], [0x7e], [0x80], [0xc0]];
+    [
+        [0x01, 0x5d, 0x8e, 0xb9], [0x44, 0x0a, 0x5e, 0x20],
+        [0x09, 0x89, 0x99, 0xbe], [0x3d, 0xb6, 0xbe, 0x2b], [0x7e], [0x80], [0xc0]
+    ];
 
     public override byte[] Generate(Random random) => _deposits[random.Next(_deposits.Length)];
 
@@ -43,7 +46,15 @@ internal sealed class L1AttributesTarget : FuzzTarget
             structure.Cut(at);
             int first = input[at];
             structure.Number(at, 1, NumberForm.BigEndian);
-            at += first switch { < 0x80 => 1, < 0xb8 => 1 + first - 0x80, < 0xc0 => 1 + first - 0xb7, < 0xf8 => 1, _ => 1 + first - 0xf7 };
+            at +=
+                first switch
+                {
+                    < 0x80 => 1,
+                    < 0xb8 => 1 + first - 0x80,
+                    < 0xc0 => 1 + first - 0xb7,
+                    < 0xf8 => 1,
+                    _ => 1 + first - 0xf7
+                };
         }
 
         structure.Cut(input.Length);
@@ -87,7 +98,8 @@ internal sealed class L1AttributesTarget : FuzzTarget
 
     private static (ulong Number, byte[] Hash, ulong Sequence)? Expect(byte[] input)
     {
-        if (input.Length == 0 || input[0] != 0x7e || SlowRlp.Decode(input[1..]) is not List<object> { Count: 8 } fields) return null;
+        if (input.Length == 0 || input[0] != 0x7e || SlowRlp.Decode(input[1..]) is not List<object> { Count: 8 } fields)
+            return null;
         if (!fields.All(f => f is byte[])) return null;
         byte[][] f = [.. fields.Cast<byte[]>()];
         if (f[0].Length != 32 || f[1].Length != 20 || f[2].Length > 20 || f[3].Length > 32 || f[4].Length > 32) return null;
@@ -103,7 +115,9 @@ internal sealed class L1AttributesTarget : FuzzTarget
 
         if ((selector, data.Length) is ("440a5e20", 164) or ("098999be", 176) or ("3db6be2b", 178))
         {
-            return (BinaryPrimitives.ReadUInt64BigEndian(data.AsSpan(28)), data[100..132], BinaryPrimitives.ReadUInt64BigEndian(data.AsSpan(12)));
+            return (
+                BinaryPrimitives.ReadUInt64BigEndian(data.AsSpan(28)), data[100..132],
+                BinaryPrimitives.ReadUInt64BigEndian(data.AsSpan(12)));
         }
 
         return null;

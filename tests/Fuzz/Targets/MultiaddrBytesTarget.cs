@@ -16,7 +16,10 @@ internal sealed class MultiaddrBytesTarget : FuzzTarget
     public override int SizeMax => 600;
 
     public override IReadOnlyList<byte[]> Dictionary { get; } =
-        [.. Codes.Select(c => Proto.Number((ulong)c)), [0x84, 0x00], [0x06, 0, 80], [4, 1, 2, 3, 4], [54, 1, (byte)'a'], [0xa5, 0x03, 0], [0xcd, 3]];
+    [
+        .. Codes.Select(c => Proto.Number((ulong)c)), [0x84, 0x00], [0x06, 0, 80],
+        [4, 1, 2, 3, 4], [54, 1, (byte)'a'], [0xa5, 0x03, 0], [0xcd, 3]
+    ];
 
     public override byte[] Generate(Random random) => Next(random);
 
@@ -60,8 +63,10 @@ internal sealed class MultiaddrBytesTarget : FuzzTarget
         FuzzFailure.UnlessEqual(Expect(input), isRead, "slow reader and reader disagree:");
         if (address is null) return Verdict.Of(false, 0, input.Length);
         MultiaddrTextTarget.Check(address);
-        if (!Encoding.Latin1.GetString(input).Contains(address.Host + ".", StringComparison.Ordinal)) FuzzFailure.UnlessSame(input, address.ToBytes(), "written anew it differs:");
-        return Verdict.Of(true, 64 + (int)address.HostKind * 4 + (address.TcpPort is null ? 0 : 1) + (address.PeerId is null ? 0 : 2));
+        if (!Encoding.Latin1.GetString(input).Contains(address.Host + ".", StringComparison.Ordinal))
+            FuzzFailure.UnlessSame(input, address.ToBytes(), "written anew it differs:");
+        return Verdict.Of(
+            true, 64 + (int)address.HostKind * 4 + (address.TcpPort is null ? 0 : 1) + (address.PeerId is null ? 0 : 2));
     }
 
     private static bool Expect(byte[] input)
@@ -86,7 +91,10 @@ internal sealed class MultiaddrBytesTarget : FuzzTarget
             isList |= code == 56;
             stage = next;
             if (code is 53 or 54 or 55 or 56 && !IsName(value)) return false;
-            if (code == 421 && !(value is [0, ..] && value.Length is >= 3 and <= 44 && value[1] == value.Length - 2 || value is [0x12, 32, ..] && value.Length == 34)) return false;
+            if (code == 421
+                && !(value is [0, ..] && value.Length is >= 3 and <= 44 && value[1] == value.Length - 2
+                    || value is [0x12, 32, ..] && value.Length == 34))
+                return false;
         }
 
         return stage > 0;
@@ -102,6 +110,8 @@ internal sealed class MultiaddrBytesTarget : FuzzTarget
 
     private static bool IsName(byte[] value) => IsName(Encoding.Latin1.GetString(value));
 
-    private static bool IsName(string value) => (value.EndsWith('.') ? value[..^1] : value) is { Length: > 0 and <= 253 } name && name.Split('.').All(label =>
-        label.Length is > 0 and <= 63 && label.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_') && label[0] != '-' && label[^1] != '-');
+    private static bool IsName(string value) =>
+        (value.EndsWith('.') ? value[..^1] : value) is { Length: > 0 and <= 253 } name && name.Split('.').All(label =>
+            label.Length is > 0 and <= 63 && label.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
+            && label[0] != '-' && label[^1] != '-');
 }

@@ -17,8 +17,10 @@ internal sealed class MultiaddrTextTarget : FuzzTarget
     [
         .. new[]
         {
-            "/ip4", "/ip6", "/tcp", "/dns", "/dns4", "/dns6", "/dnsaddr", "/p2p", "/ipfs", "/1.2.3.4", "/1.2", "/010.1.1.1", "/0x1.1.1.1", "/::1", "/::ffff:1.2.3.4",
-            "/fe80::1%1", "/[::1]", "/65535", "/65536", "/0", "/00", "/+1", "/ 1", "/-a", "/a.b", "/a..b", "/", ".", "-", "_", "%",
+            "/ip4", "/ip6", "/tcp", "/dns", "/dns4", "/dns6", "/dnsaddr", "/p2p", "/ipfs",
+            "/1.2.3.4", "/1.2", "/010.1.1.1", "/0x1.1.1.1", "/::1", "/::ffff:1.2.3.4",
+            "/fe80::1%1", "/[::1]", "/65535", "/65536", "/0", "/00",
+            "/+1", "/ 1", "/-a", "/a.b", "/a..b", "/", ".", "-", "_", "%",
         }.Select(Encoding.ASCII.GetBytes),
     ];
 
@@ -36,8 +38,12 @@ internal sealed class MultiaddrTextTarget : FuzzTarget
             4 => $"/dnsaddr/peers-{random.Next(10)}.example.org",
             _ => "",
         };
-        string port = host.Length > 0 && !host.StartsWith("/dnsaddr", StringComparison.Ordinal) && random.Next(4) > 0 ? $"/tcp/{random.Next(65_536)}" : "";
-        return host + port + (host.Length == 0 || random.Next(2) == 0 ? $"/{(random.Next(4) == 0 ? "ipfs" : "p2p")}/{PeerIdTarget.Next(random)}" : "");
+        string port = host.Length > 0 && !host.StartsWith("/dnsaddr", StringComparison.Ordinal) && random.Next(4) > 0
+            ? $"/tcp/{random.Next(65_536)}"
+            : "";
+        return host + port + (host.Length == 0 || random.Next(2) == 0
+            ? $"/{(random.Next(4) == 0 ? "ipfs" : "p2p")}/{PeerIdTarget.Next(random)}"
+            : "");
     }
 
     public override void Describe(ReadOnlySpan<byte> input, Structure structure)
@@ -60,14 +66,19 @@ internal sealed class MultiaddrTextTarget : FuzzTarget
         FuzzFailure.UnlessEqual(Expect(text), isRead, "slow reader and reader disagree:");
         if (address is null) return Verdict.Of(false, text.Count(c => c == '/'), text.Length);
         Check(address);
-        return Verdict.Of(true, 64 + (int)address.HostKind * 4 + (address.TcpPort is null ? 0 : 1) + (address.PeerId is null ? 0 : 2));
+        return Verdict.Of(
+            true, 64 + (int)address.HostKind * 4 + (address.TcpPort is null ? 0 : 1) + (address.PeerId is null ? 0 : 2));
     }
 
     /// <summary>Text and bytes of an address lead back to it.</summary>
     public static void Check(Multiaddr address)
     {
-        FuzzFailure.Unless(Multiaddr.TryParse(address.ToString(), out Multiaddr? again) && again.Equals(address), "its text does not lead back:", address.ToString());
-        FuzzFailure.Unless(Multiaddr.TryRead(address.ToBytes(), out again) && again.Equals(address), "its bytes do not lead back:", address.ToString());
+        FuzzFailure.Unless(
+            Multiaddr.TryParse(address.ToString(), out Multiaddr? again) && again.Equals(address),
+            "its text does not lead back:", address.ToString());
+        FuzzFailure.Unless(
+            Multiaddr.TryRead(address.ToBytes(), out again) && again.Equals(address),
+            "its bytes do not lead back:", address.ToString());
         FuzzFailure.UnlessSame(address.ToBytes(), again!.ToBytes(), "bytes:");
     }
 
@@ -86,7 +97,8 @@ internal sealed class MultiaddrTextTarget : FuzzTarget
 
         if (hasHost && parts[0] != "dnsaddr" && Next("tcp"))
         {
-            if (!int.TryParse(parts[at + 1], NumberStyles.None, CultureInfo.InvariantCulture, out int port) || port > 65_535) return false;
+            if (!int.TryParse(parts[at + 1], NumberStyles.None, CultureInfo.InvariantCulture, out int port) || port > 65_535)
+                return false;
             if (port.ToString(CultureInfo.InvariantCulture) != parts[at + 1]) return false;
             at += 2;
         }
@@ -106,10 +118,12 @@ internal sealed class MultiaddrTextTarget : FuzzTarget
         {
             case "ip4":
                 string[] numbers = host.Split('.');
-                return numbers.Length == 4 && numbers.All(n => byte.TryParse(n, NumberStyles.None, CultureInfo.InvariantCulture, out byte b)
-                    && b.ToString(CultureInfo.InvariantCulture) == n);
+                return numbers.Length == 4
+                    && numbers.All(n => byte.TryParse(n, NumberStyles.None, CultureInfo.InvariantCulture, out byte b)
+                        && b.ToString(CultureInfo.InvariantCulture) == n);
             case "ip6":
-                return host.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.') && host.Contains(':', StringComparison.Ordinal) && IPAddress.TryParse(host, out _);
+                return host.All(c => char.IsAsciiHexDigit(c) || c is ':' or '.')
+                    && host.Contains(':', StringComparison.Ordinal) && IPAddress.TryParse(host, out _);
             default:
                 if (host.EndsWith('.')) host = host[..^1];
                 return host.Length is > 0 and <= 253 && host.Split('.').All(label => label.Length is > 0 and <= 63

@@ -4,7 +4,9 @@ using OpSync.Libp2p.Multistream;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>multistream-select, both sides: a byte for the role, one for the size of the pieces, then what the remote sends.</summary>
+/// <summary>
+/// multistream-select, both sides: a byte for the role, one for the size of the pieces, then what the remote sends.
+/// </summary>
 internal sealed class MultistreamTarget : FuzzTarget
 {
     private const int Head = 2;
@@ -19,7 +21,10 @@ internal sealed class MultistreamTarget : FuzzTarget
     public override int VerdictsMin => 8;
 
     public override IReadOnlyList<byte[]> Dictionary { get; } =
-        [Line("/multistream/1.0.0"), Line("na"), Line("ls"), .. Spoken.Select(Line), Line("/b/1"), [0], [1, (byte)'\n'], [0x80, 0x00], [0x80, 0x08], [0x81, 0x08]];
+    [
+        Line("/multistream/1.0.0"), Line("na"), Line("ls"), .. Spoken.Select(Line),
+        Line("/b/1"), [0], [1, (byte)'\n'], [0x80, 0x00], [0x80, 0x08], [0x81, 0x08]
+    ];
 
     public override byte[] Generate(Random random)
     {
@@ -27,7 +32,8 @@ internal sealed class MultistreamTarget : FuzzTarget
         List<byte> input = [role, (byte)random.Next(256), .. Line("/multistream/1.0.0")];
         if ((role & 3) == 0)
         {
-            for (int i = random.Next(4) == 0 ? 62 : random.Next(4); i > 0; i--) input.AddRange(Line(random.Next(4) == 0 ? "ls" : $"/unknown/{random.Next(100)}"));
+            for (int i = random.Next(4) == 0 ? 62 : random.Next(4); i > 0; i--)
+                input.AddRange(Line(random.Next(4) == 0 ? "ls" : $"/unknown/{random.Next(100)}"));
             input.AddRange(Line(Spoken[random.Next(Spoken.Length)]));
         }
         else
@@ -72,7 +78,8 @@ internal sealed class MultistreamTarget : FuzzTarget
 
         FuzzFailure.Unless(Enum.IsDefined(result.Verdict), "unknown verdict:", $"{result.Verdict}");
         Model model = new(script, breaks);
-        (MultistreamVerdict verdict, string? protocol) = role == 0 || role == 3 ? model.Listen() : model.Dial(role == RoleConfirm);
+        (MultistreamVerdict verdict, string? protocol) =
+            role == 0 || role == 3 ? model.Listen() : model.Dial(role == RoleConfirm);
         FuzzFailure.UnlessEqual(verdict, result.Verdict, "verdict:");
         FuzzFailure.UnlessEqual(protocol, result.Protocol, "protocol:");
         FuzzFailure.UnlessSame([.. model.Output], stream.Written, "what was answered:");
@@ -81,7 +88,9 @@ internal sealed class MultistreamTarget : FuzzTarget
     }
 
     private static byte[] Line(string text) =>
-        text.Length < 127 ? [(byte)(text.Length + 1), .. Encoding.ASCII.GetBytes(text), (byte)'\n'] : throw new ArgumentException(text);
+        text.Length < 127
+            ? [(byte)(text.Length + 1), .. Encoding.ASCII.GetBytes(text), (byte)'\n']
+            : throw new ArgumentException(text);
 
     /// <summary>The conversation as the libp2p connections spec has it, over an array.</summary>
     private sealed class Model(byte[] script, bool breaks)

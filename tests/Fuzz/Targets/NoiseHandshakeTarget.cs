@@ -5,8 +5,12 @@ using OpSync.Libp2p.Noise;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A whole noise handshake against a remote that sends the payload in the input and tampers with its own messages.</summary>
-/// <remarks>Layout: a byte for roles, one for the count of edits, four per edit (message, kind, place, value), the payload.</remarks>
+/// <summary>
+/// A whole noise handshake against a remote that sends the payload in the input and tampers with its own messages.
+/// </summary>
+/// <remarks>
+/// Layout: a byte for roles, one for the count of edits, four per edit (message, kind, place, value), the payload.
+/// </remarks>
 internal sealed class NoiseHandshakeTarget : FuzzTarget
 {
     private const int Head = 2, EditSize = 4, EditsMax = 4;
@@ -37,7 +41,11 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         if (input.Length < Head) return null;
         byte roles = random.Next(3) == 0 ? (byte)random.Next(8) : input[0];
         if (random.Next(3) == 0 || input[1] % EditsMax == EditsMax - 1) return [roles, .. input.AsSpan(1)];
-        return [roles, (byte)(input[1] % EditsMax + 1), (byte)random.Next(3), (byte)random.Next(4), (byte)random.Next(256), (byte)random.Next(256), .. input.AsSpan(Head)];
+        return
+        [
+            roles, (byte)(input[1] % EditsMax + 1), (byte)random.Next(3), (byte)random.Next(4),
+            (byte)random.Next(256), (byte)random.Next(256), .. input.AsSpan(Head)
+        ];
     }
 
     public override Verdict Run(byte[] input)
@@ -58,7 +66,9 @@ internal sealed class NoiseHandshakeTarget : FuzzTarget
         bound.End(256 * 1024);
 
         FuzzFailure.Unless(Enum.IsDefined(result.Verdict), "unknown verdict:", $"{result.Verdict}");
-        FuzzFailure.UnlessEqual(result.IsOk, result.Channel is not null && result.RemoteKey is not null && result.Remote is not null, "parts of a result:");
+        FuzzFailure.UnlessEqual(
+            result.IsOk, result.Channel is not null && result.RemoteKey is not null && result.Remote is not null,
+            "parts of a result:");
         FuzzFailure.Unless(!remote.HasTampered || !result.IsOk, "a handshake that was tampered with succeeded");
         if (!remote.HasTampered) CheckHonest(result, payload, expected, muxers, remote.WasTooLong);
         if (!result.IsOk) return Verdict.Of(false, (int)result.Verdict << 1 | (dials ? 1 : 0));

@@ -22,11 +22,16 @@ internal sealed class NoisePayloadTarget : FuzzTarget
     /// <summary>A valid payload of one of the known identities.</summary>
     public static byte[] Next(Random random, int identity)
     {
-        List<byte[]> fields = [Proto.Bytes(1, Identities.All[identity].PublicKey.Protobuf.Span), Proto.Bytes(2, Identities.Signatures[identity])];
+        List<byte[]> fields =
+            [Proto.Bytes(1, Identities.All[identity].PublicKey.Protobuf.Span), Proto.Bytes(2, Identities.Signatures[identity])];
         if (random.Next(2) == 0)
         {
             int count = random.Next(8) == 0 ? 20 : random.Next(4);
-            byte[] names = [.. Enumerable.Range(0, count).SelectMany(_ => Proto.Bytes(2, Encoding.UTF8.GetBytes(Muxers[random.Next(Muxers.Length)])))];
+            byte[] names =
+            [
+                .. Enumerable.Range(0, count)
+                    .SelectMany(_ => Proto.Bytes(2, Encoding.UTF8.GetBytes(Muxers[random.Next(Muxers.Length)])))
+            ];
             fields.Add(Proto.Bytes(4, random.Next(4) == 0 ? [.. names, .. Proto.Unknown(random)] : names));
         }
 
@@ -36,12 +41,14 @@ internal sealed class NoisePayloadTarget : FuzzTarget
         return [.. shuffled.SelectMany(f => f)];
     }
 
-    public override void Describe(ReadOnlySpan<byte> input, Structure structure) => Proto.Describe(input, 0, input.Length, structure);
+    public override void Describe(ReadOnlySpan<byte> input, Structure structure) =>
+        Proto.Describe(input, 0, input.Length, structure);
 
     public override Verdict Run(byte[] input)
     {
         AllocationBound bound = AllocationBound.Start();
-        NoiseVerdict verdict = NoisePayload.Verify(input, Identities.Static.PublicKey, MuxersMax, out PublicKey? key, out List<string> muxers);
+        NoiseVerdict verdict = NoisePayload.Verify(
+            input, Identities.Static.PublicKey, MuxersMax, out PublicKey? key, out List<string> muxers);
         bound.End(64 * 1024 + 16 * input.Length);
         FuzzFailure.Unless(Enum.IsDefined(verdict), "unknown verdict:", $"{verdict}");
         FuzzFailure.UnlessEqual(verdict == NoiseVerdict.Ok, key is not null, "a key and a fault, or neither:");
@@ -71,7 +78,11 @@ internal sealed class NoisePayloadTarget : FuzzTarget
         }
 
         if (SlowProtobuf.Fields(extensions) is not { } inner) return (NoiseVerdict.BadPayload, null, null);
-        List<string> names = [.. inner.Where(f => f is { Field: 2, Wire: 2 } && f.Bytes.Length <= MuxerSizeMax).Take(MuxersMax).Select(f => Encoding.UTF8.GetString(f.Bytes))];
+        List<string> names =
+        [
+            .. inner.Where(f => f is { Field: 2, Wire: 2 } && f.Bytes.Length <= MuxerSizeMax)
+                .Take(MuxersMax).Select(f => Encoding.UTF8.GetString(f.Bytes))
+        ];
         return (NoiseVerdict.Ok, identity, names);
     }
 }

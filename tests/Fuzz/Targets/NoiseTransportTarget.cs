@@ -6,7 +6,9 @@ using OpSync.Libp2p.Noise;
 namespace OpSync.Fuzz.Targets;
 
 /// <summary>The encrypted channel: sizes of honest frames, then edits of the bytes on the wire.</summary>
-/// <remarks>Layout: piece size, count of frames, two bytes per frame for its size, and four bytes per edit: kind, value, place.</remarks>
+/// <remarks>
+/// Layout: piece size, count of frames, two bytes per frame for its size, and four bytes per edit: kind, value, place.
+/// </remarks>
 internal sealed class NoiseTransportTarget : FuzzTarget
 {
     private const int Head = 2, FrameSize = 2, EditSize = 4, TagSize = 16;
@@ -24,7 +26,8 @@ internal sealed class NoiseTransportTarget : FuzzTarget
     {
         int frames = random.Next(FramesMax);
         List<byte> input = [(byte)random.Next(256), (byte)frames];
-        for (int i = 0; i < frames; i++) input.AddRange(BitConverter.GetBytes((ushort)(random.Next(3) == 0 ? random.Next(PlaintextMax) : random.Next(40))));
+        for (int i = 0; i < frames; i++)
+            input.AddRange(BitConverter.GetBytes((ushort)(random.Next(3) == 0 ? random.Next(PlaintextMax) : random.Next(40))));
         return [.. input];
     }
 
@@ -44,7 +47,10 @@ internal sealed class NoiseTransportTarget : FuzzTarget
     }
 
     public override byte[]? MutateDeeply(Random random, byte[] input) =>
-        [.. input, (byte)random.Next(6), (byte)random.Next(256), .. BitConverter.GetBytes((ushort)(random.Next(3) == 0 ? random.Next(40) : random.Next(9_000)))];
+    [
+        .. input, (byte)random.Next(6), (byte)random.Next(256),
+        .. BitConverter.GetBytes((ushort)(random.Next(3) == 0 ? random.Next(40) : random.Next(9_000)))
+    ];
 
     public override Verdict Run(byte[] input)
     {
@@ -61,7 +67,8 @@ internal sealed class NoiseTransportTarget : FuzzTarget
             SecureChannel channel = new(transport, send, receive);
             try
             {
-                while (Completed.Get(channel.ReadAsync(CancellationToken.None)) is { IsEmpty: false } chunk) read.AddRange(chunk.Span);
+                while (Completed.Get(channel.ReadAsync(CancellationToken.None)) is { IsEmpty: false } chunk)
+                    read.AddRange(chunk.Span);
             }
             catch (SecureChannelException e)
             {
@@ -129,7 +136,8 @@ internal sealed class NoiseTransportTarget : FuzzTarget
             int length = BinaryPrimitives.ReadUInt16BigEndian(wire.AsSpan(at));
             if (length < TagSize) return (plain, ChannelFault.FrameTooShort);
             if (left < 2 + length) return (plain, ChannelFault.Truncated);
-            if (counter >= frames.Count || !frames[counter].Wire.AsSpan().SequenceEqual(wire.AsSpan(at, 2 + length))) return (plain, ChannelFault.BadTag);
+            if (counter >= frames.Count || !frames[counter].Wire.AsSpan().SequenceEqual(wire.AsSpan(at, 2 + length)))
+                return (plain, ChannelFault.BadTag);
             plain.AddRange(frames[counter].Plain);
             at += 2 + length;
         }

@@ -30,12 +30,14 @@ internal static class Payloads
             GasUsed = (ulong)random.NextInt64() >> random.Next(64),
             Timestamp = timestamp,
             ExtraData = random.NextBytes(random.Next(4) * random.Next(11)),
-            BaseFeePerGas = new UInt256((ulong)random.NextInt64() >> random.Next(64), random.Next(4) == 0 ? (ulong)random.NextInt64() : 0, 0, 0),
+            BaseFeePerGas = new UInt256(
+                (ulong)random.NextInt64() >> random.Next(64), random.Next(4) == 0 ? (ulong)random.NextInt64() : 0, 0, 0),
             BlobGasUsed = random.Next(2) == 0 ? 0 : (ulong)random.NextInt64(),
             ParentBeaconBlockRoot = new Hash32(random.NextBytes(32)),
             WithdrawalsRoot = new Hash32(random.NextBytes(32)),
         };
-        int count = random.Next(16) switch { 0 => 0, 1 => 120 + random.Next(20), < 10 => 1 + random.Next(4), _ => random.Next(24) };
+        int count =
+            random.Next(16) switch { 0 => 0, 1 => 120 + random.Next(20), < 10 => 1 + random.Next(4), _ => random.Next(24) };
         for (int i = 0; i < count; i++)
         {
             int size = 1 + random.Next(count > 100 ? 8 : random.Next(4) == 0 ? 300 : 40);

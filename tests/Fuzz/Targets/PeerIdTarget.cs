@@ -16,7 +16,12 @@ internal sealed class PeerIdTarget : FuzzTarget
     public override int SizeMax => 256;
 
     public override IReadOnlyList<byte[]> Dictionary { get; } =
-        [.. new[] { "1", "Qm", "12D3KooW", "16Uiu2HA", "bafzaa", "bafzbei", "b", "0", "O", "I", "l", "z", "2", "7", "a", "1111" }.Select(Encoding.ASCII.GetBytes)];
+    [
+        .. new[]
+        {
+            "1", "Qm", "12D3KooW", "16Uiu2HA", "bafzaa", "bafzbei", "b", "0", "O", "I", "l", "z", "2", "7", "a", "1111"
+        }.Select(Encoding.ASCII.GetBytes)
+    ];
 
     public override byte[] Generate(Random random) => Encoding.ASCII.GetBytes(Next(random));
 
@@ -38,7 +43,8 @@ internal sealed class PeerIdTarget : FuzzTarget
 
         byte[]? expected = Expect(text);
         FuzzFailure.UnlessEqual(expected is not null, isRead, "slow decoder and decoder disagree:");
-        if (expected is null) return Verdict.Of(false, text.Length > 0 && text[0] is '1' or 'b' or 'Q' ? text[0] : 0, text.Length);
+        if (expected is null)
+            return Verdict.Of(false, text.Length > 0 && text[0] is '1' or 'b' or 'Q' ? text[0] : 0, text.Length);
         FuzzFailure.UnlessSame(expected, id!.Bytes.Span, "bytes:");
         FuzzFailure.UnlessEqual(SlowBase58.Encode(expected), id.ToString(), "text:");
         foreach (string form in (string[])[id.ToString(), CidOf(id)])

@@ -13,7 +13,8 @@ internal static class Proto
         return bytes;
     }
 
-    public static byte[] Bytes(int field, ReadOnlySpan<byte> value) => [.. Number((ulong)field << 3 | 2), .. Number((ulong)value.Length), .. value];
+    public static byte[] Bytes(int field, ReadOnlySpan<byte> value) =>
+        [.. Number((ulong)field << 3 | 2), .. Number((ulong)value.Length), .. value];
 
     /// <summary>A field that no libp2p message has.</summary>
     public static byte[] Unknown(Random random)
@@ -32,7 +33,8 @@ internal static class Proto
     public static void Describe(ReadOnlySpan<byte> input, int start, int end, Structure structure)
     {
         int at = start;
-        while (at < end && Uvarint.Read(input[at..end], out ulong tag, out int size, canonical: false) == System.Buffers.OperationStatus.Done)
+        while (at < end
+            && Uvarint.Read(input[at..end], out ulong tag, out int size, canonical: false) == System.Buffers.OperationStatus.Done)
         {
             structure.Cut(at);
             structure.Number(at, size, NumberForm.Varint);
@@ -43,7 +45,9 @@ internal static class Proto
                 continue;
             }
 
-            if (Uvarint.Read(input[Math.Min(at, end)..end], out ulong length, out size, canonical: false) != System.Buffers.OperationStatus.Done) return;
+            if (Uvarint.Read(input[Math.Min(at, end)..end], out ulong length, out size, canonical: false)
+                != System.Buffers.OperationStatus.Done)
+                return;
             structure.Number(at, size, NumberForm.Varint);
             at += size;
             if ((tag & 7) != 2) continue;

@@ -22,7 +22,8 @@ internal sealed class RequestTarget : FuzzTarget
 
     public override void Describe(ReadOnlySpan<byte> input, Structure structure)
     {
-        if (input.Length >= PayloadByNumber.RequestSize) structure.Number(0, PayloadByNumber.RequestSize, NumberForm.LittleEndian);
+        if (input.Length >= PayloadByNumber.RequestSize)
+            structure.Number(0, PayloadByNumber.RequestSize, NumberForm.LittleEndian);
     }
 
     public override Verdict Run(byte[] input)
@@ -37,7 +38,9 @@ internal sealed class RequestTarget : FuzzTarget
         BigInteger time = SlowResponse.GenesisTime + SlowResponse.BlockSeconds * (BigInteger)number;
         FuzzFailure.UnlessEqual(BigInteger.Min(time, ulong.MaxValue), SlowResponse.Chain.TimestampOf(number), "time:");
         ulong? newest = SlowResponse.Chain.ExpectedNumberAt(number);
-        FuzzFailure.UnlessEqual(number < SlowResponse.GenesisTime ? null : (number - SlowResponse.GenesisTime) / SlowResponse.BlockSeconds, newest, "newest:");
+        FuzzFailure.UnlessEqual(
+            number < SlowResponse.GenesisTime ? null : (number - SlowResponse.GenesisTime) / SlowResponse.BlockSeconds,
+            newest, "newest:");
         return Verdict.Of(true, newest is null ? 1 : 2, BitOperations.Log2(number));
     }
 }

@@ -19,7 +19,11 @@ internal sealed class ResponseStreamTarget : FuzzTarget
     {
         int size = random.Next(3) switch { 0 => 0, 1 => random.Next(700), _ => random.Next(8_000) };
         int limit = Math.Max(1, size + random.Next(200)), expected = random.Next(4) == 0 ? 0 : random.Next(1, 4_096);
-        return [.. BitConverter.GetBytes((ushort)limit), .. BitConverter.GetBytes((ushort)expected), (byte)random.Next(256), 0, .. random.NextBytes(size)];
+        return
+        [
+            .. BitConverter.GetBytes((ushort)limit), .. BitConverter.GetBytes((ushort)expected),
+            (byte)random.Next(256), 0, .. random.NextBytes(size)
+        ];
     }
 
     public override void Describe(ReadOnlySpan<byte> input, Structure structure)
@@ -43,7 +47,8 @@ internal sealed class ResponseStreamTarget : FuzzTarget
         ScriptedStream stream = new(answer, 1 + 8 * input[4], breaks);
 
         AllocationBound bound = AllocationBound.Start();
-        using ResponseReader reader = new(new ExchangeLimits { ResponseSizeMax = limit, ExpectedSize = expected, Budget = budget }, time);
+        using ResponseReader reader = new(
+            new ExchangeLimits { ResponseSizeMax = limit, ExpectedSize = expected, Budget = budget }, time);
         bool? isWhole = null;
         try
         {
@@ -61,7 +66,8 @@ internal sealed class ResponseStreamTarget : FuzzTarget
         // What is accounted is what may be held: never above the limit, and no more than the answer made necessary.
         int accounted = Math.Clamp(expected, Math.Min(256, limit), limit) + budget.Granted;
         FuzzFailure.Unless(accounted <= limit, "accounted more than the limit:", $"{accounted} of {limit}");
-        FuzzFailure.Unless(budget.Granted <= 2 * answer.Length, "asked for more room than the answer needs:", $"{budget.Granted}");
+        FuzzFailure.Unless(
+            budget.Granted <= 2 * answer.Length, "asked for more room than the answer needs:", $"{budget.Granted}");
         if (isWhole != true) return Verdict.Of(false, isWhole is null ? 1 : 2, answer.Length);
         using PooledResponse response = reader.Take();
         FuzzFailure.UnlessSame(answer, response.Memory.Span, "answer:");

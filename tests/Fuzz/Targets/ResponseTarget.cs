@@ -96,7 +96,9 @@ internal sealed class ResponseTarget : FuzzTarget
         FuzzFailure.UnlessSame(e.Hash, facts.Hash.Bytes, "hash:");
         FuzzFailure.UnlessSame(e.Payload.ParentHash, facts.ParentHash.Bytes, "parent:");
         FuzzFailure.UnlessEqual(
-            new BlockInfo(number, facts.Hash, facts.ParentHash, e.Payload.Timestamp, (PayloadVersion)e.Payload.Version, e.Ssz.Length, e.Payload.Transactions.Count),
+            new BlockInfo(
+                number, facts.Hash, facts.ParentHash, e.Payload.Timestamp,
+                (PayloadVersion)e.Payload.Version, e.Ssz.Length, e.Payload.Transactions.Count),
             facts, "facts:");
 
         // What is kept and served says the same, in bytes of our choice.

@@ -81,7 +81,16 @@ internal sealed class RlpTarget : FuzzTarget
     {
         if (depth > 0 && random.Next(2) == 0)
             return Enumerable.Range(0, random.Next(7)).Select(_ => Item(random, depth - 1)).ToList();
-        int size = random.Next(6) switch { 0 => 0, 1 => 1, 2 => random.Next(9), 3 => 54 + random.Next(4), 4 => random.Next(64), _ => 250 + random.Next(12) };
+        int size =
+            random.Next(6) switch
+            {
+                0 => 0,
+                1 => 1,
+                2 => random.Next(9),
+                3 => 54 + random.Next(4),
+                4 => random.Next(64),
+                _ => 250 + random.Next(12)
+            };
         byte[] text = random.NextBytes(depth < 2 ? Math.Min(size, 60) : size);
         if (text.Length > 0 && random.Next(3) == 0) text[0] = (byte)random.Next(2);
         return text;

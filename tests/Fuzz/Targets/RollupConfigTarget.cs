@@ -21,9 +21,12 @@ internal sealed class RollupConfigTarget : FuzzTarget
     [
         .. new[]
         {
-            "null", "0", "-1", "1e3", "1.0", "18446744073709551615", "18446744073709551616", "4294967296", "true", "[]", "{}", "\"\"",
-            "\"genesis\":", "\"l2\":{}", "\"canyon_time\":null", "\"block_time\":2", "\"opsync_block_times\":", "\"\\u0000\"", "\"\\ud800\"",
-            "//", "\uFEFF", ",", ":", "[", "]", "{", "}", "\"x\":", "\"a.b['c']\":", "[[[[[[[[[[[[[[[[", "\"from_number\":1", "\"milliseconds\":0",
+            "null", "0", "-1", "1e3", "1.0", "18446744073709551615",
+            "18446744073709551616", "4294967296", "true", "[]", "{}", "\"\"",
+            "\"genesis\":", "\"l2\":{}", "\"canyon_time\":null", "\"block_time\":2",
+            "\"opsync_block_times\":", "\"\\u0000\"", "\"\\ud800\"",
+            "//", "\uFEFF", ",", ":", "[", "]", "{", "}", "\"x\":", "\"a.b['c']\":",
+            "[[[[[[[[[[[[[[[[", "\"from_number\":1", "\"milliseconds\":0",
             "\"base\":{\"denim\":1}", "\"denim\":",
         }.Select(Encoding.UTF8.GetBytes), [0xff], [0xed, 0xa0, 0x80], [0],
     ];
@@ -39,7 +42,8 @@ internal sealed class RollupConfigTarget : FuzzTarget
             "\"max_sequencer_drift\":600", "\"batch_inbox_address\":\"0xff00\"",
         ];
         ulong time = 0;
-        for (int i = 0, count = random.Next(ForkKeys.Length + 1); i < count; i++) keys.Add($"\"{ForkKeys[i]}_time\":{time += (ulong)random.Next(3)}");
+        for (int i = 0, count = random.Next(ForkKeys.Length + 1); i < count; i++)
+            keys.Add($"\"{ForkKeys[i]}_time\":{time += (ulong)random.Next(3)}");
         if (random.Next(3) == 0)
         {
             ulong at = first + (ulong)random.Next(2);
@@ -78,7 +82,8 @@ internal sealed class RollupConfigTarget : FuzzTarget
         if (chain is null) return Verdict.Of(false, error!.Split(':')[0].Aggregate(7, (sum, c) => sum * 31 + c) & 0xffff);
 
         byte[] written = RollupConfig.Write(chain);
-        FuzzFailure.Unless(RollupConfig.TryRead(written, out ChainSpec? again, out error), "what was written is not read:", error ?? "");
+        FuzzFailure.Unless(
+            RollupConfig.TryRead(written, out ChainSpec? again, out error), "what was written is not read:", error ?? "");
         FuzzFailure.Unless(AreEqual(chain, again!), "what was written reads differently");
         FuzzFailure.UnlessSame(written, RollupConfig.Write(again!), "written again it differs:");
         CheckTimes(chain, input);
@@ -145,7 +150,9 @@ internal sealed class RollupConfigTarget : FuzzTarget
         if (!AreSingle(root, [.. keys, .. ForkKeys.Select(k => k + "_time")])) return false;
         if (!TryNumber(root, "block_time", out ulong? blockTime) || blockTime is null or 0 or > uint.MaxValue) return false;
         if (!TryNumber(root, "l2_chain_id", out ulong? chainId) || chainId is null or 0) return false;
-        if (!TryObject(root, "genesis", out JsonElement genesis) || !TryNumber(genesis, "l2_time", out ulong? time) || time is null or > 100_000_000_000) return false;
+        if (!TryObject(root, "genesis", out JsonElement genesis)
+            || !TryNumber(genesis, "l2_time", out ulong? time) || time is null or > 100_000_000_000)
+            return false;
         if (!AreSingle(genesis, "l1", "l2", "l2_time")) return false;
         if (!TryObject(genesis, "l1", out JsonElement l1) || !IsBlock(l1, out _)) return false;
         if (!TryObject(genesis, "l2", out JsonElement l2) || !IsBlock(l2, out ulong first)) return false;
@@ -184,7 +191,8 @@ internal sealed class RollupConfigTarget : FuzzTarget
         {
             if (entry.ValueKind != JsonValueKind.Object || !AreSingle(entry, "from_number", "milliseconds")) return false;
             if (!TryNumber(entry, "from_number", out ulong? from) || from is null) return false;
-            if (!TryNumber(entry, "milliseconds", out ulong? length) || length is null or 0 or > 1_000ul * uint.MaxValue) return false;
+            if (!TryNumber(entry, "milliseconds", out ulong? length) || length is null or 0 or > 1_000ul * uint.MaxValue)
+                return false;
             if (last is null ? from < first : from <= last) return false;
             last = from;
         }

@@ -38,7 +38,16 @@ internal sealed class ServeTarget : FuzzTarget
             ThrottleMax = TimeSpan.Zero,   // nothing waits
             PeerOpenMax = 1,               // a request that is never ended, or bytes never given back, end all service
             AnswerBytesMax = 24_000,
-            Bulk = new BulkOptions { HeadersPerBlock = 4, HeadersMax = 14, BlocksMax = 12, BytesMax = 8_000, PageBlocks = 4, PageBytes = 1_500 },
+            Bulk =
+                new BulkOptions
+                {
+                    HeadersPerBlock = 4,
+                    HeadersMax = 14,
+                    BlocksMax = 12,
+                    BytesMax = 8_000,
+                    PageBlocks = 4,
+                    PageBytes = 1_500
+                },
         })];
         ChainSpec chain = new(
             _blocks.ChainId, new BlockId(ServedBlocks.Genesis, default), SlowResponse.TimestampOf(ServedBlocks.Genesis), default,
@@ -46,11 +55,13 @@ internal sealed class ServeTarget : FuzzTarget
         ChainRegistry chains = new([new ServedChain(chain, _blocks)]);
         string[] protocols =
         [
-            PayloadByNumber.ProtocolId(chain.ChainId), BulkProtocols.Headers(chain.ChainId), BulkProtocols.Payloads(chain.ChainId), BulkProtocols.Status(chain.ChainId),
+            PayloadByNumber.ProtocolId(chain.ChainId), BulkProtocols.Headers(chain.ChainId),
+            BulkProtocols.Payloads(chain.ChainId), BulkProtocols.Status(chain.ChainId),
         ];
         _handlers = [.. _options.Select(options =>
         {
-            Dictionary<string, ProtocolHandler> all = new ServeProtocol(chains, Options.Create(options), _clock).Handlers().ToDictionary(h => h.Protocol, h => h.Handler);
+            Dictionary<string, ProtocolHandler> all = new ServeProtocol(chains, Options.Create(options), _clock)
+                .Handlers().ToDictionary(h => h.Protocol, h => h.Handler);
             return protocols.Select(protocol => all[protocol]).ToArray();
         })];
     }
@@ -66,7 +77,13 @@ internal sealed class ServeTarget : FuzzTarget
         List<byte> input = [(byte)random.Next(s_bursts.Length), (byte)random.Next(256)];
         for (int i = random.Next(1, 5); i > 0; i--)
         {
-            int kind = random.Next(8) switch { 0 => SlowServe.Status, 1 or 2 => SlowServe.ByNumber, 3 or 4 or 5 => SlowServe.Headers, _ => SlowServe.Payloads };
+            int kind = random.Next(8) switch
+            {
+                0 => SlowServe.Status,
+                1 or 2 => SlowServe.ByNumber,
+                3 or 4 or 5 => SlowServe.Headers,
+                _ => SlowServe.Payloads
+            };
             byte[] request = new byte[SlowServe.SizeOf(kind)];
             (ulong first, ulong last) = ServedBlocks.Runs[random.Next(ServedBlocks.Runs.Length)];
             ulong number = Math.Min(Newest, first - 2 + (ulong)random.Next((int)(last - first) + 4));
@@ -75,7 +92,9 @@ internal sealed class ServeTarget : FuzzTarget
             if (kind == SlowServe.Payloads) new PayloadsRequest(number, number + (ulong)random.Next(20), bytesMax).Write(request);
             if (kind == SlowServe.Headers)
             {
-                Hash32? hash = random.Next(2) == 0 ? null : random.Next(8) == 0 ? new Hash32(random.NextBytes(Hash32.Size)) : _blocks.Find(number)?.Hash;
+                Hash32? hash = random.Next(2) == 0 ? null
+                    : random.Next(8) == 0 ? new Hash32(random.NextBytes(Hash32.Size))
+                    : _blocks.Find(number)?.Hash;
                 new HeadersRequest(number, hash, random.Next(1, 22), bytesMax).Write(request);
             }
 
@@ -133,7 +152,9 @@ internal sealed class ServeTarget : FuzzTarget
             FuzzFailure.UnlessEqual(due is not null, stream.IsFinished, "half-closed:");
             FuzzFailure.Unless(stream.Taken <= SlowServe.SizeOf(kind), "read what follows the request:", $"{stream.Taken}");
             isAccepted &= due is not null && answer[0] != (byte)BulkCode.InvalidRequest;
-            int end = kind is SlowServe.Headers or SlowServe.Payloads && answer.Length > BulkProtocols.EndSize ? 1 + answer[^BulkProtocols.EndSize] : 0;
+            int end = kind is SlowServe.Headers or SlowServe.Payloads && answer.Length > BulkProtocols.EndSize
+                ? 1 + answer[^BulkProtocols.EndSize]
+                : 0;
             code = (kind << 3 | (due is null ? 7 : answer[0])) << 3 | end;
             bytes = answer.Length;
         }
@@ -146,7 +167,8 @@ internal sealed class ServeTarget : FuzzTarget
     {
         try
         {
-            Completed.Check(handler(new InboundStream(stream, Identities.All[0].Id, IPAddress.Loopback, "", 1), CancellationToken.None));
+            Completed.Check(
+                handler(new InboundStream(stream, Identities.All[0].Id, IPAddress.Loopback, "", 1), CancellationToken.None));
             return true;
         }
         catch (EndOfStreamException) when (!breaks)
@@ -169,7 +191,8 @@ internal sealed class ServeTarget : FuzzTarget
         public override long GetTimestamp() => _ticks;
 
         // The margin for clocks that go ahead is 5 s, and a block every 2 s.
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeSeconds((long)SlowResponse.TimestampOf(Newest - 2));
+        public override DateTimeOffset GetUtcNow() =>
+            DateTimeOffset.FromUnixTimeSeconds((long)SlowResponse.TimestampOf(Newest - 2));
 
         public void FillBuckets() => _ticks += TimeSpan.TicksPerHour;
     }

@@ -24,7 +24,8 @@ internal sealed class ServedBlocks : IBlockStore
         foreach ((ulong first, ulong last) in Runs)
         {
             byte[] parent = random.NextBytes(Hash32.Size);
-            for (ulong number = first; number <= last; number++) parent = Add(random, number, number == Unlinked ? random.NextBytes(Hash32.Size) : parent);
+            for (ulong number = first; number <= last; number++)
+                parent = Add(random, number, number == Unlinked ? random.NextBytes(Hash32.Size) : parent);
         }
     }
 
@@ -62,27 +63,35 @@ internal sealed class ServedBlocks : IBlockStore
         return ValueTask.FromResult<IReadOnlyList<StoredBlock>>(page);
     }
 
-    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
+    public ValueTask<IReadOnlyList<BlockRun>> GetIslandsAsync(
+        BlockRange range, TrustRank rankMin, CancellationToken cancellationToken)
     {
         Demand(rankMin);
-        return ValueTask.FromResult<IReadOnlyList<BlockRun>>([.. Runs.Select(r => new BlockRun(new BlockRange(r.First, r.Last), default, default))]);
+        return ValueTask.FromResult<IReadOnlyList<BlockRun>>(
+            [.. Runs.Select(r => new BlockRun(new BlockRange(r.First, r.Last), default, default))]);
     }
 
-    public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) => throw new UnreachableException();
+    public ValueTask<IReadOnlyList<AppendResult>> AppendAsync(
+        IReadOnlyList<AppendItem> items, CancellationToken cancellationToken) =>
+        throw new UnreachableException();
 
-    public ValueTask<bool> SetCanonicalAsync(IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
+    public ValueTask<bool> SetCanonicalAsync(
+        IReadOnlyList<BlockId> blocks, TrustRank rank, CancellationToken cancellationToken) =>
         throw new UnreachableException();
 
     public ValueTask LowerRankAsync(BlockRange range, TrustRank most, CancellationToken cancellationToken) =>
         throw new UnreachableException();
 
-    public ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken) => throw new UnreachableException();
+    public ValueTask RaiseRankAsync(Anchor anchor, ulong first, CancellationToken cancellationToken) =>
+        throw new UnreachableException();
 
     public ValueTask<StoredBlock?> GetAsync(Hash32 hash, CancellationToken cancellationToken) => throw new UnreachableException();
 
-    public ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken) => throw new UnreachableException();
+    public ValueTask<CanonicalEntry?> GetCanonicalAsync(ulong number, CancellationToken cancellationToken) =>
+        throw new UnreachableException();
 
-    public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken) => throw new UnreachableException();
+    public ValueTask<BlockId?> GetHeadAsync(TrustRank rankMin, CancellationToken cancellationToken) =>
+        throw new UnreachableException();
 
     public ValueTask<StoreUsage> GetUsageAsync(CancellationToken cancellationToken) => throw new UnreachableException();
 
@@ -94,7 +103,8 @@ internal sealed class ServedBlocks : IBlockStore
 
     public ValueTask DisposeAsync() => default;
 
-    private static void Demand(TrustRank rankMin) => Kit.FuzzFailure.UnlessEqual(TrustRank.Signed, rankMin, "rank of what is served:");
+    private static void Demand(TrustRank rankMin) =>
+        Kit.FuzzFailure.UnlessEqual(TrustRank.Signed, rankMin, "rank of what is served:");
 
     private byte[] Add(Random random, ulong number, byte[] parent)
     {

@@ -81,7 +81,8 @@ internal sealed class SnappyBlockTarget : FuzzTarget
     /// <summary>Content with repetitions near and far.</summary>
     internal static byte[] Content(Random random)
     {
-        byte[] content = random.NextBytes(random.Next(8) switch { 0 => 0, 1 => random.Next(8_000), 2 => 1, _ => random.Next(600) });
+        byte[] content = random.NextBytes(
+            random.Next(8) switch { 0 => 0, 1 => random.Next(8_000), 2 => 1, _ => random.Next(600) });
         for (int i = 0; i < random.Next(12) && content.Length > 8; i++)
         {
             int from = random.Next(content.Length - 4), to = random.Next(content.Length - 4);

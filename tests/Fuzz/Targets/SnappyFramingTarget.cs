@@ -22,7 +22,10 @@ internal sealed class SnappyFramingTarget : FuzzTarget
     public override int VerdictsMin => 8;
 
     public override IReadOnlyList<byte[]> Dictionary { get; } =
-        [[0xff, 6, 0, 0, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59], [0xfe, 0, 0, 0], [0x80, 1, 0, 0, 7], [2, 0, 0, 0], [1, 4, 0, 0, 0xd8, 0xea, 0x82, 0xa2]];
+    [
+        [0xff, 6, 0, 0, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59], [0xfe, 0, 0, 0],
+        [0x80, 1, 0, 0, 7], [2, 0, 0, 0], [1, 4, 0, 0, 0xd8, 0xea, 0x82, 0xa2]
+    ];
 
     public override byte[] Generate(Random random)
     {
@@ -75,7 +78,12 @@ internal sealed class SnappyFramingTarget : FuzzTarget
         if (end - start < 9) return null;
         byte[] body = input[(start + 8)..end];
         int cut = random.Next(body.Length);
-        body = random.Next(3) switch { 0 => body[..cut], 1 => [.. body, .. body.AsSpan(cut)], _ => [.. body.AsSpan(0, cut), (byte)random.Next(256), .. body.AsSpan(cut + 1)] };
+        body = random.Next(3) switch
+        {
+            0 => body[..cut],
+            1 => [.. body, .. body.AsSpan(cut)],
+            _ => [.. body.AsSpan(0, cut), (byte)random.Next(256), .. body.AsSpan(cut + 1)]
+        };
         List<byte> chunk = [];
         byte[]? content = input[start] == 1 ? body : SlowSnappy.Block(body, LengthMax);
         AddChunk(chunk, input[start], content is null ? [.. input.AsSpan(start + 4, 4), .. body] : [.. Sum(content), .. body]);
@@ -103,7 +111,8 @@ internal sealed class SnappyFramingTarget : FuzzTarget
         FuzzFailure.Unless(_target.AsSpan(written).IndexOfAnyExcept(GuardByte) < 0, "wrote behind the content");
         byte[] exact = new byte[written];
         FuzzFailure.UnlessEqual(SnappyFault.None, SnappyFraming.Decode(input, exact, out _, out _), "exact target:");
-        if (written > 0) FuzzFailure.UnlessEqual(SnappyFault.TooLarge, SnappyFraming.Measure(input, written - 1, out _), "short limit:");
+        if (written > 0)
+            FuzzFailure.UnlessEqual(SnappyFault.TooLarge, SnappyFraming.Measure(input, written - 1, out _), "short limit:");
 
         byte[] encoded = new byte[SnappyFraming.EncodedSizeMax(written)];
         int size = SnappyFraming.Encode(e.Content, encoded);

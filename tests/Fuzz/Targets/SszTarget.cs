@@ -57,7 +57,8 @@ internal sealed class SszTarget : FuzzTarget
 
         FuzzFailure.UnlessSame(ssz, ExecutionPayload.From(view).ToSsz((PayloadVersion)version), "written anew it differs:");
         FuzzFailure.UnlessEqual(slow.Transactions.Count, view.Transactions.Count, "transactions:");
-        for (int i = 0; i < slow.Transactions.Count; i++) FuzzFailure.UnlessSame(slow.Transactions[i], view.Transactions[i], "transaction:");
+        for (int i = 0; i < slow.Transactions.Count; i++)
+            FuzzFailure.UnlessSame(slow.Transactions[i], view.Transactions[i], "transaction:");
         FuzzFailure.UnlessSame(slow.ExtraData, view.ExtraData, "extra data:");
 
         byte[] hash = slow.BlockHash();

@@ -7,7 +7,9 @@ using OpSync.TestKit;
 
 namespace OpSync.Fuzz.Targets;
 
-/// <summary>A yamux session whose remote sends frames: a byte for the side, one for the size of the pieces, then the frames.</summary>
+/// <summary>
+/// A yamux session whose remote sends frames: a byte for the side, one for the size of the pieces, then the frames.
+/// </summary>
 internal sealed class YamuxTarget : FuzzTarget
 {
     private const int Head = 2, HeaderSize = 12;
@@ -37,11 +39,13 @@ internal sealed class YamuxTarget : FuzzTarget
                     break;
                 case 1 or 2 when next < 120:
                     ids.Add(next);
-                    input.AddRange(random.Next(2) == 0 ? Frame(1, 1, next, (uint)random.Next(3) * 65_536) : Frame(0, 1, next, 3, [7, 8, 9]));
+                    input.AddRange(
+                        random.Next(2) == 0 ? Frame(1, 1, next, (uint)random.Next(3) * 65_536) : Frame(0, 1, next, 3, [7, 8, 9]));
                     next += 2;
                     break;
                 case 3:
-                    input.AddRange(Frame(1, random.Next(2) == 0 ? 2 : 0, ids[random.Next(ids.Count)], 1 + (uint)random.Next(1_000)));
+                    input.AddRange(
+                        Frame(1, random.Next(2) == 0 ? 2 : 0, ids[random.Next(ids.Count)], 1 + (uint)random.Next(1_000)));
                     break;
                 case 4:
                     int last = random.Next(ids.Count);
@@ -83,7 +87,8 @@ internal sealed class YamuxTarget : FuzzTarget
         uint id = (uint)random.Next(8);
         int type = random.Next(4), flags = random.Next(4) == 0 ? random.Next(16) : 1, step = random.Next(2) * 2;
         List<byte> flood = [];
-        for (int i = random.Next(8) == 0 ? 2_600 : random.Next(100); i > 0; i--, id += (uint)step) flood.AddRange(Frame(type, flags, id, 0));
+        for (int i = random.Next(8) == 0 ? 2_600 : random.Next(100); i > 0; i--, id += (uint)step)
+            flood.AddRange(Frame(type, flags, id, 0));
         return [.. input, .. flood];
     }
 
@@ -120,15 +125,19 @@ internal sealed class YamuxTarget : FuzzTarget
         uint[] ids = [.. model.Accepted.Select(a => a.Id)];
         FuzzFailure.Unless(ids.AsSpan().StartsWith([.. inbound.Select(r => r.Stream.Id)]), "accepted streams:");
         if (isOrderly) FuzzFailure.UnlessEqual(ids.Length, inbound.Count, "accepted streams:");
-        foreach ((Reader reader, SlowYamux.Stream stream) in inbound.Zip(model.Accepted.Select(a => a.Stream)).Concat(outbound.Zip(model.Outbound)))
+        foreach ((Reader reader, SlowYamux.Stream stream) in inbound.Zip(model.Accepted.Select(a => a.Stream))
+            .Concat(outbound.Zip(model.Outbound)))
         {
-            FuzzFailure.Unless(reader.Done.IsCompletedSuccessfully, "a reader waits on, or failed otherwise:", reader.Done.Exception?.ToString() ?? "");
+            FuzzFailure.Unless(
+                reader.Done.IsCompletedSuccessfully, "a reader waits on, or failed otherwise:",
+                reader.Done.Exception?.ToString() ?? "");
             FuzzFailure.UnlessSame([.. stream.Bytes], [.. reader.Bytes], "bytes of a stream:");
         }
 
         CheckWritten(channel.Written, model);
         foreach (Reader reader in inbound.Concat(outbound)) reader.Stream.Dispose();
-        FuzzFailure.UnlessEqual((0L, 0, 0), (session!.BufferedBytes, session.InboundCount, session.OutboundCount), "left behind:");
+        FuzzFailure.UnlessEqual(
+            (0L, 0, 0), (session!.BufferedBytes, session.InboundCount, session.OutboundCount), "left behind:");
         return Verdict.Of(isOrderly, (int)end << 4 | Math.Min(15, model.Accepted.Count), model.Frames);
     }
 
@@ -144,7 +153,9 @@ internal sealed class YamuxTarget : FuzzTarget
         List<uint> pings = [], refused = [];
         for (int at = 0; at < written.Length; at += HeaderSize)
         {
-            FuzzFailure.Unless(YamuxHeader.Read(written.AsSpan(at), 0, out YamuxHeader header) == System.Buffers.OperationStatus.Done, "wrote no frame");
+            FuzzFailure.Unless(
+                YamuxHeader.Read(written.AsSpan(at), 0, out YamuxHeader header) == System.Buffers.OperationStatus.Done,
+                "wrote no frame");
             FuzzFailure.Unless(header is not { Type: YamuxType.WindowUpdate, Length: > 0 }, "granted what was not consumed");
             if (header is { Type: YamuxType.Ping, Flags: YamuxFlags.Ack }) pings.Add(header.Length);
             if (header is { Type: YamuxType.WindowUpdate, Flags: YamuxFlags.Rst }) refused.Add(header.StreamId);

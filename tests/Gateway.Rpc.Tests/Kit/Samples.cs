@@ -16,7 +16,8 @@ internal static class Samples
     private const ulong Last = 20;
 
     private static readonly SampleBlock[] Right = Make(new SampleChainOptions { Profile = SampleProfile.Small });
-    private static readonly SampleBlock[] Wrong = Make(new SampleChainOptions { Profile = SampleProfile.Small, SplitAt = 1, SplitSeed = 5 });
+    private static readonly SampleBlock[] Wrong = Make(
+        new SampleChainOptions { Profile = SampleProfile.Small, SplitAt = 1, SplitSeed = 5 });
 
     public static ChainSpec Spec { get; } = new SampleChain(new SampleChainOptions { Profile = SampleProfile.Small }).Spec;
 

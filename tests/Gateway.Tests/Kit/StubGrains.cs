@@ -39,7 +39,8 @@ internal static class StubGrains
         : grain == typeof(INodeGrain) ? Of<INodeGrain>(NodeOf((string)arguments[0]!), true)
         : grain == typeof(INodeRegistryGrain) ? Of<INodeRegistryGrain>(new[] { "engine-1", "node-2" }, true)
         : grain == typeof(IFleetGrain) ? Of<IFleetGrain>(s_turn, true)
-        : grain == typeof(IStateSyncGrain) ? Of<IStateSyncGrain>(new[] { s_running, s_kept }, new StateSyncPostResult(s_running), true)
+        : grain == typeof(IStateSyncGrain)
+            ? Of<IStateSyncGrain>(new[] { s_running, s_kept }, new StateSyncPostResult(s_running), true)
         : grain == typeof(IHeadGrain) ? Of<IHeadGrain>(s_heads)
         : grain == typeof(IClusterGrain) ? Of<IClusterGrain>(new BlockedList(s_keptOut), BlockVerdict.Done)
         : grain == typeof(IBlockReaderGrain) ? Of<IBlockReaderGrain>(
@@ -50,7 +51,8 @@ internal static class StubGrains
             ]),
             new BlockPage([]))
         : grain == typeof(IHealthMonitorGrain) ? Of<IHealthMonitorGrain>(
-            new HealthSummary { Count = 1, Troubles = [s_open] }, new[] { s_open, s_open with { Id = 16, Ended = s_at.AddMinutes(2) } })
+            new HealthSummary { Count = 1, Troubles = [s_open] },
+            new[] { s_open, s_open with { Id = 16, Ended = s_at.AddMinutes(2) } })
         : grain == typeof(IHistoryGrain) ? Of<IHistoryGrain>(
             new HistoryReport
             {

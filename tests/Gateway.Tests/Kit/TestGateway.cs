@@ -59,9 +59,14 @@ internal sealed class TestGateway : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Opens with tokens of every kind; or, with <paramref name="tokens"/> false, without any. The gateway sees the grains through
-    /// <paramref name="grains"/>, and <paramref name="others"/> besides the chain of the silo.</summary>
-    public static async Task<TestGateway> OpenAsync(GatewayLimits? limits = null, bool tokens = true, bool openRead = false, WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null, Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null)
+    /// <summary>
+    /// Opens with tokens of every kind; or, with <paramref name="tokens"/> false, without any. The gateway sees the grains
+    /// through <paramref name="grains"/>, and <paramref name="others"/> besides the chain of the silo.
+    /// </summary>
+    public static async Task<TestGateway> OpenAsync(
+        GatewayLimits? limits = null, bool tokens = true, bool openRead = false,
+        WorldOptions? world = null, RpcLimits? rpc = null, string[]? hosts = null, string[]? cors = null,
+        Func<IGrainFactory, IGrainFactory>? grains = null, GatewayChain[]? others = null)
     {
         World silo = await World.StartAsync(world);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -104,10 +109,12 @@ internal sealed class TestGateway : IAsyncDisposable
     public async Task<JsonNode> GetAsync(string path, HttpStatusCode expected = HttpStatusCode.OK) =>
         await ReadAsync(await Client.GetAsync(path, Token), expected);
 
-    public Task<JsonNode> PostAsync(string path, string json, HttpStatusCode expected, params (string Name, string Value)[] headers) =>
+    public Task<JsonNode> PostAsync(
+        string path, string json, HttpStatusCode expected, params (string Name, string Value)[] headers) =>
         SendAsync(HttpMethod.Post, path, json, expected, headers);
 
-    public async Task<JsonNode> SendAsync(HttpMethod method, string path, string? json, HttpStatusCode expected, params (string Name, string Value)[] headers)
+    public async Task<JsonNode> SendAsync(
+        HttpMethod method, string path, string? json, HttpStatusCode expected, params (string Name, string Value)[] headers)
     {
         using HttpRequestMessage request = new(method, path);
         if (json is not null) request.Content = new StringContent(json, Encoding.UTF8, "application/json");
@@ -126,7 +133,8 @@ internal sealed class TestGateway : IAsyncDisposable
     public async Task<JsonNode> CompleteAsync(string id)
     {
         JsonNode range = await GetAsync($"/v1/ranges/{id}");
-        await World.UntilAsync(async () => (string)(range = await GetAsync($"/v1/ranges/{id}"))["state"]! == "complete", () => range.ToJsonString());
+        await World.UntilAsync(
+            async () => (string)(range = await GetAsync($"/v1/ranges/{id}"))["state"]! == "complete", () => range.ToJsonString());
         return range;
     }
 
@@ -158,7 +166,8 @@ internal sealed class TestGateway : IAsyncDisposable
 
     private sealed class SharedRule(TestGateway door) : DelegatingHandler
     {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
             bool isChange = response.IsSuccessStatusCode

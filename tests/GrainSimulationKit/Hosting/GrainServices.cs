@@ -82,7 +82,8 @@ internal sealed class GrainServices : IServiceProvider, ITimerRegistry
     }
 
     /// <summary>The period begins when a tick has ended.</summary>
-    private sealed class GrainTimer(EventScheduler agenda, Activation activation, Func<Task> tick, GrainTimerCreationOptions options)
+    private sealed class GrainTimer(
+        EventScheduler agenda, Activation activation, Func<Task> tick, GrainTimerCreationOptions options)
         : IGrainTimer
     {
         private int _version;

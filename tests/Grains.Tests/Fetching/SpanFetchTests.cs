@@ -59,7 +59,9 @@ public sealed class SpanFetchTests
     {
         await using World world = await World.StartAsync();
         int left = 1;
-        await world.AddAsync(Giving("torn", _ => Interlocked.Decrement(ref left) == -1 ? SpanPart.EndAll(FetchOutcome.Failed) : null), ScriptedPeer.Honest("honest"));
+        await world.AddAsync(
+            Giving("torn", _ => Interlocked.Decrement(ref left) == -1 ? SpanPart.EndAll(FetchOutcome.Failed) : null),
+            ScriptedPeer.Honest("honest"));
 
         Assert.Equal(RangeState.Complete, (await world.EndAsync(await world.PostAsync(First, Last))).State);
 
@@ -123,7 +125,8 @@ public sealed class SpanFetchTests
         Assert.Equal((false, 0), (patient.IsEnded, patient.LatePlaces));
 
         patient.Answer();
-        await World.UntilAsync(() => Task.FromResult(patient is { IsEnded: true, LatePlaces: 1 }), "The late stream does not end.");
+        await World.UntilAsync(
+            () => Task.FromResult(patient is { IsEnded: true, LatePlaces: 1 }), "The late stream does not end.");
         Assert.Equal(0, patient.Open);
     }
 
@@ -135,12 +138,17 @@ public sealed class SpanFetchTests
     }
 
     private static BlockRequest[] Items(ulong first, int count) =>
-        [.. Enumerable.Range(0, count).Select(i => new BlockRequest(first + (ulong)i, first + (ulong)i, Urgent: false, SizeExpected: 1_000))];
+    [
+        .. Enumerable.Range(0, count)
+            .Select(i => new BlockRequest(first + (ulong)i, first + (ulong)i, Urgent: false, SizeExpected: 1_000))
+    ];
 
     private static async Task<long> UntilToldAsync(World world, string peer, Func<PeerReport, long> value, long expected)
     {
         long told = 0;
-        await World.UntilAsync(async () => (told = value(await world.Peer(peer).GetReport())) >= expected, () => $"{peer} is told {told}, not {expected}.");
+        await World.UntilAsync(
+            async () => (told = value(await world.Peer(peer).GetReport())) >= expected,
+            () => $"{peer} is told {told}, not {expected}.");
         return told;
     }
 

@@ -66,7 +66,8 @@ public sealed class TrustedSourceClientTests : IDisposable
     {
         TrustedSourceClient poll = Poll(SourceKind.OpNode);
         _endpoint.Result = Status(0, 0, 0, isKnown: false);
-        Assert.Contains("does not know its heads yet", (await poll.PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
+        Assert.Contains(
+            "does not know its heads yet", (await poll.PollAsync(null, Token)).News.Problem, StringComparison.Ordinal);
 
         _endpoint.Result = Status(5, 4, 2);
         SourceUpdate known = (await poll.PollAsync(null, Token)).News;
@@ -279,7 +280,8 @@ public sealed class TrustedSourceClientTests : IDisposable
     private TrustedSourceClient Poll(SourceKind? kind, Uri? l1 = null) =>
         PollOf(new SourceEndpoint(new Uri("http://source.example"), kind, []), l1);
 
-    private TrustedSourceClient PollOf(SourceEndpoint endpoint, Uri? l1 = null) => new(_client, endpoint, Networks.OpMainnet, _time, l1);
+    private TrustedSourceClient PollOf(SourceEndpoint endpoint, Uri? l1 = null) =>
+        new(_client, endpoint, Networks.OpMainnet, _time, l1);
 
     private static Hash32 Hash(ulong number) => new([.. Enumerable.Repeat((byte)number, Hash32.Size)]);
 

@@ -79,11 +79,14 @@ public sealed class SwarmStopTests
         BlocklistSync clusterAccess = new(
             null!, exclusions, links, new LocalPeerInfo(settings, holder), time, NullLogger<BlocklistSync>.Instance);
         BlockGossip gossip = new(
-            settings, chains, new SignerDirectory(), null!, budget, null!, new RecentPayloadCache(), new SwarmEventDispatcher(), new SignedBlockFetcher(
+            settings, chains, new SignerDirectory(), null!, budget, null!,
+            new RecentPayloadCache(), new SwarmEventDispatcher(), new SignedBlockFetcher(
                 links, null!, new SignerDirectory()), new ClockSkewMonitor(time), time, NullLogger<BlockGossip>.Instance);
         ExecutionNetwork nodes = new(chains, settings.Identity, time, NullLogger.Instance);
         return new SwarmService(
-            settings, holder, access, clusterAccess, links, asker, verifier, reports, budget, null!, chains, new SwarmEventDispatcher(),
-            gossip, nodes, new PeerFinder(settings, chains, nodes, null!, time, NullLogger<PeerFinder>.Instance), null!, null!, time, NullLogger<SwarmService>.Instance);
+            settings, holder, access, clusterAccess, links, asker, verifier,
+            reports, budget, null!, chains, new SwarmEventDispatcher(),
+            gossip, nodes, new PeerFinder(settings, chains, nodes, null!, time, NullLogger<PeerFinder>.Instance),
+            null!, null!, time, NullLogger<SwarmService>.Instance);
     }
 }

@@ -26,8 +26,10 @@ public sealed class CatchUpEstimatorTests
     public void Nothing_is_said_where_all_are_where_they_should_be()
     {
         Assert.Null(CatchUpEstimator.Describe([s_well], []));
-        Assert.Null(CatchUpEstimator.Describe([s_well with { Nodes = [NodeOf("a", NodeState.Paused), NodeOf("b", NodeState.Ahead)] }], []));
-        Assert.Null(CatchUpEstimator.Describe([s_well with { Nodes = [NodeOf("a", NodeState.Syncing) with { LagSeconds = 3 }] }], []));
+        Assert.Null(CatchUpEstimator.Describe(
+            [s_well with { Nodes = [NodeOf("a", NodeState.Paused), NodeOf("b", NodeState.Ahead)] }], []));
+        Assert.Null(
+            CatchUpEstimator.Describe([s_well with { Nodes = [NodeOf("a", NodeState.Syncing) with { LagSeconds = 3 }] }], []));
         Assert.Equal(("All is well.", HealthState.Well, true), Told(null));
     }
 
@@ -51,8 +53,11 @@ public sealed class CatchUpEstimatorTests
             LagSeconds = 2_000,
             BlocksPerSecond = 1 + (TestChain.Right.Spec.BlocksIn(TimeSpan.FromMinutes(1), 0) / 60.0),
         };
-        Assert.Equal("Catching up: 1,000 blocks, about 17 minutes.", CatchUpEstimator.Describe([s_well with { Nodes = [late] }], []));
-        Assert.Equal("Catching up: 1,000 blocks.", CatchUpEstimator.Describe([s_well with { Nodes = [late with { BlocksPerSecond = 0 }] }], []));
+        Assert.Equal(
+            "Catching up: 1,000 blocks, about 17 minutes.", CatchUpEstimator.Describe([s_well with { Nodes = [late] }], []));
+        Assert.Equal(
+            "Catching up: 1,000 blocks.",
+            CatchUpEstimator.Describe([s_well with { Nodes = [late with { BlocksPerSecond = 0 }] }], []));
     }
 
     /// <summary>The newest blocks are here within seconds. Those that a node waits for take longer.</summary>
@@ -66,7 +71,8 @@ public sealed class CatchUpEstimatorTests
             Newest = 2_400,
             LagSeconds = 2_000,
         };
-        Assert.Equal("Catching up: 2,400 blocks, about 2 minutes.", CatchUpEstimator.Describe([s_behind with { Nodes = [late] }], []));
+        Assert.Equal(
+            "Catching up: 2,400 blocks, about 2 minutes.", CatchUpEstimator.Describe([s_behind with { Nodes = [late] }], []));
         NodeReport stuck = late with { State = NodeState.Syncing };
         Assert.Equal("Catching up: 2,400 blocks.", CatchUpEstimator.Describe([s_behind with { Nodes = [stuck] }], []));
     }
@@ -75,8 +81,11 @@ public sealed class CatchUpEstimatorTests
     public void Nodes_of_which_nothing_is_known_yet_are_named()
     {
         NodeReport[] nodes = [.. new[] { "n10", "n2", "n1" }.Select(static n => NodeOf(n, NodeState.Starting))];
-        Assert.Equal("Catching up: n1, n2 and n10 are not at the tip yet.", CatchUpEstimator.Describe([s_well with { Nodes = nodes }], []));
-        Assert.Equal("Catching up: n10 is not at the tip yet.", CatchUpEstimator.Describe([s_well with { Nodes = nodes[..1] }], []));
+        Assert.Equal(
+            "Catching up: n1, n2 and n10 are not at the tip yet.",
+            CatchUpEstimator.Describe([s_well with { Nodes = nodes }], []));
+        Assert.Equal(
+            "Catching up: n10 is not at the tip yet.", CatchUpEstimator.Describe([s_well with { Nodes = nodes[..1] }], []));
     }
 
     /// <summary>A silent source or a clock that is off is told at once, though it becomes a trouble only if it lasts.</summary>

@@ -26,7 +26,8 @@ public sealed class HealthMonitorGrainTests
         Assert.Equal("All is well.", (await world.Grains.GetHealthMonitor().Evaluate()).Text);
 
         world.Store.Full = "The disk is full.";
-        await World.UntilAsync(async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "Nobody sees that the disk is full.");
+        await World.UntilAsync(
+            async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "Nobody sees that the disk is full.");
         Incident full = Assert.Single((await world.Grains.GetHealthMonitor().Evaluate()).Troubles);
         Assert.Equal(("storeFull", "The disk is full.", TestChain.Id), (full.Code, full.Text, full.ChainId));
         Assert.Equal(full, Assert.Single(told));
@@ -56,7 +57,8 @@ public sealed class HealthMonitorGrainTests
         await world.Grains.GetHealthMonitor().ReportCertificates(
             [new ExpiringCertificate("rpc.example", TimeProvider.System.GetUtcNow().AddDays(20))]);
         await World.UntilAsync(
-            async () => (await world.Grains.GetHealthMonitor().Evaluate()).Troubles is [{ Code: "certificateEnds", ChainId: null }],
+            async () =>
+                (await world.Grains.GetHealthMonitor().Evaluate()).Troubles is [{ Code: "certificateEnds", ChainId: null }],
             "Nobody hears of the certificate.");
     }
 
@@ -104,7 +106,8 @@ public sealed class HealthMonitorGrainTests
             async () =>
             {
                 time.Skip(TimeSpan.FromSeconds(31));
-                return (await world.Grains.GetHealthMonitor().Evaluate()).Troubles.Any(static t => t is { Code: "nodeUnknown", Node: null });
+                return (await world.Grains.GetHealthMonitor().Evaluate())
+                    .Troubles.Any(static t => t is { Code: "nodeUnknown", Node: null });
             },
             "Nobody is told.");
     }

@@ -86,7 +86,8 @@ public sealed class HealthRulesTests
         HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
             s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
         Assert.Equal("It is old. The only peer cannot be asked: a is away.", silent.Text);
-        HealthFinding wanted = Assert.Single(ChainHealthRules.Evaluate(s_well with { Chain = s_alone, Ranges = [s_stalled] }, s_now));
+        HealthFinding wanted = Assert.Single(
+            ChainHealthRules.Evaluate(s_well with { Chain = s_alone, Ranges = [s_stalled] }, s_now));
         Assert.Equal(("noPeers", Severity.Critical), (wanted.Code, wanted.Level));
         Assert.EndsWith("a is away.", wanted.Text, StringComparison.Ordinal);
     }
@@ -142,7 +143,8 @@ public sealed class HealthRulesTests
     [InlineData(6.9, Severity.Warning, "6 days")]
     public void Disk_that_fills_is_told_of(double days, Severity level, string words)
     {
-        HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = days } }, s_now));
+        HealthFinding found = Assert.Single(
+            ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = days } }, s_now));
         Assert.Equal(level, found.Level);
         Assert.Contains(words, found.Text, StringComparison.Ordinal);
         Assert.Empty(ChainHealthRules.Evaluate(s_well with { Store = new StoreReport { DaysLeft = 8 } }, s_now));
@@ -169,7 +171,8 @@ public sealed class HealthRulesTests
     [InlineData(NodeState.Waiting, 90, true, null)]   // the chain is what is wrong
     public void Node_in_trouble_is_told_of(NodeState state, double lag, bool isChainLate, string? code)
     {
-        HealthFinding? found = NodeHealthRules.Evaluate(s_node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
+        HealthFinding? found = NodeHealthRules.Evaluate(
+            s_node with { State = state, LagSeconds = lag, Text = "Why." }, isChainLate);
         Assert.Equal(code, found?.Code);
         if (found is not null) Assert.Equal("n", found.Node);
     }
@@ -194,7 +197,8 @@ public sealed class HealthRulesTests
     public void Two_nodes_with_one_client_are_told_of(string server, NodeState state, int expected)
     {
         NodeReport first = s_node with { Name = "a", State = NodeState.AtTip, Server = "10.0.0.7:8551" };
-        HealthFinding[] found = [.. NodeHealthRules.FindDuplicates([first, s_node with { Name = "b", State = state, Server = server }])];
+        HealthFinding[] found =
+            [.. NodeHealthRules.FindDuplicates([first, s_node with { Name = "b", State = state, Server = server }])];
         Assert.Equal(expected, found.Length);
         Assert.All(found, static f => Assert.Equal(("b", true), (f.Node, f.Text.Contains("'a'", StringComparison.Ordinal))));
     }

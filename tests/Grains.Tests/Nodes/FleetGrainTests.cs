@@ -35,7 +35,8 @@ public sealed class FleetGrainTests
         Assert.Equal((TestChain.Right.IdAt(50), true, false), (report.Nodes[0].Head, report.IsOut("a"), report.IsOut("b")));
         Assert.NotNull((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
         await World.UntilAsync(
-            async () => (await world.Grains.GetHealthMonitor().Evaluate()).Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
+            async () => (await world.Grains.GetHealthMonitor().Evaluate())
+                .Troubles.Any(static t => (t.Code, t.Node) == ("nodeInTurn", "a")),
             "The watch does not say that it is restarted.");
 
         await world.KillAsync();
@@ -48,7 +49,8 @@ public sealed class FleetGrainTests
         Assert.Null((await Turn().BeginRollingRestart(s_post with { Command = "second" })).Refusal);
         Assert.NotNull((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "first" })).Refusal);
         await UntilAsync("second", [], "done away");
-        Assert.False((await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "second", Ends = true })).IsOut("b"));
+        Assert.False(
+            (await Turn().StepRollingRestart(new RollingRestartStepPost { Command = "second", Ends = true })).IsOut("b"));
 
         IFleetGrain Turn() => world.Grains.GetFleet();
 

@@ -142,7 +142,8 @@ public sealed class NodeGrainTests
         Assert.Equal(0, report.LateSeconds);
 
         // Nobody knows for a while what is safe: it stays where it is.
-        await world.Grains.GetHeads(TestChain.Id).ReportSourceHeads(new SourceUpdate(null, null, null, null, "It does not answer."));
+        await world.Grains.GetHeads(TestChain.Id)
+            .ReportSourceHeads(new SourceUpdate(null, null, null, null, "It does not answer."));
         await node.Poke();
         Assert.Equal(first, engine.Head);
 

@@ -16,11 +16,14 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Peers;
 
-/// <summary>Who is kept out of one silo is kept out of all. Besides those of the world, one more silo asks here, when it is told to.</summary>
+/// <summary>
+/// Who is kept out of one silo is kept out of all. Besides those of the world, one more silo asks here, when it is told to.
+/// </summary>
 public sealed class BlocklistSyncTests : IAsyncLifetime
 {
     private static readonly IPAddress s_seen = IPAddress.Parse("192.0.2.1");   // where the crowd says that banned peers came from
-    private static readonly IPAddress s_blocked = IPAddress.Parse("198.51.100.7"), s_beside = IPAddress.Parse("198.51.100.8"), s_elsewhere = IPAddress.Parse("203.0.113.1");
+    private static readonly IPAddress s_blocked = IPAddress.Parse("198.51.100.7"),
+        s_beside = IPAddress.Parse("198.51.100.8"), s_elsewhere = IPAddress.Parse("203.0.113.1");
 
     private readonly FakeTime _time = new();
     private readonly PeerIdentity _identity = PeerIdentity.Create(KeyType.Ed25519), _peer = PeerIdentity.Create(KeyType.Ed25519);
@@ -55,7 +58,8 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     public async Task Peer_banned_at_one_silo_is_kept_out_of_all_until_its_ban_ends()
     {
         await _world.AddAsync(ScriptedPeer.Honest(Peer.ToString()));
-        for (ulong number = 1; number <= 3; number++) await _world.Peer(Peer.ToString()).ReportHashMismatch(PeerMessages.Lie(number));
+        for (ulong number = 1; number <= 3; number++)
+            await _world.Peer(Peer.ToString()).ReportHashMismatch(PeerMessages.Lie(number));
 
         await UntilAsync(list => !list.IsAllowed(Peer, s_elsewhere), "The liar is let in.");
         Assert.False(_list.IsAllowed(null, s_seen));
@@ -87,13 +91,16 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     public async Task Address_and_subnet_that_an_operator_blocked_are_closed_everywhere_until_they_are_unblocked()
     {
         Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("::ffff:198.51.100.7", null));
-        await UntilAsync(list => !list.IsAllowed(null, s_blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
+        await UntilAsync(
+            list => !list.IsAllowed(null, s_blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
         Assert.Equal(BlockVerdict.Done, await Cluster.BlockNetwork("198.51.100.9/24", null));
-        await UntilAsync(list => !list.IsAllowed(null, s_beside) && list.IsAllowed(null, s_elsewhere), "Not exactly the subnet is closed.");
+        await UntilAsync(
+            list => !list.IsAllowed(null, s_beside) && list.IsAllowed(null, s_elsewhere), "Not exactly the subnet is closed.");
         Assert.Equal(["198.51.100.0/24", "198.51.100.7"], (await Cluster.List()).Entries.Select(k => k.Subject));
 
         Assert.True(await Cluster.UnblockNetwork("198.51.100.0/24"));
-        await UntilAsync(list => !list.IsAllowed(null, s_blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
+        await UntilAsync(
+            list => !list.IsAllowed(null, s_blocked) && list.IsAllowed(null, s_beside), "Not exactly the address is closed.");
         Assert.True(await Cluster.UnblockNetwork("198.51.100.7"));
         Assert.False(await Cluster.UnblockNetwork("198.51.100.7"));
         await UntilAsync(list => list.IsAllowed(null, s_blocked), "The address is closed.");
@@ -125,8 +132,10 @@ public sealed class BlocklistSyncTests : IAsyncLifetime
     [Fact]
     public async Task Silos_are_told_of_by_name_while_they_ask()
     {
-        foreach (string name in (string[])["silo-b", "silo-a", "silo-c"]) await Cluster.Read(0, new SiloPresence(name, $"peer of {name}", "", "", "", [], []));
-        Assert.Equal(["silo-a", "silo-b", "silo-c"], (await Cluster.GetSilos()).Silos.Select(s => s.Name).Where(n => n.Length > 0));
+        foreach (string name in (string[])["silo-b", "silo-a", "silo-c"])
+            await Cluster.Read(0, new SiloPresence(name, $"peer of {name}", "", "", "", [], []));
+        Assert.Equal(
+            ["silo-a", "silo-b", "silo-c"], (await Cluster.GetSilos()).Silos.Select(s => s.Name).Where(n => n.Length > 0));
         string id = _identity.Id.ToString();
         Assert.Contains((await Cluster.GetSilos()).Silos, s => s.PeerId == id);
 

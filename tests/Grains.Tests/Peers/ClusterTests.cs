@@ -18,8 +18,13 @@ public sealed class ClusterTests
     [Fact]
     public async Task Range_goes_on_when_the_silo_that_had_it_is_killed()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Silos = 3, Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
-        ScriptedPeer[] crowd = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"), ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))];
+        await using World world = await World.StartAsync(
+            new WorldOptions { Silos = 3, Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
+        ScriptedPeer[] crowd =
+        [
+            ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
+            ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))
+        ];
         await world.AddAsync(crowd);
         string range = await world.PostAsync(First, Last);
         await world.UntilAsync(range, r => r.Stored > 50);
@@ -59,7 +64,8 @@ public sealed class ClusterTests
     public async Task Replies_that_come_twice_and_late_change_nothing()
     {
         Echo echo = new();
-        await using World world = await World.StartAsync(new WorldOptions { Silos = 3, Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(echo) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Silos = 3, Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(echo) });
         await world.AddAsync(ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"));
 
         string range = await world.PostAsync(First, Last);
@@ -78,7 +84,8 @@ public sealed class ClusterTests
     {
         // What the first one killed had may have died with it.
         InProcessTestCluster cluster = world.Silos.Cluster;
-        if (!cluster.TryGetGrainContext(grain.GetGrainId(), out IGrainContext? context) || cluster.GetActiveSilos().Count() == 1) return;
+        if (!cluster.TryGetGrainContext(grain.GetGrainId(), out IGrainContext? context) || cluster.GetActiveSilos().Count() == 1)
+            return;
         world.ExpectFaults();
         await cluster.KillSiloAsync(cluster.GetSiloForAddress(context.Address.SiloAddress!)!);
     }
@@ -102,7 +109,8 @@ public sealed class ClusterTests
         {
             await context.Invoke();
             if (s_again.Value || context.InterfaceMethod.DeclaringType != typeof(ISyncRangeGrain)) return;
-            if (context.InterfaceMethod.Name is not (nameof(ISyncRangeGrain.Deliver) or nameof(ISyncRangeGrain.Acknowledge))) return;
+            if (context.InterfaceMethod.Name is not (nameof(ISyncRangeGrain.Deliver) or nameof(ISyncRangeGrain.Acknowledge)))
+                return;
             ISyncRangeGrain range = (ISyncRangeGrain)context.Grain;
             object? batch = context.Request.GetArgument(0);
             lock (_lock) _said.Add(SayAsync(range, batch, _said.Count));

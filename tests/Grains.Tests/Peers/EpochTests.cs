@@ -25,7 +25,10 @@ public sealed class EpochTests
         int asked = new PeerPolicyOptions().InFlightStart;
         await UntilAskedAsync(old, asked);
         await using World successor = await old.StartBesideAsync(
-            new WorldOptions { Peers = new PeerPolicyOptions { Rate = 5_000, Burst = 2_000, LearnsRate = false, InFlightStart = 16 } });
+            new WorldOptions
+            {
+                Peers = new PeerPolicyOptions { Rate = 5_000, Burst = 2_000, LearnsRate = false, InFlightStart = 16 }
+            });
         await World.UntilAsync(
             () => Task.FromResult(old.Crowd.Log.Any(a => a.Range.Generation == 2)), "The successor asks nothing.");
 
@@ -65,7 +68,9 @@ public sealed class EpochTests
         PeerEpochs epochs = new();
         for (int i = 0; i <= PeerEpochs.PeersMax; i++) epochs.Observe(new PeerKey($"{i}"), 5);
 
-        Assert.Equal((0L, 5L, 5L), (epochs.Get(new PeerKey("0")), epochs.Get(new PeerKey("1")), epochs.Get(new PeerKey($"{PeerEpochs.PeersMax}"))));
+        Assert.Equal(
+            (0L, 5L, 5L),
+            (epochs.Get(new PeerKey("0")), epochs.Get(new PeerKey("1")), epochs.Get(new PeerKey($"{PeerEpochs.PeersMax}"))));
     }
 
     private static Task UntilAskedAsync(World world, int count) =>

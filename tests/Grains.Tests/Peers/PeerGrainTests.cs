@@ -35,7 +35,8 @@ public sealed class PeerGrainTests
     public async Task Ban_is_in_force_after_a_restart_while_what_all_silos_keep_out_cannot_be_read()
     {
         bool isUnreadable = false;
-        await using World world = await World.StartAsync(new WorldOptions { Services = services => WatchedCluster.AddTo(services, () => isUnreadable) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Services = services => WatchedCluster.AddTo(services, () => isUnreadable) });
         await world.Peer("stranger").Block(null);
         await UntilBannedAsync(world, "stranger");
         int before = world.Crowd.Links.Length;
@@ -57,10 +58,12 @@ public sealed class PeerGrainTests
         await world.AddAsync(peer);
 
         // An answer that took a little time, by which it is judged from then on.
-        await world.Peer("peer").Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
+        await world.Peer("peer")
+            .Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 10, TimeSpan.FromMilliseconds(5))]));
         string range = await world.PostAsync(6, 8);
         await World.UntilAsync(() => Task.FromResult(world.Crowd.Log.Length == 3), "Not everything was asked.");
-        await AdvanceUntilAsync(time, TimeSpan.FromMilliseconds(100), () => Task.FromResult(peer.Open == 0), "Nothing timed out.");
+        await AdvanceUntilAsync(
+            time, TimeSpan.FromMilliseconds(100), () => Task.FromResult(peer.Open == 0), "Nothing timed out.");
 
         // In small steps from here on, so that its rest does not just run out.
         TimeSpan step = TimeSpan.FromMilliseconds(1);
@@ -70,11 +73,14 @@ public sealed class PeerGrainTests
         DateTimeOffset rested = Assert.NotNull(report.RestingUntil);
 
         peer.LetGo();
-        await AdvanceUntilAsync(time, step, async () => (await world.Range(range).GetReport()).State >= RangeState.Complete, "The range does not end.");
+        await AdvanceUntilAsync(
+            time, step, async () => (await world.Range(range).GetReport()).State >= RangeState.Complete,
+            "The range does not end.");
 
         await world.AssertHoldsAsync(6, 8);
         Assert.Empty(world.Crowd.AskedTwice());
-        await AdvanceUntilAsync(time, step, async () => (await world.Peer("peer").GetReport()).RestingUntil is null, "It rests on.");
+        await AdvanceUntilAsync(
+            time, step, async () => (await world.Peer("peer").GetReport()).RestingUntil is null, "It rests on.");
         Assert.True(time.GetUtcNow() < rested, "Its rest had to run out.");
         report = await world.Peer("peer").GetReport();
         Assert.Equal((4L, 3L), (report.Ok, report.Timeouts));   // late, and right
@@ -96,13 +102,14 @@ public sealed class PeerGrainTests
         await World.UntilAsync(async () => (await world.Peer("peer").GetReport()).Rate == 7, "The peer keeps its former rate.");
     }
 
-    private static Task AdvanceUntilAsync(FakeTime time, TimeSpan step, Func<Task<bool>> condition, string problem) => World.UntilAsync(
-        async () =>
-        {
-            time.Advance(step);
-            return await condition();
-        },
-        problem);
+    private static Task AdvanceUntilAsync(FakeTime time, TimeSpan step, Func<Task<bool>> condition, string problem) =>
+        World.UntilAsync(
+            async () =>
+            {
+                time.Advance(step);
+                return await condition();
+            },
+            problem);
 
     private static Task UntilBannedAsync(World world, params string[] expected)
     {

@@ -31,7 +31,8 @@ public sealed class SwarmBlocklistTests
     [Fact]
     public void Peer_and_its_public_address_are_closed_until_the_end()
     {
-        IReadOnlyList<IPAddress> closed = _exclusions.Exclude(_liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public.MapToIPv6()], s_nobody);
+        IReadOnlyList<IPAddress> closed = _exclusions.Exclude(
+            _liar, _time.GetUtcNow() + TimeSpan.FromHours(1), [s_public.MapToIPv6()], s_nobody);
 
         Assert.Equal([s_public], closed);
         Assert.False(_access.IsAllowed(null, s_public));
@@ -132,7 +133,8 @@ public sealed class SwarmBlocklistTests
         AccessList access = new(TimeProvider.System);
         SwarmHolder holder = new();
         PeerLinks links = new(
-            holder, new ChainRegistry([]), null!, null!, new SwarmBlocklist(access), new PeerEpochs(), new ClusterPeerIds(), null!, null!,
+            holder, new ChainRegistry([]), null!, null!, new SwarmBlocklist(access),
+            new PeerEpochs(), new ClusterPeerIds(), null!, null!,
             Options.Create(new PeerLinkOptions()), TimeProvider.System,
             NullLogger<PeerLinks>.Instance);
         await using Swarm swarm = new(new SwarmOptions(), ours, NullLogger.Instance, TimeProvider.System, links, access);
@@ -153,9 +155,11 @@ public sealed class SwarmBlocklistTests
         Assert.False(access.IsAllowed(null, s_public));
 
         links.Unblock(key);
-        await OpSync.SiloKit.World.UntilAsync(async () => (await DialAsync()).IsConnected && swarm.IsConnected(theirs.Id), "It cannot come back.");
+        await OpSync.SiloKit.World.UntilAsync(
+            async () => (await DialAsync()).IsConnected && swarm.IsConnected(theirs.Id), "It cannot come back.");
 
-        ValueTask<DialResult> DialAsync() => liar.DialAsync(ours.Id, swarm.ListenAddresses, TestContext.Current.CancellationToken);
+        ValueTask<DialResult> DialAsync() =>
+            liar.DialAsync(ours.Id, swarm.ListenAddresses, TestContext.Current.CancellationToken);
     }
 
     [Theory]

@@ -26,7 +26,8 @@ public sealed class DecidedBlockTests
 
         await world.AssertHoldsAsync(First, Last);
         VerifierStats figures = world.Service<VerifierStats>();
-        Assert.Equal((1, (long)Last - 1), (figures.Quarantined, figures.Decided));   // the anchor's own block has no header above it
+        // the anchor's own block has no header above it
+        Assert.Equal((1, (long)Last - 1), (figures.Quarantined, figures.Decided));
         Assert.Equal((long)Last, world.Service<StoreWriterStats>().Blocks);
         await world.BudgetReturnsAsync();
     }
@@ -72,7 +73,8 @@ public sealed class DecidedBlockTests
         await world.AddAsync(peer);
         string range = await world.PostAsync(First, Last);
 
-        RangeReport stalled = await world.UntilAsync(range, r => r.StallText.Contains("the disk is full", StringComparison.Ordinal));
+        RangeReport stalled = await world.UntilAsync(
+            range, r => r.StallText.Contains("the disk is full", StringComparison.Ordinal));
         Assert.Equal(0UL, stalled.Stored);
 
         world.Store.Full = null;

@@ -7,7 +7,9 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Ranges;
 
-/// <summary>Calls come in any order, one-way calls get lost, activations end between turns: nothing of it may do lasting harm.</summary>
+/// <summary>
+/// Calls come in any order, one-way calls get lost, activations end between turns: nothing of it may do lasting harm.
+/// </summary>
 public sealed class HostileTests
 {
     private const ulong First = 1, Last = 600;
@@ -35,7 +37,10 @@ public sealed class HostileTests
             },
         });
         ScriptedPeer[] innocent =
-            [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"), ScriptedPeer.Lacking("lacking", static number => number % 3 == 0)];
+        [
+            ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
+            ScriptedPeer.Lacking("lacking", static number => number % 3 == 0)
+        ];
         ScriptedPeer[] liars = [ScriptedPeer.Malformed("malformed"), ScriptedPeer.Wrong("wrong")];
         foreach (ScriptedPeer peer in innocent.Concat(liars)) await world.IntroduceAsync(peer);
 

@@ -20,7 +20,8 @@ public sealed class RangeTests
         await using World world = await World.StartAsync();
         ScriptedPeer[] innocent =
         [
-            ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"), ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(30)),
+            ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
+            ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(30)),
             ScriptedPeer.Silent("silent"), ScriptedPeer.Lacking("lacking", static number => number % 3 == 0),
         ];
         ScriptedPeer[] liars =
@@ -44,7 +45,8 @@ public sealed class RangeTests
 
         await World.UntilAsync(async () => (await world.Peer("wrong").GetReport()).Rejected > 0, "wrong was not charged.");
         await World.UntilAsync(async () => (await world.Peer("fork").GetReport()).Rejected > 0, "fork was not charged.");
-        await World.UntilAsync(async () => (await world.Peer("malformed").GetReport()).Malformed > 0, "malformed was not charged.");
+        await World.UntilAsync(
+            async () => (await world.Peer("malformed").GetReport()).Malformed > 0, "malformed was not charged.");
         Assert.Equal(0, (await world.Peer("malformed").GetReport()).Rejected);
         foreach (ScriptedPeer peer in liars) Assert.True((await world.Peer(peer.Id).GetReport()).Score < 0, peer.Id);
 
@@ -55,8 +57,10 @@ public sealed class RangeTests
     [Fact]
     public async Task Range_bears_answers_that_come_before_it_waits_for_them()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(new NoPeers()) });
-        foreach (string peer in (string[])["p-1", "p-2", "p-3"]) await world.Chain.PeerChanged(new PeerAvailabilityUpdate(peer, true, 16));
+        await using World world = await World.StartAsync(
+            new WorldOptions { Services = services => services.AddSingleton<IOutgoingGrainCallFilter>(new NoPeers()) });
+        foreach (string peer in (string[])["p-1", "p-2", "p-3"])
+            await world.Chain.PeerChanged(new PeerAvailabilityUpdate(peer, true, 16));
 
         string range = await world.PostAsync(First, Last);
 
@@ -137,6 +141,8 @@ public sealed class RangeTests
     private sealed class NoPeers : IOutgoingGrainCallFilter
     {
         public Task Invoke(IOutgoingGrainCallContext context) =>
-            context.InterfaceMethod.DeclaringType == typeof(IPeerGrain) ? throw new OrleansException("There is no room for another peer.") : context.Invoke();
+            context.InterfaceMethod.DeclaringType == typeof(IPeerGrain)
+                ? throw new OrleansException("There is no room for another peer.")
+                : context.Invoke();
     }
 }

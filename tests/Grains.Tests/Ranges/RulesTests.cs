@@ -21,7 +21,9 @@ public sealed class RulesTests
 
         RangeReport report = await world.UntilAsync(range, r => r.StallText.Contains("all 2 peers", StringComparison.Ordinal));
         Assert.Equal(nameof(StallReason.RulesMismatch), report.StallCode);
-        Assert.Equal("From block 20 on, all 2 peers send payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing?", report.StallText);
+        Assert.Equal(
+            "From block 20 on, all 2 peers send payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing?",
+            report.StallText);
         await AssertNobodySuffersAsync(world);
 
         await world.KillAsync();
@@ -52,12 +54,14 @@ public sealed class RulesTests
     public async Task Liar_who_sends_another_fork_is_charged_once_the_true_blocks_are_stored()
     {
         await using World world = await World.StartAsync();
-        SampleChain older = new(new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Holocene, SplitAt = 1, SplitSeed = 5 });
+        SampleChain older = new(
+            new SampleChainOptions { Profile = SampleProfile.Small, Fork = Fork.Holocene, SplitAt = 1, SplitSeed = 5 });
         byte[][] wires = [older.Genesis.ToWire(), .. older.Blocks(20).Select(b => b.ToWire())];
         ScriptedPeer liar = new("liar", (number, _) => Task.FromResult(new PeerAnswer(wires[number])));
         await world.AddAsync(liar);
         string range = await world.PostAsync(1, 20, TrustRank.Finalized);
-        RangeReport alone = await world.UntilAsync(range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.Crowd.AskedOf("liar").Any());
+        RangeReport alone = await world.UntilAsync(
+            range, r => r.Contradictions.Length + r.StallText.Length > 0 && world.Crowd.AskedOf("liar").Any());
         Assert.NotEqual(RangeState.Complete, alone.State);
         Assert.Equal(0, (await world.Peer("liar").GetReport()).Rejected);
 

@@ -7,8 +7,10 @@ using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Tests.Rules;
 
-/// <summary>What silos and gateways of different versions agree on: of each message the numbers and types of its members, of each grain
-/// interface its methods, of each enum its values. One fact a line: what it is about, and what is said of it.</summary>
+/// <summary>
+/// What silos and gateways of different versions agree on: of each message the numbers and types of its members, of each grain
+/// interface its methods, of each enum its values. One fact a line: what it is about, and what is said of it.
+/// </summary>
 internal static class ContractRecord
 {
     /// <summary>What separates the two parts of a line.</summary>
@@ -17,7 +19,9 @@ internal static class ContractRecord
     /// <summary>Begins a line about what is gone and whose number or name must not come back.</summary>
     private const string Retired = "retired ";
 
-    /// <summary>Shared values that took the place of messages and enums: each is sent as its predecessor was, and goes by that name here.</summary>
+    /// <summary>
+    /// Shared values that took the place of messages and enums: each is sent as its predecessor was, and goes by that name here.
+    /// </summary>
     private static readonly Dictionary<Type, string> Successors = new()
     {
         [typeof(Anchor)] = "opsync.anchor",
@@ -67,7 +71,8 @@ internal static class ContractRecord
         {
             if (line.StartsWith(Retired, StringComparison.Ordinal))
             {
-                if (present.ContainsKey(Subject(line[Retired.Length..]))) yield return $"{line[Retired.Length..]}: is in use again.";
+                if (present.ContainsKey(Subject(line[Retired.Length..])))
+                    yield return $"{line[Retired.Length..]}: is in use again.";
             }
             else if (!present.TryGetValue(Subject(line), out string? found)) yield return $"{line}: is gone.";
             else if (found != line) yield return $"{line}: changed to {found}.";
@@ -77,7 +82,8 @@ internal static class ContractRecord
     /// <summary>Facts that nobody recorded yet.</summary>
     public static string[] News(IReadOnlyCollection<string> recorded, IEnumerable<string> now) => [.. now.Except(recorded)];
 
-    public static bool IsGrainInterface(Type type) => type.IsInterface && type != typeof(IAddressable) && typeof(IAddressable).IsAssignableFrom(type);
+    public static bool IsGrainInterface(Type type) =>
+        type.IsInterface && type != typeof(IAddressable) && typeof(IAddressable).IsAssignableFrom(type);
 
     private static bool IsSerialized(Type type) => type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
 
@@ -96,7 +102,8 @@ internal static class ContractRecord
             .Select(m => ($"{IdOf(m):D3}", Name(m is PropertyInfo property ? property.PropertyType : ((FieldInfo)m).FieldType)));
 
     private static IEnumerable<(string, string)> ValuesOf(Type type) =>
-        Enum.GetNames(type).Select(n => (Convert.ToInt64(Enum.Parse(type, n), CultureInfo.InvariantCulture).ToString("D3", CultureInfo.InvariantCulture), n));
+        Enum.GetNames(type).Select(n =>
+            (Convert.ToInt64(Enum.Parse(type, n), CultureInfo.InvariantCulture).ToString("D3", CultureInfo.InvariantCulture), n));
 
     private static string Call(MethodInfo method) =>
         $"({string.Join(", ", method.GetParameters().Select(p => Name(p.ParameterType)))}) {Name(method.ReturnType)}";

@@ -7,17 +7,24 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Rules;
 
-/// <summary>Messages may grow and never change: silos of two versions talk to each other while one is rolled out. What was once released is
-/// recorded beside this file; OPSYNC_WRITE_DOCS=1 adds what is new, and never takes anything away.</summary>
+/// <summary>
+/// Messages may grow and never change: silos of two versions talk to each other while one is rolled out. What was once released
+/// is recorded beside this file; OPSYNC_WRITE_DOCS=1 adds what is new, and never takes anything away.
+/// </summary>
 public sealed class ContractRecordTests
 {
     private static readonly string s_path = RepositoryRoot.Combine("tests", "Grains.Tests", "Rules", "contracts.txt");
 
     /// <summary>All types of the assemblies whose types cross grain boundaries.</summary>
     private static readonly Type[] s_application =
-        [.. typeof(StateBlob).Assembly.GetTypes(), .. typeof(GrainStorageNames).Assembly.GetTypes(), typeof(FetchOutcome), typeof(RefusalReason)];
+    [
+        .. typeof(StateBlob).Assembly.GetTypes(), .. typeof(GrainStorageNames).Assembly.GetTypes(),
+        typeof(FetchOutcome), typeof(RefusalReason)
+    ];
 
-    /// <summary>Without a version a new caller reaches an old activation; without a type of its own a renamed class loses its state.</summary>
+    /// <summary>
+    /// Without a version a new caller reaches an old activation; without a type of its own a renamed class loses its state.
+    /// </summary>
     [Fact]
     public void Every_grain_has_the_names_that_a_rolling_upgrade_needs()
     {
@@ -26,7 +33,9 @@ public sealed class ContractRecordTests
             t => t is { IsClass: true, IsAbstract: false } && typeof(IGrainBase).IsAssignableFrom(t))];
 
         Assert.True(interfaces.Length >= 7 && classes.Length >= 7, "The grains were not found.");
-        Assert.DoesNotContain(interfaces, t => !t.IsDefined(typeof(VersionAttribute), inherit: false) || !t.IsDefined(typeof(AliasAttribute), inherit: false));
+        Assert.DoesNotContain(
+            interfaces,
+            t => !t.IsDefined(typeof(VersionAttribute), inherit: false) || !t.IsDefined(typeof(AliasAttribute), inherit: false));
         Assert.DoesNotContain(classes, t => !t.IsDefined(typeof(GrainTypeAttribute), inherit: false));
     }
 
@@ -40,7 +49,8 @@ public sealed class ContractRecordTests
         if (news.Length == 0) return;
         if (Environment.GetEnvironmentVariable("OPSYNC_WRITE_DOCS") != "1")
             Assert.Fail($"New, and to be recorded by a run with OPSYNC_WRITE_DOCS=1:\n{string.Join('\n', news)}");
-        await File.WriteAllLinesAsync(s_path, recorded.Concat(news).Order(StringComparer.Ordinal), TestContext.Current.CancellationToken);
+        await File.WriteAllLinesAsync(
+            s_path, recorded.Concat(news).Order(StringComparer.Ordinal), TestContext.Current.CancellationToken);
     }
 
     /// <summary>During a rolling upgrade, a call that an old silo does not have must lead to a new one. Orleans sees to that only
@@ -69,7 +79,8 @@ public sealed class ContractRecordTests
     [Theory]
     [InlineData("m 000 = Int32", "m 000 = Int32\nm 001 = String")]
     [InlineData("m 000 = Int32\nretired m 001 = String", "m 000 = Int32")]
-    public void Growth_and_retirement_are_allowed(string recorded, string now) => Assert.Empty(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
+    public void Growth_and_retirement_are_allowed(string recorded, string now) =>
+        Assert.Empty(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
 
     [Theory]
     [InlineData("m 000 = Int32", "m 000 = Int64")]
@@ -78,5 +89,6 @@ public sealed class ContractRecordTests
     [InlineData("retired m 001 = String", "m 001 = String")]
     [InlineData("retired m 001 = String", "m 001 = Int32")]
     [InlineData("IG call = (Int32) Task", "IG call = (Int64) Task")]
-    public void Change_and_reuse_are_found(string recorded, string now) => Assert.Single(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
+    public void Change_and_reuse_are_found(string recorded, string now) =>
+        Assert.Single(ContractRecord.Breaks(recorded.Split('\n'), now.Split('\n')));
 }

@@ -6,8 +6,10 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Rules;
 
-/// <summary>Messages and calls as an earlier version sent them, with a value in every member. Equal names and numbers are not all: Orleans
-/// writes a record in another way than a struct, and one does not read the other.</summary>
+/// <summary>
+/// Messages and calls as an earlier version sent them, with a value in every member. Equal names and numbers are not all: Orleans
+/// writes a record in another way than a struct, and one does not read the other.
+/// </summary>
 public sealed class MessageBytesTests
 {
     /// <summary>Members of these were retired. What they said concerned nobody but the sender.</summary>
@@ -16,7 +18,8 @@ public sealed class MessageBytesTests
     [Fact]
     public async Task Messages_of_an_earlier_version_are_read_without_loss()
     {
-        await using ServiceProvider services = new ServiceCollection().AddSerializer(b => b.AddAssembly(typeof(StateBlob).Assembly)).BuildServiceProvider();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddSerializer(b => b.AddAssembly(typeof(StateBlob).Assembly)).BuildServiceProvider();
         Serializer serializer = services.GetRequiredService<Serializer>();
         string[] recorded = await File.ReadAllLinesAsync(
             RepositoryRoot.Combine("tests", "Grains.Tests", "Rules", "messages.txt"), TestContext.Current.CancellationToken);
@@ -24,7 +27,9 @@ public sealed class MessageBytesTests
         Assert.Equal([], recorded.SelectMany(line => FindLoss(serializer, line)));
     }
 
-    /// <summary>What was read is written again. Members that are new make it longer; one that was lost makes it shorter.</summary>
+    /// <summary>
+    /// What was read is written again. Members that are new make it longer; one that was lost makes it shorter.
+    /// </summary>
     private static IEnumerable<string> FindLoss(Serializer serializer, string line)
     {
         string[] parts = line.Split(" = ");

@@ -32,7 +32,9 @@ public sealed class BlockReaderTests
         BlockPage page = await world.Reader.Read(Query(7, 7));
 
         StoredPayload block = Assert.Single(page.Blocks);
-        Assert.Equal((TestChain.Right.IdAt(7), TestChain.Right[7].ParentHash, TestChain.Right[7].Timestamp), (block.Block, block.ParentHash, block.Timestamp));
+        Assert.Equal(
+            (TestChain.Right.IdAt(7), TestChain.Right[7].ParentHash, TestChain.Right[7].Timestamp),
+            (block.Block, block.ParentHash, block.Timestamp));
         Assert.Equal(TestChain.Right.WireAt(7), block.Wire);
         Assert.Equal(block.Wire, (await world.Reader.GetByHash(block.Block.Hash))!.Wire);
         Assert.Null(await world.Reader.GetByHash(TestChain.Wrong.HashAt(7)));
@@ -88,7 +90,9 @@ public sealed class BlockReaderTests
         return world;
     }
 
-    /// <summary>Fetches blocks, all but what <see cref="TestStore.Release"/> then does: a read does not wait longer than its time.</summary>
+    /// <summary>
+    /// Fetches blocks, all but what <see cref="TestStore.Release"/> then does: a read does not wait longer than its time.
+    /// </summary>
     private static async Task FetchWithoutStoringAsync(World world, ulong first, ulong last)
     {
         world.Store.Hold();

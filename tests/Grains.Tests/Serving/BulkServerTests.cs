@@ -24,7 +24,8 @@ public sealed class BulkServerTests : IAsyncLifetime
 {
     private static readonly ulong s_chain = TestChain.Id;
     private readonly string _path = Directory.CreateTempSubdirectory("opsync-bulk-").FullName;
-    private readonly PeerIdentity _serverIdentity = PeerIdentity.Create(KeyType.Ed25519), _clientIdentity = PeerIdentity.Create(KeyType.Ed25519);
+    private readonly PeerIdentity _serverIdentity = PeerIdentity.Create(KeyType.Ed25519),
+        _clientIdentity = PeerIdentity.Create(KeyType.Ed25519);
     private DataDirectory _directory = null!;
     private ServeNode? _server;
     private Swarm? _client;
@@ -40,7 +41,9 @@ public sealed class BulkServerTests : IAsyncLifetime
             if (number is > 400 and < 500) continue;
             var facts = TestChain.Right[number];
             byte[]? signature = number == 102 ? new byte[PayloadItem.SignatureSize] : null;
-            items.Add(new AppendItem(new StoredBlock(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number), signature), TrustRank.Configured));
+            items.Add(new AppendItem(
+                new StoredBlock(number, facts.Hash, facts.ParentHash, facts.Timestamp, TestChain.Right.WireAt(number), signature),
+                TrustRank.Configured));
         }
 
         await _directory.Blocks.AppendAsync(items, Token);
@@ -84,7 +87,8 @@ public sealed class BulkServerTests : IAsyncLifetime
     public async Task What_is_not_held_or_has_another_hash_is_not_found_and_senseless_requests_are_invalid()
     {
         Assert.Equal(BulkCode.NotFound, (await HeadersAsync(new HeadersRequest(450, null, 5, 9_999))).Code);
-        Assert.Equal(BulkCode.NotFound, (await HeadersAsync(new HeadersRequest(300, TestChain.Wrong.HashAt(300), 5, 9_999))).Code);
+        Assert.Equal(
+            BulkCode.NotFound, (await HeadersAsync(new HeadersRequest(300, TestChain.Wrong.HashAt(300), 5, 9_999))).Code);
         Assert.Equal(BulkCode.InvalidRequest, (await HeadersAsync(new HeadersRequest(ulong.MaxValue, null, 5, 9_999))).Code);
         Assert.Equal(BulkCode.InvalidRequest, (await HeadersAsync(new HeadersRequest(300, null, 0, 9_999))).Code);
     }
@@ -93,7 +97,8 @@ public sealed class BulkServerTests : IAsyncLifetime
     public async Task Headers_cost_a_part_of_a_block_and_end_where_the_tokens_end()
     {
         HeadersReply reply = await HeadersAsync(
-            new HeadersRequest(400, null, 300, int.MaxValue), new ServeOptions { PeerRate = 0.1, PeerBurst = 3, Bulk = new BulkOptions { HeadersPerBlock = 10 } });
+            new HeadersRequest(400, null, 300, int.MaxValue),
+            new ServeOptions { PeerRate = 0.1, PeerBurst = 3, Bulk = new BulkOptions { HeadersPerBlock = 10 } });
 
         Assert.Equal((30, BulkEnd.RateLimited), (reply.Hashes.Length, reply.End));
         Assert.InRange(reply.RetryAfter, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10));
@@ -104,7 +109,8 @@ public sealed class BulkServerTests : IAsyncLifetime
     {
         int two = TestChain.Right.WireAt(400).Length + 1;
         HeadersReply reply = await HeadersAsync(
-            new HeadersRequest(400, null, 300, int.MaxValue), new ServeOptions { PeerRate = 0.1, PeerBurst = 3, Bulk = new BulkOptions { HeaderBytesPerBlock = two } });
+            new HeadersRequest(400, null, 300, int.MaxValue),
+            new ServeOptions { PeerRate = 0.1, PeerBurst = 3, Bulk = new BulkOptions { HeaderBytesPerBlock = two } });
 
         Assert.Equal((6, BulkEnd.RateLimited), (reply.Hashes.Length, reply.End));
     }
@@ -124,16 +130,22 @@ public sealed class BulkServerTests : IAsyncLifetime
     {
         PayloadsRequest gap = new(390, 420, int.MaxValue), capped = new(100, 300, 10_000), tiny = new(100, 300, 0);
         ServeOptions poor = new() { PeerRate = 0.001, PeerBurst = 20 };   // nothing comes back while the test runs
-        Assert.Equal((BulkFault.None, BulkEnd.NotFound, 11), Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(gap)), gap)));
+        Assert.Equal(
+            (BulkFault.None, BulkEnd.NotFound, 11),
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(gap)), gap)));
         (_, BulkEnd end, int count, long bytes) = Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(capped)), capped);
         Assert.Equal(BulkEnd.Capped, end);
         Assert.InRange(count, 1, 200);
         Assert.InRange(bytes, 1, 10_000);
-        Assert.Equal((BulkFault.None, BulkEnd.Capped, 1), Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(tiny)), tiny)));
+        Assert.Equal(
+            (BulkFault.None, BulkEnd.Capped, 1),
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(tiny)), tiny)));
 
         await RestartAsync(poor);
         PayloadsRequest many = new(100, 200, int.MaxValue);
-        Assert.Equal((BulkFault.None, BulkEnd.RateLimited, 20), Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(many)), many)));
+        Assert.Equal(
+            (BulkFault.None, BulkEnd.RateLimited, 20),
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(many)), many)));
         byte[] refusal = await AskAsync(BulkProtocols.Payloads(s_chain), Write(many));
         Assert.Equal((byte)BulkCode.RateLimited, refusal[0]);
     }
@@ -144,7 +156,9 @@ public sealed class BulkServerTests : IAsyncLifetime
         await RestartAsync(new ServeOptions { PeerRate = 200, PeerBurst = 1 });
         PayloadsRequest request = new(100, 119, int.MaxValue);
 
-        Assert.Equal((BulkFault.None, BulkEnd.Complete, 20), Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)), request)));
+        Assert.Equal(
+            (BulkFault.None, BulkEnd.Complete, 20),
+            Parts(Check(await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)), request)));
     }
 
     [Theory]
@@ -179,8 +193,12 @@ public sealed class BulkServerTests : IAsyncLifetime
     [Fact]
     public async Task Payloads_of_absent_heights_and_spans_upside_down_are_refused()
     {
-        Assert.Equal(BulkResponse.CreateError(BulkCode.NotFound), await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(450, 460, 9))));
-        Assert.Equal(BulkResponse.CreateError(BulkCode.InvalidRequest), await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(460, 450, 9))));
+        Assert.Equal(
+            BulkResponse.CreateError(BulkCode.NotFound),
+            await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(450, 460, 9))));
+        Assert.Equal(
+            BulkResponse.CreateError(BulkCode.InvalidRequest),
+            await AskAsync(BulkProtocols.Payloads(s_chain), Write(new PayloadsRequest(460, 450, 9))));
     }
 
     [Fact]
@@ -224,7 +242,9 @@ public sealed class BulkServerTests : IAsyncLifetime
             whileReading.Add(protocol.ResponseBytes);
             return fails ? throw new IOException("The disk had a bad moment.") : null;
         });
-        protocol = new ServeProtocol(new ChainRegistry([new ServedChain(TestChain.Right.Spec, store)]), Options.Create(new ServeOptions()), TimeProvider.System);
+        protocol = new ServeProtocol(
+            new ChainRegistry([new ServedChain(TestChain.Right.Spec, store)]),
+            Options.Create(new ServeOptions()), TimeProvider.System);
         await using Swarm server = new(new SwarmOptions(), _serverIdentity, NullLogger.Instance, TimeProvider.System);
         protocol.Register(server);
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
@@ -238,7 +258,8 @@ public sealed class BulkServerTests : IAsyncLifetime
         Assert.Equal((byte)BulkCode.Failed, (await AskAsync(BulkProtocols.Payloads(s_chain), Write(request)))[0]);
 
         Assert.Equal(Enumerable.Repeat((long)new BulkOptions().PageBytes, 3), whileReading);
-        await World.UntilAsync(() => Task.FromResult(protocol.ResponseBytes == 0), () => $"{protocol.ResponseBytes} bytes are still accounted.");
+        await World.UntilAsync(
+            () => Task.FromResult(protocol.ResponseBytes == 0), () => $"{protocol.ResponseBytes} bytes are still accounted.");
         protocol.Dispose();
     }
 
@@ -267,7 +288,8 @@ public sealed class BulkServerTests : IAsyncLifetime
 
         foreach (ulong number in (ulong[])[102, 103])
         {
-            PeerResponse signed = await DeafLinks.AskAsync(_client!, _serverIdentity.Id, chain, new GetSignedBlockRequest(number));
+            PeerResponse signed = await DeafLinks.AskAsync(
+                _client!, _serverIdentity.Id, chain, new GetSignedBlockRequest(number));
             CheckedBlock block = Assert.IsType<CheckedBlock>(signed.Value);
             Assert.Equal((TestChain.Right.IdAt(number), number == 102), (block.Id, block.Signature is not null));
             Assert.Equal(TestChain.Right.WireAt(number), block.Wire);
@@ -315,7 +337,8 @@ public sealed class BulkServerTests : IAsyncLifetime
         return bytes;
     }
 
-    private static (BulkFault Fault, BulkEnd End, int Count) Parts((BulkFault Fault, BulkEnd End, int Count, long Bytes) all) => (all.Fault, all.End, all.Count);
+    private static (BulkFault Fault, BulkEnd End, int Count) Parts((BulkFault Fault, BulkEnd End, int Count, long Bytes) all) =>
+        (all.Fault, all.End, all.Count);
 
     private static (BulkFault Fault, BulkEnd End, int Count, long Bytes) Check(byte[] answer, PayloadsRequest request)
     {
@@ -334,7 +357,8 @@ public sealed class BulkServerTests : IAsyncLifetime
     private async Task<byte[]> AskAsync(string protocol, byte[] request)
     {
         if (_client is null) await RestartAsync(new ServeOptions());
-        ExchangeResult result = await Exchange.RequestAsync(_client!, _serverIdentity.Id, [protocol], request, new ExchangeLimits(), Token);
+        ExchangeResult result = await Exchange.RequestAsync(
+            _client!, _serverIdentity.Id, [protocol], request, new ExchangeLimits(), Token);
         Assert.Equal(ExchangeOutcome.Ok, result.Outcome);
         using PooledResponse response = result.Response!;
         return response.Memory.ToArray();
@@ -346,7 +370,8 @@ public sealed class BulkServerTests : IAsyncLifetime
         if (_server is not null) await _server.DisposeAsync();
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         ChainRegistry chains = new([new ServedChain(TestChain.Right.Spec, _directory.Blocks)]);
-        _server = await ServeNode.StartAsync(chains, _serverIdentity, [listen], options, new SwarmOptions(), TimeProvider.System, NullLogger.Instance, Token);
+        _server = await ServeNode.StartAsync(
+            chains, _serverIdentity, [listen], options, new SwarmOptions(), TimeProvider.System, NullLogger.Instance, Token);
         _client = new Swarm(new SwarmOptions(), _clientIdentity, NullLogger.Instance, TimeProvider.System);
         Assert.True((await _client.DialAsync(_serverIdentity.Id, _server.Addresses, Token)).IsConnected);
     }

@@ -56,7 +56,8 @@ public sealed class OnDemandBlockFetcherTests
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));
         await swarm.ListenAsync(listen, Token);
         PeerLinks links = new(
-            holder, new ChainRegistry([chain]), [], grains, new SwarmBlocklist(new AccessList(TimeProvider.System)), new PeerEpochs(),
+            holder, new ChainRegistry([chain]), [], grains,
+            new SwarmBlocklist(new AccessList(TimeProvider.System)), new PeerEpochs(),
             new ClusterPeerIds(), sender: null!, reports: null!, Options.Create(new PeerLinkOptions()), TimeProvider.System,
             NullLogger<PeerLinks>.Instance);
         using PeerIdentity first = PeerIdentity.Create(KeyType.Ed25519), second = PeerIdentity.Create(KeyType.Ed25519);

@@ -49,8 +49,9 @@ public sealed class StateTransferTests
         await using StateHolder giving = await StateHolder.MakeAsync(state), taking = await StateHolder.MakeAsync();
         BlockId block = await StateBlocks.AddAsync(taking.Directory.Blocks, 7, state.Root);
         int lies = 0;
-        ITrieStore lying = StubProxy.Over<ITrieStore>((await giving.Chain.Tries!.FindAsync(create: false, Token))!, (method, args) =>
-            method.Name == nameof(ITrieStore.GetAsync) ? Lie((IReadOnlyList<Hash32>)args[0]!) : null);
+        ITrieStore lying = StubProxy.Over<ITrieStore>(
+            (await giving.Chain.Tries!.FindAsync(create: false, Token))!, (method, args) =>
+                method.Name == nameof(ITrieStore.GetAsync) ? Lie((IReadOnlyList<Hash32>)args[0]!) : null);
         using PeerIdentity honestId = PeerIdentity.Create(KeyType.Ed25519), slowId = PeerIdentity.Create(KeyType.Ed25519);
         using PeerIdentity liarId = PeerIdentity.Create(KeyType.Ed25519), ownId = PeerIdentity.Create(KeyType.Ed25519);
         await using ServeNode honest = await ServeAsync(giving.Chain, honestId, Quick);

@@ -56,8 +56,13 @@ public abstract class KillContract
     private async Task KillAndContinueAsync(int round)
     {
         Random random = Seeds.Create(round);
-        await using World world = await StartAsync(new WorldOptions { Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
-        ScriptedPeer[] peers = [ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"), ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))];
+        await using World world = await StartAsync(
+            new WorldOptions { Peers = new PeerPolicyOptions { Rate = 200, Burst = 60, LearnsRate = false } });
+        ScriptedPeer[] peers =
+        [
+            ScriptedPeer.Honest("honest-1"), ScriptedPeer.Honest("honest-2"),
+            ScriptedPeer.Slow("slow", TimeSpan.FromMilliseconds(5))
+        ];
         ResponseGate tap = new(300);   // enough for the first kill, which must not come after the end
         foreach (ScriptedPeer peer in peers) peer.Tap = tap;
         await world.AddAsync(peers);

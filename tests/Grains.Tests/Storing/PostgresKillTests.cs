@@ -13,7 +13,11 @@ public sealed class PostgresKillTests(PostgresKillTests.Server shared) : KillCon
     {
         Skip.Unless(PostgresServer.Obstacle is null, PostgresServer.Obstacle ?? "");
         return await World.StartAsync(
-            options with { Postgres = new PostgresOptions { ConnectionString = await shared.Postgres!.CreateDatabaseAsync(), PageLength = 250 } });
+            options with
+            {
+                Postgres =
+                    new PostgresOptions { ConnectionString = await shared.Postgres!.CreateDatabaseAsync(), PageLength = 250 }
+            });
     }
 
     /// <summary>One server for all, which none of them harms; a database for each.</summary>

@@ -35,7 +35,9 @@ public sealed class PostgresOutageTests
         string range = await world.PostAsync(First, Last);
         foreach (int enough in (int[])[60, 250])
         {
-            await World.UntilAsync(() => Task.FromResult(world.Store.Durable.Count >= enough), () => $"{world.Store.Durable.Count} blocks are durable, {enough} never were.");
+            await World.UntilAsync(
+                () => Task.FromResult(world.Store.Durable.Count >= enough),
+                () => $"{world.Store.Durable.Count} blocks are durable, {enough} never were.");
             if (outage == "freeze")
             {
                 await server.FreezeAsync(on: true);

@@ -21,7 +21,8 @@ public sealed class PostgresReminderTests
         await using PostgresServer server = await PostgresServer.StartAsync();
         string connection = await server.CreateDatabaseAsync();
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(connection);
-        await using World world = await World.StartAsync(new WorldOptions { Postgres = new PostgresOptions { ConnectionString = connection } });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Postgres = new PostgresOptions { ConnectionString = connection } });
         await world.PostAsync(1, 100);
         Assert.Equal(Reminder, await RemindersAsync(source));
         await world.KillAsync();
@@ -40,7 +41,8 @@ public sealed class PostgresReminderTests
 
     private static async Task<string> RemindersAsync(NpgsqlDataSource source)
     {
-        await using NpgsqlCommand select = source.CreateCommand("SELECT coalesce(string_agg(grainid || '|' || remindername, ' '), '') FROM orleansreminderstable");
+        await using NpgsqlCommand select = source.CreateCommand(
+            "SELECT coalesce(string_agg(grainid || '|' || remindername, ' '), '') FROM orleansreminderstable");
         return (string)(await select.ExecuteScalarAsync(Token))!;
     }
 }

@@ -20,7 +20,8 @@ public sealed class StoreKeeperTests
     [Fact]
     public async Task Oldest_blocks_beyond_the_rule_are_deleted()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
         await FillAsync(world.Store);
         Assert.Equal("5500", (await Keeper(world).Reconcile()).Keep);
         await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "Too many blocks are kept.");
@@ -31,35 +32,42 @@ public sealed class StoreKeeperTests
     [Fact]
     public async Task Rule_in_bytes_leaves_as_many_as_it_says()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         await FillAsync(world.Store, static n => n <= 500 ? 10_000 : 180);
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
+        await World.UntilAsync(
+            async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
         Assert.Equal(1_000_000, (await Keeper(world).Reconcile()).Bytes);
     }
 
     [Fact]
     public async Task Receipts_that_cannot_be_read_keep_no_block()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         world.Store.Receipts = StubProxy.Of<IReceiptStore>(static (_, _) => throw new IOException("They are damaged."));
         await FillAsync(world.Store, static n => n <= 500 ? 10_000 : 180);
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
+        await World.UntilAsync(
+            async () => (await Keeper(world).Reconcile()).Bytes <= 1_000_000, () => "Too many blocks are kept.");
     }
 
     /// <summary>A measure that does not fall when blocks are deleted, as the size of a table.</summary>
     [Fact]
     public async Task Rule_that_comes_no_nearer_to_its_aim_stops()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Bytes, 1_000_000) });
         world.Store.FindCut = async () => (await IslandsAsync(world.Store))[0].Range.First + 100;
         await FillAsync(world.Store, static _ => 1_000);
         await World.UntilAsync(
-            async () => (await Keeper(world).Reconcile()) is { Pruning: null, Blocks: 5_700 }, () => "It did not delete three times.");
+            async () => (await Keeper(world).Reconcile()) is { Pruning: null, Blocks: 5_700 },
+            () => "It did not delete three times.");
         for (int look = 0; look < 20; look++) Assert.Equal(5_700, (await Keeper(world).Reconcile()).Blocks);
 
         // Another rule is not to blame for that.
         Change(world, new RetentionPolicy(RetentionUnit.Blocks, 5_500));
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "The new rule does not count.");
+        await World.UntilAsync(
+            async () => (await Keeper(world).Reconcile()).Blocks == 5_500, () => "The new rule does not count.");
     }
 
     /// <summary>Somebody has saved a wrong size, and mends it at once.</summary>
@@ -74,7 +82,8 @@ public sealed class StoreKeeperTests
             return Task.FromResult(900ul);
         };
         Change(world, new RetentionPolicy(RetentionUnit.Bytes, 1_000_000));
-        await World.UntilAsync(async () => (await Keeper(world).Reconcile()).Blocks < 6_000, () => "The new rule does not count.");
+        await World.UntilAsync(
+            async () => (await Keeper(world).Reconcile()).Blocks < 6_000, () => "The new rule does not count.");
         Assert.Equal(5_900, (await Keeper(world).Reconcile()).Blocks);
     }
 
@@ -99,7 +108,8 @@ public sealed class StoreKeeperTests
     [Fact]
     public async Task Blocks_that_a_node_needs_stay_on_a_full_disk_and_the_trouble_names_it()
     {
-        await using World world = await World.StartAsync(new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
+        await using World world = await World.StartAsync(
+            new WorldOptions { Keep = new RetentionPolicy(RetentionUnit.Blocks, 5_500) });
         await using ScriptedEngine engine = new(TestChain.Right.Spec);
         INodeGrain node = world.Grains.GetNode("replica");
         await world.Grains.GetNodeRegistry().Add("replica");

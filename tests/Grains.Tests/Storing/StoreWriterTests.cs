@@ -7,7 +7,9 @@ using Xunit;
 
 namespace OpSync.Grains.Tests.Storing;
 
-/// <summary>The way of a range's blocks to the disk: in groups, acknowledged when durable, waiting while the disk is full.</summary>
+/// <summary>
+/// The way of a range's blocks to the disk: in groups, acknowledged when durable, waiting while the disk is full.
+/// </summary>
 public sealed class StoreWriterTests
 {
     private const ulong First = 1, Last = 600;
@@ -21,7 +23,9 @@ public sealed class StoreWriterTests
         string range = await world.PostAsync(First, Last);
         StoreWriter[] writers = [.. world.Silos.Services.Select(s => s.GetRequiredService<StoreWriter>())];
         await world.UntilAsync(
-            range, _ => Enumerable.Range((int)First, (int)Last).All(n => writers.Any(w => w.IsQueued(TestChain.Id, TestChain.Right.HashAt((ulong)n)))));
+            range,
+            _ => Enumerable.Range((int)First, (int)Last)
+                .All(n => writers.Any(w => w.IsQueued(TestChain.Id, TestChain.Right.HashAt((ulong)n)))));
 
         world.Store.Release();
         await world.EndAsync(range);
@@ -61,7 +65,8 @@ public sealed class StoreWriterTests
         world.Store.Full = "The disk is full: free 1 GiB below /data.";
         string range = await world.PostAsync(First, 300);
 
-        RangeReport stalled = await world.UntilAsync(range, r => r.StallCode == nameof(StallReason.StoreStalled) && r.Cursor is null);
+        RangeReport stalled = await world.UntilAsync(
+            range, r => r.StallCode == nameof(StallReason.StoreStalled) && r.Cursor is null);
 
         Assert.Equal(("The disk is full: free 1 GiB below /data.", 0UL), (stalled.StallText, stalled.Stored));
         world.Store.Full = null;

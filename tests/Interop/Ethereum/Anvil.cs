@@ -33,11 +33,14 @@ internal sealed class Anvil : IAsyncDisposable
     public static async Task<Anvil> StartPlainAsync(params string[] arguments)
     {
         Assert.SkipUnless(
-            OperatingSystem.IsLinux() && System.Runtime.InteropServices.RuntimeInformation.ProcessArchitecture == System.Runtime.InteropServices.Architecture.X64,
+            OperatingSystem.IsLinux()
+                && System.Runtime.InteropServices.RuntimeInformation.ProcessArchitecture
+                    == System.Runtime.InteropServices.Architecture.X64,
             "The package of anvil is for Linux on x64.");
         string directory = await JsEnvironment.RequireAsync("ethereum");
         string program = Path.Combine(directory, "node_modules", "@foundry-rs", "anvil-linux-amd64", "bin", "anvil");
-        if (OperatingSystem.IsLinux()) File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        if (OperatingSystem.IsLinux())
+            File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Anvil anvil = new(
             Process.Start(new ProcessStartInfo(program, ["--port", "0", "--chain-id", $"{ChainId}", .. arguments])
             {
@@ -102,7 +105,8 @@ internal sealed class Anvil : IAsyncDisposable
             const string mark = "Listening on ";
             _output.Enqueue(line.Data);
             if (_output.Count > 50) _output.Dequeue();
-            if (line.Data.IndexOf(mark, StringComparison.Ordinal) is >= 0 and var at) found.TrySetResult(line.Data[(at + mark.Length)..].Trim());
+            if (line.Data.IndexOf(mark, StringComparison.Ordinal) is >= 0 and var at)
+                found.TrySetResult(line.Data[(at + mark.Length)..].Trim());
         };
         _process.ErrorDataReceived += (_, _) => { };
         _process.BeginOutputReadLine();

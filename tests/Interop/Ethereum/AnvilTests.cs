@@ -15,7 +15,9 @@ using Xunit;
 
 namespace OpSync.Interop.Ethereum;
 
-/// <summary>Blocks of a real execution client go in by admin_postUnsafePayload and come out of our JSON-RPC, for viem too.</summary>
+/// <summary>
+/// Blocks of a real execution client go in by admin_postUnsafePayload and come out of our JSON-RPC, for viem too.
+/// </summary>
 [Long]
 public sealed class AnvilTests
 {
@@ -26,20 +28,24 @@ public sealed class AnvilTests
         JsonNode mined = await anvil.RunScriptAsync("mine.mjs", anvil.Url.ToString(), $"{Anvil.ChainId}");
         ulong[] numbers = [.. mined["blocks"]!.AsArray().Select(n => (ulong)n!)];
         ChainSpec chain = Chain(await anvil.CallAsync("eth_getBlockByNumber", "0x0", false));
-        await using RpcHost host = await RpcHost.StartAsync(new GatewaySettings { Chains = [RpcHost.Chain(chain) with { TrustPostedBlocks = true }] });
+        await using RpcHost host = await RpcHost.StartAsync(
+            new GatewaySettings { Chains = [RpcHost.Chain(chain) with { TrustPostedBlocks = true }] });
 
         HashSet<string> types = [];
         foreach (ulong number in numbers)
         {
             JsonNode block = await anvil.CallAsync("eth_getBlockByNumber", $"0x{number:x}", true);
-            Assert.Null(await host.ResultAsync(Anvil.ChainId, "admin_postUnsafePayload", Envelope(block, chain), RpcHost.AdminToken));
+            Assert.Null(
+                await host.ResultAsync(Anvil.ChainId, "admin_postUnsafePayload", Envelope(block, chain), RpcHost.AdminToken));
             JsonNode ours = (await host.ResultAsync(Anvil.ChainId, "eth_getBlockByNumber", $"[\"0x{number:x}\",true]"))!;
             AssertSame(block.AsObject(), ours.AsObject());
             types.UnionWith(block["transactions"]!.AsArray().Select(t => (string)t!["type"]!));
         }
 
         Assert.Equal(["0x0", "0x1", "0x2", "0x4", "0x7e"], types.Order());
-        JsonNode read = await anvil.RunScriptAsync("read.mjs", anvil.Url.ToString(), new Uri(host.Url, $"/rpc/{Anvil.ChainId}").ToString(), JsonSerializer.Serialize(numbers));
+        JsonNode read = await anvil.RunScriptAsync(
+            "read.mjs", anvil.Url.ToString(), new Uri(host.Url, $"/rpc/{Anvil.ChainId}").ToString(),
+            JsonSerializer.Serialize(numbers));
         Assert.Equal(9, (int)read["transactions"]!);
         Assert.Equal(Anvil.ChainId, (ulong)read["chainId"]!);
     }
@@ -95,7 +101,8 @@ public sealed class AnvilTests
                 continue;
             }
 
-            // A deposit has no signature, of which anvil writes all digits, and no nonce of its own. The others are what op-geth adds.
+            // A deposit has no signature, of which anvil writes all digits, and no nonce of its own.
+            // The others are what op-geth adds.
             AssertSameFields(transaction, written[i]!.AsObject(), ["gasPrice", "depositReceiptVersion"], ["nonce", "r", "s"]);
         }
     }
@@ -127,5 +134,6 @@ public sealed class AnvilTests
         Anvil.ChainId, new BlockId(0, Hash32.Parse((string)genesis["hash"]!)), Number(genesis["timestamp"]!), default,
         ForkSchedule.FromGenesis(fork), new BlockTime(0, 1_000));
 
-    private static ulong Number(JsonNode quantity) => ulong.Parse(((string)quantity!).AsSpan(2), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+    private static ulong Number(JsonNode quantity) =>
+        ulong.Parse(((string)quantity!).AsSpan(2), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 }

@@ -47,18 +47,22 @@ public sealed class ClientTests
         string directory = await JsEnvironment.RequireAsync("ethereum");
         using TempDirectory temp = new();
         await File.WriteAllBytesAsync(temp["rollup.json"], RollupConfig.Write(chain), Token);
-        await using Service service = await Service.StartAsync("--rollup", temp["rollup.json"], "--data-dir", temp["data"], "--set", "chains[0].trustPosted=true");
+        await using Service service = await Service.StartAsync(
+            "--rollup", temp["rollup.json"], "--data-dir", temp["data"], "--set", "chains[0].trustPosted=true");
         int last = 0;
         foreach (string[] some in envelopes.Chunk(PostsAtOnce))
         {
-            string batch = string.Join(',', some.Select(e => $$"""{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{{e}}]}"""));
-            using HttpResponseMessage response = await service.Http.PostAsync("/rpc", new StringContent($"[{batch}]", Encoding.UTF8, "application/json"), Token);
+            string batch = string.Join(
+                ',', some.Select(e => $$"""{"jsonrpc":"2.0","id":1,"method":"admin_postUnsafePayload","params":[{{e}}]}"""));
+            using HttpResponseMessage response = await service.Http.PostAsync(
+                "/rpc", new StringContent($"[{batch}]", Encoding.UTF8, "application/json"), Token);
             JsonArray answers = (await response.Content.ReadFromJsonAsync<JsonArray>(Token))!;
             Assert.All(answers, static a => Assert.True(a!.AsObject().ContainsKey("result"), a.ToJsonString()));
             last += some.Length;
         }
 
-        (int exitCode, string output) = await JsEnvironment.RunAsync("node", ["clients.mjs", $"{service.Address.TrimEnd('/')}/", $"{last}"], directory);
+        (int exitCode, string output) = await JsEnvironment.RunAsync(
+            "node", ["clients.mjs", $"{service.Address.TrimEnd('/')}/", $"{last}"], directory);
         Assert.True(exitCode == 0, output);
         return JsonNode.Parse(output.Trim().Split('\n')[^1])!;
     }

@@ -9,7 +9,8 @@ namespace OpSync.K8s.Images;
 /// <summary>The compose file of a laptop: what it names is there, and it opens no more than it must.</summary>
 public sealed class ComposeTests
 {
-    private static readonly JsonObject Compose = Yaml.Read(File.ReadAllText(RepositoryRoot.Combine("deploy", "compose.yaml")), "compose.yaml");
+    private static readonly JsonObject Compose = Yaml.Read(
+        File.ReadAllText(RepositoryRoot.Combine("deploy", "compose.yaml")), "compose.yaml");
 
     private static JsonObject Services => Compose["services"]!.AsObject();
 
@@ -27,12 +28,16 @@ public sealed class ComposeTests
 
         Assert.Equal(5, Services.Count);
         Assert.All(waited, name => Assert.True(Services.ContainsKey(name), name));
-        Assert.All(mounts.Where(m => m["type"]!.ToString() == "bind"), m => Assert.True(Path.Exists(RepositoryRoot.Combine("deploy", m["source"]!.ToString())), m.ToString()));
+        Assert.All(
+            mounts.Where(m => m["type"]!.ToString() == "bind"),
+            m => Assert.True(Path.Exists(RepositoryRoot.Combine("deploy", m["source"]!.ToString())), m.ToString()));
         Assert.Equal(
             Compose["volumes"]!.AsObject().Select(v => v.Key).Order(StringComparer.Ordinal),
-            mounts.Where(m => m["type"]!.ToString() == "volume").Select(m => m["source"]!.ToString()).Order(StringComparer.Ordinal));
+            mounts.Where(m => m["type"]!.ToString() == "volume")
+                .Select(m => m["source"]!.ToString()).Order(StringComparer.Ordinal));
         Assert.All(
-            Services.Where(s => s.Value!["build"] is not null), s => Assert.True(File.Exists(RepositoryRoot.Combine(s.Value!["build"]!["dockerfile"]!.ToString()))));
+            Services.Where(s => s.Value!["build"] is not null),
+            s => Assert.True(File.Exists(RepositoryRoot.Combine(s.Value!["build"]!["dockerfile"]!.ToString()))));
 
         // One service builds the image of all that are ours.
         string image = Assert.Single(built);

@@ -3,8 +3,11 @@ using OpSync.K8s.Manifests;
 
 namespace OpSync.K8s.Kustomize;
 
-/// <summary>Renders a kustomization of this repository: the part of kustomize that the manifests use. A field that is not known here is
-/// refused, so nothing is rendered otherwise than <c>kubectl apply -k</c> would; where that is installed, a test compares the two.</summary>
+/// <summary>
+/// Renders a kustomization of this repository: the part of kustomize that the manifests use. A field that is not known here is
+/// refused, so nothing is rendered otherwise than <c>kubectl apply -k</c> would;
+/// where that is installed, a test compares the two.
+/// </summary>
 internal static class Kustomization
 {
     private const string FileName = "kustomization.yaml";
@@ -78,7 +81,8 @@ internal static class Kustomization
 
     private static void Add(List<JsonObject> objects, string path, JsonObject added)
     {
-        if (objects.Exists(o => IsSame(o, added))) throw new InvalidDataException($"{path}: {new Manifest(added)} is there twice.");
+        if (objects.Exists(o => IsSame(o, added)))
+            throw new InvalidDataException($"{path}: {new Manifest(added)} is there twice.");
         objects.Add(added);
     }
 
@@ -102,7 +106,8 @@ internal static class Kustomization
         Refuse(patch, "patches", "path");
         string path = Path.Combine(directory, patch["path"]!.ToString());
         JsonObject content = Yaml.Read(File.ReadAllText(path), path);
-        JsonObject target = objects.Find(o => IsSame(o, content)) ?? throw new InvalidDataException($"{path}: there is no {new Manifest(content)}.");
+        JsonObject target = objects.Find(o => IsSame(o, content))
+            ?? throw new InvalidDataException($"{path}: there is no {new Manifest(content)}.");
         StrategicMerge.Apply(target, content);
     }
 
@@ -112,7 +117,8 @@ internal static class Kustomization
         o["metadata"]!["namespace"] = name;
         foreach (JsonObject subject in Objects(o, "subjects"))
         {
-            bool isOurs = all.Exists(a => a["kind"]!.ToString() == subject["kind"]!.ToString() && a["metadata"]!["name"]!.ToString() == subject["name"]!.ToString());
+            bool isOurs = all.Exists(a => a["kind"]!.ToString() == subject["kind"]!.ToString()
+                && a["metadata"]!["name"]!.ToString() == subject["name"]!.ToString());
             if (isOurs) subject["namespace"] = name;
         }
     }
@@ -121,7 +127,8 @@ internal static class Kustomization
     {
         Refuse(labels, "labels", "pairs", "includeTemplates");
         List<JsonNode> places = [o["metadata"]!];
-        if (labels["includeTemplates"]?.GetValue<bool>() == true && TemplateKinds.Contains(o["kind"]!.ToString())) places.Add(o["spec"]!["template"]!["metadata"]!);
+        if (labels["includeTemplates"]?.GetValue<bool>() == true && TemplateKinds.Contains(o["kind"]!.ToString()))
+            places.Add(o["spec"]!["template"]!["metadata"]!);
         foreach (JsonObject place in places.Cast<JsonObject>())
         {
             JsonObject present = place["labels"]?.AsObject() ?? [];
@@ -133,7 +140,8 @@ internal static class Kustomization
     private static void Rename(JsonObject o, JsonObject image)
     {
         Refuse(image, "images", "name", "newName", "newTag");
-        foreach (JsonObject container in new Manifest(o).Containers.Where(c => c["image"]!.ToString() == image["name"]!.ToString()))
+        foreach (JsonObject container in new Manifest(o)
+            .Containers.Where(c => c["image"]!.ToString() == image["name"]!.ToString()))
         {
             container["image"] = $"{image["newName"] ?? image["name"]}:{image["newTag"]}";
         }

@@ -37,10 +37,16 @@ public sealed class RenderingTests
         try
         {
             File.WriteAllText(Path.Combine(directory.FullName, "kustomization.yaml"), text);
-            File.WriteAllText(Path.Combine(directory.FullName, "account.yaml"), "apiVersion: v1\nkind: ServiceAccount\nmetadata: { name: one }\n");
-            File.WriteAllText(Path.Combine(directory.FullName, "map.yaml"), "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: one }\ndata: {}\n");
+            File.WriteAllText(
+                Path.Combine(directory.FullName, "account.yaml"),
+                "apiVersion: v1\nkind: ServiceAccount\nmetadata: { name: one }\n");
+            File.WriteAllText(
+                Path.Combine(directory.FullName, "map.yaml"),
+                "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: one }\ndata: {}\n");
 
-            Assert.Contains(reason, Assert.Throws<InvalidDataException>(() => Kustomization.Render(directory.FullName)).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                reason, Assert.Throws<InvalidDataException>(() => Kustomization.Render(directory.FullName)).Message,
+                StringComparison.Ordinal);
         }
         finally
         {
@@ -48,21 +54,28 @@ public sealed class RenderingTests
         }
     }
 
-    /// <summary>What <c>kubectl kustomize</c> makes of a directory; null without a kubectl that knows components (kustomize 3.7).</summary>
+    /// <summary>
+    /// What <c>kubectl kustomize</c> makes of a directory; null without a kubectl that knows components (kustomize 3.7).
+    /// </summary>
     private static async Task<string?> KubectlAsync(string directory)
     {
-        (int exitCode, string version) = await JsEnvironment.RunAsync("kubectl", ["version", "--client", "-o", "json"], directory);
-        if (exitCode != 0 || JsonNode.Parse(version)?["kustomizeVersion"]?.ToString().StartsWith("v5.", StringComparison.Ordinal) != true) return null;
+        (int exitCode, string version) = await JsEnvironment.RunAsync(
+            "kubectl", ["version", "--client", "-o", "json"], directory);
+        if (exitCode != 0
+            || JsonNode.Parse(version)?["kustomizeVersion"]?.ToString().StartsWith("v5.", StringComparison.Ordinal) != true)
+            return null;
         (exitCode, string output) = await JsEnvironment.RunAsync("kubectl", ["kustomize", directory], directory);
         Assert.True(exitCode == 0, output);
         return output;
     }
 
-    private static Dictionary<string, JsonObject> ByName(IEnumerable<Manifest> objects) => objects.ToDictionary(o => o.ToString(), o => o.Node);
+    private static Dictionary<string, JsonObject> ByName(IEnumerable<Manifest> objects) =>
+        objects.ToDictionary(o => o.ToString(), o => o.Node);
 
     private static JsonNode? Sorted(JsonNode? node) => node switch
     {
-        JsonObject o => new JsonObject(o.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => KeyValuePair.Create(p.Key, Sorted(p.Value)))),
+        JsonObject o => new JsonObject(
+            o.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => KeyValuePair.Create(p.Key, Sorted(p.Value)))),
         JsonArray a => new JsonArray([.. a.Select(Sorted)]),
         _ => node?.DeepClone(),
     };

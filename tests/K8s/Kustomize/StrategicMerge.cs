@@ -2,8 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace OpSync.K8s.Kustomize;
 
-/// <summary>Strategic merge of a patch, for the lists that our patches touch. A list that is not known here is refused rather than
-/// guessed at: Kubernetes merges some lists by a key and replaces others.</summary>
+/// <summary>
+/// Strategic merge of a patch, for the lists that our patches touch. A list that is not known here is refused rather than
+/// guessed at: Kubernetes merges some lists by a key and replaces others.
+/// </summary>
 internal static class StrategicMerge
 {
     /// <summary>Keys of the lists that are merged, by the name of the list (Kubernetes API, <c>patchMergeKey</c>).</summary>
@@ -58,11 +60,13 @@ internal static class StrategicMerge
             result.Add(merged);
         }
 
-        foreach (JsonObject rest in present.OfType<JsonObject>().Where(p => Find(items, key, KeyOf(p, key)) is null)) result.Add(rest.DeepClone());
+        foreach (JsonObject rest in present.OfType<JsonObject>().Where(p => Find(items, key, KeyOf(p, key)) is null))
+            result.Add(rest.DeepClone());
         return result;
     }
 
-    private static JsonObject? Find(JsonArray list, string key, string value) => list.OfType<JsonObject>().FirstOrDefault(i => KeyOf(i, key) == value);
+    private static JsonObject? Find(JsonArray list, string key, string value) =>
+        list.OfType<JsonObject>().FirstOrDefault(i => KeyOf(i, key) == value);
 
     private static string KeyOf(JsonObject item, string key) =>
         item[key]?.ToString() ?? throw new InvalidDataException($"An item of a list that is merged by '{key}' lacks it.");

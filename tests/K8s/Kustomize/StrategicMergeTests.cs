@@ -10,7 +10,8 @@ public sealed class StrategicMergeTests
     [InlineData("{ a: 1, b: 2 }", "{ a: null, c: null }", "{\"b\":2}")]
     [InlineData("{ args: [a, b] }", "{ args: [c] }", "{\"args\":[\"c\"]}")]
     [InlineData(
-        "{ env: [{ name: A, value: '1' }, { name: B, value: '2' }] }", "{ env: [{ name: C, value: '3' }, { name: B, value: '4' }] }",
+        "{ env: [{ name: A, value: '1' }, { name: B, value: '2' }] }",
+        "{ env: [{ name: C, value: '3' }, { name: B, value: '4' }] }",
         "{\"env\":[{\"name\":\"C\",\"value\":\"3\"},{\"name\":\"B\",\"value\":\"4\"},{\"name\":\"A\",\"value\":\"1\"}]}")]
     public void Patch_is_merged_as_kubernetes_merges_it(string target, string patch, string expected)
     {

@@ -69,7 +69,9 @@ internal static partial class Yaml
         if (Ambiguous().IsMatch(text)) throw new InvalidDataException($"line {scalar.Start.Line}: '{text}' needs quotes.");
         if (Octal().IsMatch(text)) return JsonValue.Create(System.Convert.ToInt64(text, 8));
         if (Whole().IsMatch(text)) return JsonValue.Create(long.Parse(text, CultureInfo.InvariantCulture));
-        return Fraction().IsMatch(text) ? JsonValue.Create(double.Parse(text, CultureInfo.InvariantCulture)) : JsonValue.Create(text);
+        return Fraction().IsMatch(text)
+            ? JsonValue.Create(double.Parse(text, CultureInfo.InvariantCulture))
+            : JsonValue.Create(text);
     }
 
     /// <summary>Switches, hexadecimals, times of day and numbers with underscores of YAML 1.1, which are texts in 1.2.</summary>

@@ -57,11 +57,15 @@ public sealed partial class AlertTests
     [Fact]
     public void Alerts_ask_for_metrics_of_the_page()
     {
-        string[] metrics = [.. Rules.SelectMany(r => Metric().Matches(r["expr"]!.ToString())).Select(m => m.Groups[1].Value).Distinct()];
+        string[] metrics =
+            [.. Rules.SelectMany(r => Metric().Matches(r["expr"]!.ToString())).Select(m => m.Groups[1].Value).Distinct()];
 
         Assert.True(metrics.Length >= 7);
         Assert.All(metrics, m => Assert.True(
-            Page.Contains($"`{m}`", StringComparison.Ordinal) || Page.Contains($"`{m.Replace("_total", "", StringComparison.Ordinal).Replace('_', '.')}`", StringComparison.Ordinal), m));
+            Page.Contains($"`{m}`", StringComparison.Ordinal)
+                || Page.Contains(
+                    $"`{m.Replace("_total", "", StringComparison.Ordinal).Replace('_', '.')}`", StringComparison.Ordinal),
+            m));
     }
 
     /// <summary>A metric of ours, without what a histogram adds to its name.</summary>

@@ -47,14 +47,20 @@ public sealed class HardeningTests
     [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
     public void Every_service_is_probed_and_has_time_to_end(string overlay)
     {
-        Manifest[] services = [.. Overlay.Render(overlay).Where(o => o.Kind is "StatefulSet" or "Deployment" && o.Name.StartsWith("opsync-", StringComparison.Ordinal))];
+        Manifest[] services =
+        [
+            .. Overlay.Render(overlay)
+                .Where(o => o.Kind is "StatefulSet" or "Deployment" && o.Name.StartsWith("opsync-", StringComparison.Ordinal))
+        ];
 
         Assert.Equal(2, services.Length);
         Assert.All(services, service =>
         {
             JsonObject container = Assert.Single(service.Containers);
             Assert.Equal("/readyz/reads", container["readinessProbe"]!["httpGet"]!["path"]!.ToString());
-            Assert.All(new[] { "startupProbe", "livenessProbe" }, p => Assert.Equal("/healthz", container[p]!["httpGet"]!["path"]!.ToString()));
+            Assert.All(
+                new[] { "startupProbe", "livenessProbe" },
+                p => Assert.Equal("/healthz", container[p]!["httpGet"]!["path"]!.ToString()));
             long preStop = container["lifecycle"]!["preStop"]!["sleep"]!["seconds"]!.GetValue<long>();
             Assert.True(service.Pod!["terminationGracePeriodSeconds"]!.GetValue<long>() >= preStop + StopSeconds + SpareSeconds);
         });
@@ -76,7 +82,8 @@ public sealed class HardeningTests
         // .NET keeps its heap within three quarters of the limit; a process needs 200 MB beside what it accounts for.
         void AssertRoom(string workload, long accounted)
         {
-            string limit = objects.Single(o => o.ToString() == workload).Containers.Single()["resources"]!["limits"]!["memory"]!.ToString();
+            string limit = objects.Single(o => o.ToString() == workload)
+                .Containers.Single()["resources"]!["limits"]!["memory"]!.ToString();
             Assert.True(Bytes(limit) * 3 / 4 >= accounted + 200_000_000, $"{workload}: {limit}");
         }
     }
@@ -89,12 +96,15 @@ public sealed class HardeningTests
         JsonObject[] rules =
         [
             .. objects.Where(o => o.Kind == "NetworkPolicy").SelectMany(o => Manifest.Items(o.Node["spec"]!["ingress"]))
-                .Where(r => !r.ContainsKey("ports") || Manifest.Items(r["ports"]).Any(p => p["port"]!.ToString().StartsWith("orleans-", StringComparison.Ordinal))),
+                .Where(r => !r.ContainsKey("ports")
+                    || Manifest.Items(r["ports"])
+                        .Any(p => p["port"]!.ToString().StartsWith("orleans-", StringComparison.Ordinal))),
         ];
 
         Assert.Equal(2, rules.Length);
         Assert.All(rules.SelectMany(r => Manifest.Items(r["from"])), from => Assert.Equal(
-            ("podSelector", "opsync"), (Assert.Single(from).Key, from["podSelector"]!["matchLabels"]!["app.kubernetes.io/name"]!.ToString())));
+            ("podSelector", "opsync"),
+            (Assert.Single(from).Key, from["podSelector"]!["matchLabels"]!["app.kubernetes.io/name"]!.ToString())));
         Assert.All(rules, r => Assert.NotEmpty(Manifest.Items(r["from"])));
         Assert.Contains(objects, o => o.Name == "opsync-deny" && !o.Node["spec"]!.AsObject().ContainsKey("ingress"));
     }
@@ -112,10 +122,11 @@ public sealed class HardeningTests
         Assert.Equal(settings["cluster"]?["service"]?.ToString() ?? "opsync", labels["orleans/serviceId"]!.ToString());
     }
 
-    private static long Bytes(string quantity) => long.Parse(quantity[..^2], CultureInfo.InvariantCulture) << (quantity[^2..] switch
-    {
-        "Mi" => 20,
-        "Gi" => 30,
-        _ => throw new InvalidDataException(quantity),
-    });
+    private static long Bytes(string quantity) =>
+        long.Parse(quantity[..^2], CultureInfo.InvariantCulture) << (quantity[^2..] switch
+        {
+            "Mi" => 20,
+            "Gi" => 30,
+            _ => throw new InvalidDataException(quantity),
+        });
 }

@@ -8,7 +8,8 @@ public sealed class MonitoringTests
     [Theory]
     [InlineData("dev")]
     [InlineData("prod")]
-    public void Overlay_applies_to_a_cluster_without_custom_resources(string overlay) => Assert.All(Overlay.Render(overlay), o => Assert.True(IsOfKubernetes(o), o.ToString()));
+    public void Overlay_applies_to_a_cluster_without_custom_resources(string overlay) =>
+        Assert.All(Overlay.Render(overlay), o => Assert.True(IsOfKubernetes(o), o.ToString()));
 
     [Fact]
     public void Monitoring_adds_its_objects_and_changes_no_other()
@@ -19,15 +20,19 @@ public sealed class MonitoringTests
             ["PrometheusRule opsync", "PrometheusRule opsync-kubernetes", "ServiceMonitor opsync"],
             monitored.Keys.Except(plain.Keys).Order(StringComparer.Ordinal));
         Assert.All(plain, o => Assert.Equal(o.Value, monitored[o.Key]));
-        Assert.All(Overlay.Render(Overlay.Monitored).Where(o => !IsOfKubernetes(o)), o => Assert.Equal("opsync", o.Node["metadata"]!["namespace"]!.ToString()));
+        Assert.All(
+            Overlay.Render(Overlay.Monitored).Where(o => !IsOfKubernetes(o)),
+            o => Assert.Equal("opsync", o.Node["metadata"]!["namespace"]!.ToString()));
     }
 
-    private static Dictionary<string, string> ByName(string overlay) => Overlay.Render(overlay).ToDictionary(o => o.ToString(), o => o.Node.ToJsonString());
+    private static Dictionary<string, string> ByName(string overlay) =>
+        Overlay.Render(overlay).ToDictionary(o => o.ToString(), o => o.Node.ToJsonString());
 
     /// <summary>Groups of Kubernetes are plain words or end in <c>.k8s.io</c>; the core has none.</summary>
     private static bool IsOfKubernetes(Manifest o)
     {
         string[] parts = o.Node["apiVersion"]!.ToString().Split('/');
-        return parts.Length == 1 || !parts[0].Contains('.', StringComparison.Ordinal) || parts[0].EndsWith(".k8s.io", StringComparison.Ordinal);
+        return parts.Length == 1 || !parts[0].Contains('.', StringComparison.Ordinal)
+            || parts[0].EndsWith(".k8s.io", StringComparison.Ordinal);
     }
 }

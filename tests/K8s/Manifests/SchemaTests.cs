@@ -18,11 +18,16 @@ public sealed class SchemaTests
     {
         (string Text, string Fault)[] cases =
         [
-            ("{ apiVersion: v1, kind: Service, metadata: { name: a }, spec: { ports: [{ port: 1, targetport: x }] } }", "/spec/ports/0/targetport is unknown"),
+            ("{ apiVersion: v1, kind: Service, metadata: { name: a }, spec: { ports: [{ port: 1, targetport: x }] } }",
+                "/spec/ports/0/targetport is unknown"),
             ("{ apiVersion: v1, kind: Service, metadata: { name: a, lables: { a: b } } }", "/metadata/lables is unknown"),
-            ("{ apiVersion: v1, kind: Service, metadata: { name: a }, spec: { ports: [{ port: http }] } }", "/spec/ports/0/port must be integer"),
+            ("{ apiVersion: v1, kind: Service, metadata: { name: a }, spec: { ports: [{ port: http }] } }",
+                "/spec/ports/0/port must be integer"),
             ("{ apiVersion: apps/v1, kind: Service, metadata: { name: a } }", "apps/v1 has no such kind"),
-            ("{ apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: { name: a }, spec: { selector: {}, endpoints: [{ portt: http }] } }", "/spec/endpoints/0/portt is unknown"),
+            (
+                "{ apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: { name: a }, spec: "
+                    + "{ selector: {}, endpoints: [{ portt: http }] } }",
+                "/spec/endpoints/0/portt is unknown"),
         ];
 
         string[] faults = await FaultsAsync(cases.Select(c => new Manifest(Yaml.Read(c.Text, "test"))));

@@ -7,8 +7,10 @@ internal static class Selectors
 {
     private const string PodNameLabel = "statefulset.kubernetes.io/pod-name";
 
-    /// <summary>The pods that the workloads make: their labels and their specification. A StatefulSet makes one for each replica, and labels
-    /// it with its name.</summary>
+    /// <summary>
+    /// The pods that the workloads make: their labels and their specification. A StatefulSet makes one for each replica, and
+    /// labels it with its name.
+    /// </summary>
     public static IReadOnlyList<(JsonObject Labels, JsonObject Spec)> Pods(IReadOnlyList<Manifest> objects)
     {
         List<(JsonObject, JsonObject)> pods = [];
@@ -30,13 +32,16 @@ internal static class Selectors
     public static bool Matches(JsonNode? selector, JsonObject labels)
     {
         JsonObject fields = selector?.AsObject() ?? throw new InvalidDataException("A selector is missing.");
-        if (!fields.ContainsKey("matchLabels") && !fields.ContainsKey("matchExpressions")) return fields.All(p => labels[p.Key]?.ToString() == p.Value!.ToString());
+        if (!fields.ContainsKey("matchLabels") && !fields.ContainsKey("matchExpressions"))
+            return fields.All(p => labels[p.Key]?.ToString() == p.Value!.ToString());
         return (fields["matchLabels"]?.AsObject() ?? []).All(p => labels[p.Key]?.ToString() == p.Value!.ToString())
             && Manifest.Items(fields["matchExpressions"]).All(e =>
-                e["operator"]!.ToString() == "In" && e["values"]!.AsArray().Any(v => v!.ToString() == labels[e["key"]!.ToString()]?.ToString()));
+                e["operator"]!.ToString() == "In"
+                && e["values"]!.AsArray().Any(v => v!.ToString() == labels[e["key"]!.ToString()]?.ToString()));
     }
 
     /// <summary>Whether a container of a pod has a port of that name, or number.</summary>
     public static bool HasPort(JsonObject spec, JsonNode? port) =>
-        Manifest.Items(spec["containers"]).SelectMany(c => Manifest.Items(c["ports"])).Any(p => p["name"]!.ToString() == port!.ToString());
+        Manifest.Items(spec["containers"]).SelectMany(c => Manifest.Items(c["ports"]))
+            .Any(p => p["name"]!.ToString() == port!.ToString());
 }

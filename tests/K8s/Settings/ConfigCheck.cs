@@ -26,8 +26,12 @@ internal static partial class ConfigCheck
             await File.WriteAllTextAsync(Path.Combine(directory.FullName, "opsync.json"), settings);
             foreach ((string name, string path) in variables.Where(v => files?.ContainsKey(v.Value) == true).ToArray())
                 await File.WriteAllTextAsync(variables[name] = Path.Combine(directory.FullName, name), files![path]);
-            string[] mapped = [.. arguments.Skip(1).Select(a => a.Replace(ConfigDirectory, directory.FullName + "/", StringComparison.Ordinal))];
-            (int exitCode, string output, string error) = await OpsyncAsync(["config", "check", "--role", arguments[0], .. mapped], variables, directory.FullName);
+            string[] mapped =
+            [
+                .. arguments.Skip(1).Select(a => a.Replace(ConfigDirectory, directory.FullName + "/", StringComparison.Ordinal))
+            ];
+            (int exitCode, string output, string error) = await OpsyncAsync(
+                ["config", "check", "--role", arguments[0], .. mapped], variables, directory.FullName);
             // Network policies, or the compose file's own network, keep others away from the silos' ports.
             Assert.All(
                 error.Split('\n', StringSplitOptions.RemoveEmptyEntries),
@@ -43,7 +47,10 @@ internal static partial class ConfigCheck
 
     /// <summary>The ports that the program says it listens on.</summary>
     public static HashSet<long> Ports(string output) =>
-        [.. Port().Matches(output).SelectMany(m => m.Groups["port"].Captures).Select(c => long.Parse(c.ValueSpan, CultureInfo.InvariantCulture))];
+    [
+        .. Port().Matches(output).SelectMany(m => m.Groups["port"].Captures)
+            .Select(c => long.Parse(c.ValueSpan, CultureInfo.InvariantCulture))
+    ];
 
     /// <summary>Runs <c>opsync</c> with nothing else of the test's environment that it would read.</summary>
     public static async Task<(int ExitCode, string Output, string Error)> OpsyncAsync(
@@ -55,7 +62,8 @@ internal static partial class ConfigCheck
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (string name in start.Environment.Keys.Where(k => k.StartsWith("OPSYNC_", StringComparison.Ordinal)).ToArray()) start.Environment.Remove(name);
+        foreach (string name in start.Environment.Keys.Where(k => k.StartsWith("OPSYNC_", StringComparison.Ordinal)).ToArray())
+            start.Environment.Remove(name);
         foreach ((string name, string value) in variables) start.Environment[name] = value;
         using Process process = Process.Start(start)!;
         Task<string> error = process.StandardError.ReadToEndAsync();
@@ -64,6 +72,8 @@ internal static partial class ConfigCheck
         return (process.ExitCode, output, await error);
     }
 
-    [GeneratedRegex(@"(http on|health on) [0-9.]+:(?<port>[0-9]+)|libp2p on /ip4/[0-9.]+/tcp/(?<port>[0-9]+)|ports (?<port>[0-9]+) and (?<port>[0-9]+)")]
+    [GeneratedRegex(
+        @"(http on|health on) [0-9.]+:(?<port>[0-9]+)|libp2p on /ip4/[0-9.]+/tcp/(?<port>[0-9]+)|ports "
+            + @"(?<port>[0-9]+) and (?<port>[0-9]+)")]
     private static partial Regex Port();
 }

@@ -22,7 +22,8 @@ public sealed partial class SettingsTests
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
         JsonObject container = Assert.Single(objects.Single(o => o.ToString() == workload).Containers);
-        string settings = Assert.Single(Assert.Single(objects, o => o.Kind == "ConfigMap").Node["data"]!.AsObject()).Value!.ToString();
+        string settings = Assert.Single(
+            Assert.Single(objects, o => o.Kind == "ConfigMap").Node["data"]!.AsObject()).Value!.ToString();
 
         // Only files change in a pod that runs.
         Assert.DoesNotContain(Manifest.Within(container), n => n["secretKeyRef"]?["name"]?.ToString() == "opsync-tokens");
@@ -45,8 +46,10 @@ public sealed partial class SettingsTests
         }
 
         Assert.Equal(ports, ConfigCheck.Ports(output));
-        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal)) Assert.Contains("silo 'opsync-silo-0' at 10.1.2.3, ", output, StringComparison.Ordinal);
-        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal)) Assert.Contains("identity /etc/opsync-identity/opsync-silo-0.key", output, StringComparison.Ordinal);
+        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal))
+            Assert.Contains("silo 'opsync-silo-0' at 10.1.2.3, ", output, StringComparison.Ordinal);
+        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal))
+            Assert.Contains("identity /etc/opsync-identity/opsync-silo-0.key", output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -54,8 +57,10 @@ public sealed partial class SettingsTests
     [InlineData("gateway")]
     public async Task Compose_gives_what_the_role_reads(string name)
     {
-        JsonNode service = Yaml.Read(await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "compose.yaml")), "compose.yaml")["services"]![name]!;
-        Dictionary<string, string> variables = service["environment"]!.AsObject().ToDictionary(p => p.Key, p => Required().Replace(p.Value!.ToString(), Hash));
+        JsonNode service = Yaml.Read(
+            await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "compose.yaml")), "compose.yaml")["services"]![name]!;
+        Dictionary<string, string> variables = service["environment"]!.AsObject()
+            .ToDictionary(p => p.Key, p => Required().Replace(p.Value!.ToString(), Hash));
         string settings = await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "compose", "opsync.json"));
 
         string output = await ConfigCheck.RunAsync(Arguments(service["command"]), variables, settings);

@@ -8,7 +8,8 @@ namespace OpSync.Libp2p.Tests.Crypto;
 public sealed class Ed25519Tests
 {
     private static readonly BigInteger s_order =
-        BigInteger.Pow(2, 252) + BigInteger.Parse("27742317777372353535851937790883648493", System.Globalization.CultureInfo.InvariantCulture);
+        BigInteger.Pow(2, 252)
+        + BigInteger.Parse("27742317777372353535851937790883648493", System.Globalization.CultureInfo.InvariantCulture);
 
     // RFC 8032 section 7.1, tests 1 to 3.
     [Theory]

@@ -38,7 +38,8 @@ public sealed class X25519Tests
         {
             Assert.True(X25519.TryAgree(k, u, next));
             (k, u, next) = (next, k, u);
-            if (i == 1) Assert.Equal("422c8e7a6227d7bca1350b3e2bb7279f7897b87bb6854b783c60e80311ae3079", Convert.ToHexStringLower(k));
+            if (i == 1)
+                Assert.Equal("422c8e7a6227d7bca1350b3e2bb7279f7897b87bb6854b783c60e80311ae3079", Convert.ToHexStringLower(k));
         }
 
         Assert.Equal("684cf59ba83309552800ef566f2f4d3c1c3887c49360e3875f2eb94d99532c51", Convert.ToHexStringLower(k));

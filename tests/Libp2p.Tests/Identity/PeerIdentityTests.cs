@@ -59,7 +59,8 @@ public sealed class PeerIdentityTests : IDisposable
         }
 
         Assert.Equal([path], Directory.GetFiles(_folder));
-        if (!OperatingSystem.IsWindows()) Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
+        if (!OperatingSystem.IsWindows())
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
     }
 
     [Fact]

@@ -147,7 +147,8 @@ public sealed class PublicKeyTests
             {
                 byte[] message = Convert.FromHexString(hex);
                 message[random.Next(message.Length)] = (byte)random.Next(256);
-                if (PublicKey.TryRead(message, out PublicKey? key)) Assert.False(key.Verify("text"u8, random.NextBytes(key.Type == KeyType.Rsa ? 512 : 64)));
+                if (PublicKey.TryRead(message, out PublicKey? key))
+                    Assert.False(key.Verify("text"u8, random.NextBytes(key.Type == KeyType.Rsa ? 512 : 64)));
                 else refused++;
             }
         }
@@ -169,7 +170,8 @@ public sealed class PublicKeyTests
             byte[] modulus = random.NextBytes(size);
             modulus[0] |= 0x80;
             modulus[^1] = (byte)(i % 2 == 0 ? modulus[^1] | 1 : modulus[^1] & 0xfe);
-            if (!PublicKey.TryRead(Message(KeyType.Rsa, Info(modulus, Convert.FromHexString(exponent))), out PublicKey? key)) continue;
+            if (!PublicKey.TryRead(Message(KeyType.Rsa, Info(modulus, Convert.FromHexString(exponent))), out PublicKey? key))
+                continue;
             Assert.False(key.Verify("text"u8, random.NextBytes(size)));
             Assert.False(key.Verify("text"u8, new byte[size]));
             Assert.False(key.Verify("text"u8, modulus));

@@ -134,7 +134,8 @@ public sealed class MultiaddrTests
     public void Every_truncation_is_refused_or_ends_between_parts()
     {
         byte[] bytes = Convert.FromHexString("047f000001" + "062406" + PeerHex);
-        for (int size = 0; size < bytes.Length; size++) Assert.Equal(size is 5 or 8, Multiaddr.TryRead(bytes.AsSpan(0, size), out _));
+        for (int size = 0; size < bytes.Length; size++)
+            Assert.Equal(size is 5 or 8, Multiaddr.TryRead(bytes.AsSpan(0, size), out _));
     }
 
     [Theory]

@@ -137,19 +137,23 @@ public sealed class MultistreamSelectTests
         InMemoryDuplex pair = new();
         await pair.Left.WriteAsync(Bytes(Header + Line("ls") + Line(A)), Token);
         Assert.True((await MultistreamSelect.ListenAsync(pair.Right, many, Token)).IsSelected);
-        Assert.InRange(pair.Left.Available, MultistreamSelect.ListingSizeMax - 100, Header.Length + MultistreamSelect.ListingSizeMax + 10);
+        Assert.InRange(
+            pair.Left.Available, MultistreamSelect.ListingSizeMax - 100, Header.Length + MultistreamSelect.ListingSizeMax + 10);
     }
 
     [Fact]
     public async Task Listener_gives_up_after_its_limit_of_proposals()
     {
         InMemoryDuplex pair = new();
-        await pair.Left.WriteAsync(Bytes(Header + string.Concat(Enumerable.Repeat(Line("/x/1"), MultistreamSelect.ProposalsMax - 1)) + Line(A)), Token);
+        await pair.Left.WriteAsync(
+            Bytes(Header + string.Concat(Enumerable.Repeat(Line("/x/1"), MultistreamSelect.ProposalsMax - 1)) + Line(A)), Token);
         Assert.Equal(MultistreamVerdict.Selected, (await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).Verdict);
 
         pair = new();
-        await pair.Left.WriteAsync(Bytes(Header + string.Concat(Enumerable.Repeat(Line("/x/1"), MultistreamSelect.ProposalsMax)) + Line(A)), Token);
-        Assert.Equal(MultistreamVerdict.TooManyProposals, (await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).Verdict);
+        await pair.Left.WriteAsync(
+            Bytes(Header + string.Concat(Enumerable.Repeat(Line("/x/1"), MultistreamSelect.ProposalsMax)) + Line(A)), Token);
+        Assert.Equal(
+            MultistreamVerdict.TooManyProposals, (await MultistreamSelect.ListenAsync(pair.Right, s_both, Token)).Verdict);
     }
 
     [Theory]
@@ -173,7 +177,8 @@ public sealed class MultistreamSelectTests
     {
         string name = "/" + new string('x', MultistreamSelect.LineSizeMax - 2);
         InMemoryDuplex pair = new();
-        Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(pair.Right, new HashSet<string> { name }, Token).AsTask();
+        Task<MultistreamResult> listening =
+            MultistreamSelect.ListenAsync(pair.Right, new HashSet<string> { name }, Token).AsTask();
         Assert.Equal(new(MultistreamVerdict.Selected, name), await MultistreamSelect.DialAsync(pair.Left, [name], Token));
         Assert.Equal(new(MultistreamVerdict.Selected, name), await listening);
     }
@@ -206,7 +211,8 @@ public sealed class MultistreamSelectTests
         using CancellationTokenSource source = new();
         InMemoryDuplex pair = new();
         Task<MultistreamResult> dialling = MultistreamSelect.DialAsync(pair.Left, [A], source.Token).AsTask();
-        Task<MultistreamResult> listening = MultistreamSelect.ListenAsync(new InMemoryDuplex().Left, s_both, source.Token).AsTask();
+        Task<MultistreamResult> listening =
+            MultistreamSelect.ListenAsync(new InMemoryDuplex().Left, s_both, source.Token).AsTask();
         await source.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => dialling);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => listening);
@@ -217,9 +223,11 @@ public sealed class MultistreamSelectTests
     {
         InMemoryDuplex pair = new();
         await Assert.ThrowsAsync<ArgumentException>(() => MultistreamSelect.DialAsync(pair.Left, [], Token).AsTask());
-        await Assert.ThrowsAsync<ArgumentException>(() => MultistreamSelect.DialAsync(pair.Left, [.. Enumerable.Repeat(A, 65)], Token).AsTask());
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => MultistreamSelect.DialAsync(pair.Left, [.. Enumerable.Repeat(A, 65)], Token).AsTask());
         await Assert.ThrowsAsync<ArgumentException>(() => MultistreamSelect.DialAsync(pair.Left, ["/é"], Token).AsTask());
-        await Assert.ThrowsAsync<ArgumentException>(() => MultistreamSelect.DialAsync(pair.Left, [new string('x', 1_024)], Token).AsTask());
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => MultistreamSelect.DialAsync(pair.Left, [new string('x', 1_024)], Token).AsTask());
     }
 
     private static string Line(string text) => (char)(text.Length + 1) + text + "\n";

@@ -178,7 +178,8 @@ public sealed class NoiseUpgradeTests : IDisposable
 
     [Fact]
     public async Task Signature_without_the_prefix_is_refused() =>
-        Assert.Equal(NoiseVerdict.BadSignature, (await DialScriptedAsync(key => NoisePayload.Write(_bob, _bob.Sign(key), []))).Verdict);
+        Assert.Equal(
+            NoiseVerdict.BadSignature, (await DialScriptedAsync(key => NoisePayload.Write(_bob, _bob.Sign(key), []))).Verdict);
 
     [Theory]
     [InlineData("")]
@@ -288,19 +289,24 @@ public sealed class NoiseUpgradeTests : IDisposable
         return buffer.WrittenSpan.ToArray();
     }
 
-    private async Task<(NoiseResult Dialled, NoiseResult Listened)> RunAsync(PeerId? expected, string[] dialers, string[] listeners)
+    private async Task<(NoiseResult Dialled, NoiseResult Listened)> RunAsync(
+        PeerId? expected, string[] dialers, string[] listeners)
     {
         InMemoryDuplex pair = new();
         Task<NoiseResult> listening = CloseOnFailure(NoiseUpgrade.ListenAsync(pair.Right, _bob, listeners, Token), pair.Right);
-        NoiseResult dialled = await CloseOnFailure(NoiseUpgrade.DialAsync(pair.Left, _alice, expected, dialers, Token), pair.Left);
+        NoiseResult dialled = await CloseOnFailure(
+            NoiseUpgrade.DialAsync(pair.Left, _alice, expected, dialers, Token), pair.Left);
         return (dialled, await listening);
     }
 
-    /// <summary>A handshake through somebody in the middle, who changes one of the messages and cuts its direction after it.</summary>
+    /// <summary>
+    /// A handshake through somebody in the middle, who changes one of the messages and cuts its direction after it.
+    /// </summary>
     private async Task<(NoiseResult Dialled, NoiseResult Listened)> TamperAsync(int tampered, Func<byte[], byte[]> change)
     {
         InMemoryDuplex front = new(), back = new();
-        Task<NoiseResult> dialling = CloseOnFailure(NoiseUpgrade.DialAsync(front.Left, _alice, _bob.Id, [Yamux], Token), front.Left);
+        Task<NoiseResult> dialling = CloseOnFailure(
+            NoiseUpgrade.DialAsync(front.Left, _alice, _bob.Id, [Yamux], Token), front.Left);
         Task<NoiseResult> listening = CloseOnFailure(NoiseUpgrade.ListenAsync(back.Right, _bob, [Yamux], Token), back.Right);
         for (int message = 0; message < 3; message++)
         {
@@ -332,7 +338,9 @@ public sealed class NoiseUpgradeTests : IDisposable
         return [.. messages];
     }
 
-    /// <summary>Dials a responder that follows the protocol with a static key of its own and a payload of the test's choosing.</summary>
+    /// <summary>
+    /// Dials a responder that follows the protocol with a static key of its own and a payload of the test's choosing.
+    /// </summary>
     private async Task<NoiseResult> DialScriptedAsync(Func<byte[], byte[]> payloadOf)
     {
         InMemoryDuplex pair = new();

@@ -45,7 +45,8 @@ public sealed class SecureChannelTests
 
         async Task WriteAllAsync()
         {
-            int[] lengths = [0, 1, 12, SecureChannel.PlaintextMax - 1, SecureChannel.PlaintextMax, SecureChannel.PlaintextMax + 1, 200_000];
+            int[] lengths =
+                [0, 1, 12, SecureChannel.PlaintextMax - 1, SecureChannel.PlaintextMax, SecureChannel.PlaintextMax + 1, 200_000];
             for (int at = 0, i = 0; at < bound; i++)
             {
                 int length = Math.Min(i < lengths.Length ? lengths[i] : random.Next(40_000), bound - at);
@@ -140,7 +141,8 @@ public sealed class SecureChannelTests
     {
         byte[] frames = await SealAsync([10, 10]);
         byte[] first = frames[..28], second = frames[28..];
-        foreach ((byte[] bytes, int good) in ((byte[], int)[])[([.. first, .. first], 1), ([.. second, .. first], 0), (second, 0)])
+        foreach ((byte[] bytes, int good) in
+            ((byte[], int)[])[([.. first, .. first], 1), ([.. second, .. first], 0), (second, 0)])
         {
             (List<byte[]> seen, IOException? fault) = await ReadAllAsync(bytes);
             Assert.Equal(good, seen.Count);
@@ -187,9 +189,11 @@ public sealed class SecureChannelTests
         await left.WriteAsync(default, new byte[] { 1 }, Token);
         Assert.Equal([1], (await right.ReadAsync(Token)).ToArray());
 
-        SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(() => left.WriteAsync(default, new byte[] { 2 }, Token).AsTask());
+        SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(
+            () => left.WriteAsync(default, new byte[] { 2 }, Token).AsTask());
         Assert.Equal(ChannelFault.CounterExhausted, fault.Fault);
-        fault = await Assert.ThrowsAsync<SecureChannelException>(() => left.WriteAsync(default, new byte[] { 2 }, Token).AsTask());
+        fault = await Assert.ThrowsAsync<SecureChannelException>(
+            () => left.WriteAsync(default, new byte[] { 2 }, Token).AsTask());
         Assert.Equal(ChannelFault.WriteBroken, fault.Fault);
 
         await pair.Left.WriteAsync((await SealAsync([1])).AsMemory(), Token);
@@ -205,7 +209,8 @@ public sealed class SecureChannelTests
         await pair.Left.WriteAsync(new byte[100], Token);
         for (int i = 0; i < 2; i++)
         {
-            SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(() => right.ReadAsync(Token).AsTask());
+            SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(
+                () => right.ReadAsync(Token).AsTask());
             Assert.Equal(ChannelFault.FrameTooShort, fault.Fault);
         }
     }
@@ -236,7 +241,8 @@ public sealed class SecureChannelTests
         Task writing = left.WriteAsync(default, new byte[100], source.Token).AsTask();
         await source.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => writing);
-        SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(() => left.WriteAsync(default, new byte[1], Token).AsTask());
+        SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(
+            () => left.WriteAsync(default, new byte[1], Token).AsTask());
         Assert.Equal(ChannelFault.WriteBroken, fault.Fault);
     }
 
@@ -250,7 +256,8 @@ public sealed class SecureChannelTests
         left.Abort();
         await left.DisposeAsync();
         await Assert.ThrowsAnyAsync<IOException>(() => reading);
-        SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(() => left.WriteAsync(default, new byte[1], Token).AsTask());
+        SecureChannelException fault = await Assert.ThrowsAsync<SecureChannelException>(
+            () => left.WriteAsync(default, new byte[1], Token).AsTask());
         Assert.Equal(ChannelFault.Closed, fault.Fault);
     }
 

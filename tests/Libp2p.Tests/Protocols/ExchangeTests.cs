@@ -57,7 +57,8 @@ public sealed class ExchangeTests
         await using Node _ = client, __ = server;
         Assert.Equal(ExchangeOutcome.Unsupported, (await AskAsync(client, server)).Outcome);
         using var stranger = PeerIdentity.Create(KeyType.Ed25519);
-        ExchangeResult result = await Exchange.RequestAsync(client.Swarm, stranger.Id, s_echo, new byte[8], new ExchangeLimits(), Ct);
+        ExchangeResult result = await Exchange.RequestAsync(
+            client.Swarm, stranger.Id, s_echo, new byte[8], new ExchangeLimits(), Ct);
         Assert.Equal(ExchangeOutcome.NotConnected, result.Outcome);
     }
 
@@ -68,7 +69,8 @@ public sealed class ExchangeTests
         await using Node _ = client, __ = server;
         server.Swarm.Handle("/block/0", ServeAsync);
         await client.IdentifiedAsync(server.Id);
-        client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.SetSupported(s_echo[0], isSupported: true);   // as if it had been so once
+        // as if it had been so once
+        client.Swarm.Find(server.Id, client.Swarm.Connections[0].Id)!.SetSupported(s_echo[0], isSupported: true);
         for (int i = 0; i < 2; i++)
         {
             ExchangeResult result = await AskAsync(client, server);
@@ -140,7 +142,8 @@ public sealed class ExchangeTests
             }
         });
         using CancellationTokenSource cancel = new();
-        Task<ExchangeResult> ask = AskAsync(client, server, limits: s_patient with { ResponseSizeMax = int.MaxValue, Budget = new Never() }, ct: cancel.Token);
+        Task<ExchangeResult> ask = AskAsync(
+            client, server, limits: s_patient with { ResponseSizeMax = int.MaxValue, Budget = new Never() }, ct: cancel.Token);
         await asked.Task;
         await cancel.CancelAsync();
         Assert.Equal(ExchangeOutcome.Cancelled, (await ask).Outcome);
@@ -209,9 +212,11 @@ public sealed class ExchangeTests
         (Node client, Node server) = await PairAsync(time);
         await using Node _ = client, __ = server;
         server.Swarm.Handle("/block/0", ServeAsync);
-        SlowBudget budget = new(time, TimeSpan.FromSeconds(12));   // five waits, each shorter than the time to read, all together longer
+        // five waits, each shorter than the time to read, all together longer
+        SlowBudget budget = new(time, TimeSpan.FromSeconds(12));
         ExchangeResult result = await AskAsync(
-            client, server, 1, 150_000, new ExchangeLimits { ExpectedSize = 50_000, Budget = budget, ReadTimeout = TimeSpan.FromSeconds(50) });
+            client, server, 1, 150_000,
+            new ExchangeLimits { ExpectedSize = 50_000, Budget = budget, ReadTimeout = TimeSpan.FromSeconds(50) });
         Assert.True(result.IsOk, result.Outcome.ToString());
         Assert.Equal([12_500, 15_625, 19_531, 24_414, 30_517], budget.Taken);   // a quarter more each time
         Assert.Equal(TimeSpan.FromSeconds(60), result.BudgetWait);
@@ -266,7 +271,10 @@ public sealed class ExchangeTests
         TimeSpan hour = TimeSpan.FromHours(1);
         SwarmOptions? patient = clientTime is null
             ? null
-            : Patient.Swarm with { Muxer = new YamuxOptions { KeepAliveInterval = hour, SilenceMax = 2 * hour, WriteTimeout = hour } };
+            : Patient.Swarm with
+            {
+                Muxer = new YamuxOptions { KeepAliveInterval = hour, SilenceMax = 2 * hour, WriteTimeout = hour }
+            };
         Node client = await Node.StartAsync(patient, KeyType.Secp256k1, clientTime);
         await client.ConnectAsync(server);
         return (client, server);
@@ -290,7 +298,8 @@ public sealed class ExchangeTests
     {
         byte[] asked = new byte[8];
         await request.Stream.ReadExactlyAsync(asked, cancellationToken);
-        byte[] content = Content(BinaryPrimitives.ReadInt32LittleEndian(asked), BinaryPrimitives.ReadInt32LittleEndian(asked.AsSpan(4)));
+        byte[] content = Content(
+            BinaryPrimitives.ReadInt32LittleEndian(asked), BinaryPrimitives.ReadInt32LittleEndian(asked.AsSpan(4)));
         await request.Stream.WriteAsync(content, cancellationToken);
     }
 

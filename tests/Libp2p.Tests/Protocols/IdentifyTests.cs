@@ -137,7 +137,11 @@ public sealed class IdentifyTests
         Assert.Equal(IdentifyVerdict.Ok, IdentifyMessage.Decode(message, identity.Id, out IdentifyInfo read));
         AssertSame(info, read);
 
-        byte[] parts = [.. message, .. IdentifyMessage.Encode(new IdentifyInfo { Protocols = ["/c"], AgentVersion = "later" }, identity.PublicKey)];
+        byte[] parts =
+        [
+            .. message,
+            .. IdentifyMessage.Encode(new IdentifyInfo { Protocols = ["/c"], AgentVersion = "later" }, identity.PublicKey)
+        ];
         Assert.Equal(IdentifyVerdict.Ok, IdentifyMessage.Decode(parts, identity.Id, out read));
         Assert.Equal(("later", "/c"), (read.AgentVersion, read.Protocols[^1]));
         Assert.Equal(IdentifyVerdict.TooLarge, IdentifyMessage.Decode(
@@ -151,7 +155,11 @@ public sealed class IdentifyTests
     public void Message_for_any_number_of_chains_has_parts_that_others_take(int chains)
     {
         using var identity = PeerIdentity.Create(KeyType.Secp256k1);
-        IdentifyInfo info = Example() with { Protocols = [.. Enumerable.Range(0, 6 * chains).Select(static i => $"/opstack/req/payload_by_number/{i / 6}/{i % 6}/")] };
+        IdentifyInfo info = Example() with
+        {
+            Protocols =
+                [.. Enumerable.Range(0, 6 * chains).Select(static i => $"/opstack/req/payload_by_number/{i / 6}/{i % 6}/")]
+        };
         byte[] message = IdentifyMessage.Encode(info, identity.PublicKey);
 
         int parts = 0;
@@ -161,7 +169,9 @@ public sealed class IdentifyTests
             Assert.InRange(size + (int)length, 1, 4_096);
             if (at == 0)
             {
-                Assert.Equal(IdentifyVerdict.Ok, IdentifyMessage.Decode(message.AsSpan(0, size + (int)length), identity.Id, out IdentifyInfo first));
+                Assert.Equal(
+                    IdentifyVerdict.Ok,
+                    IdentifyMessage.Decode(message.AsSpan(0, size + (int)length), identity.Id, out IdentifyInfo first));
                 AssertSame(info with { Protocols = first.Protocols }, first);
             }
             at += size + (int)length;

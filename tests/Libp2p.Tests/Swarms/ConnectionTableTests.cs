@@ -42,7 +42,8 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     [InlineData("10.0.0.1", "10.0.0.2", "HandshakesPerSubnetMax")]
     public void Handshakes_of_a_host_and_a_subnet_are_limited_until_they_end(string first, string second, string limit)
     {
-        ConnectionTable table = Table(new SwarmOptions { HandshakesPerAddressMax = 1, HandshakesPerSubnetMax = 1 + (first == second ? 1 : 0) });
+        ConnectionTable table = Table(
+            new SwarmOptions { HandshakesPerAddressMax = 1, HandshakesPerSubnetMax = 1 + (first == second ? 1 : 0) });
         Handshake open = Admit(table, first).Handshake!;
         Assert.Equal(limit, Admit(table, second).Refusal);
         table.EndHandshake(open, succeeded: false);
@@ -97,7 +98,8 @@ public sealed class ConnectionTableTests : IAsyncDisposable
         Connection crowd = Connect(table, "10.0.0.3")!, lone = Connect(table, "10.0.1.1")!;
         table.Protect(friend.Info.Peer, true);
         used.CountUse(1);
-        Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.2.1").Refusal);   // none has been idle for a moment: refused unread
+        // none has been idle for a moment: refused unread
+        Assert.Equal("InboundConnectionsMax", Admit(table, "10.0.2.1").Refusal);
 
         _harness.Time.Advance(new SwarmOptions().CrowdGrace);
         Assert.NotNull(Connect(table, "10.0.2.1", crowd));
@@ -220,7 +222,8 @@ public sealed class ConnectionTableTests : IAsyncDisposable
     private Connection Inbound(PeerId peer, string address)
     {
         IPAddress ip = IPAddress.Parse(address);
-        ConnectionInfo info = new(++_ids, peer, Multiaddr.FromEndPoint(new IPEndPoint(ip, 1)), ip, IsInbound: true, _harness.Time.GetUtcNow());
+        ConnectionInfo info = new(
+            ++_ids, peer, Multiaddr.FromEndPoint(new IPEndPoint(ip, 1)), ip, IsInbound: true, _harness.Time.GetUtcNow());
         return new Connection(info, _harness.Scripted().Session, _harness.Time);
     }
 }

@@ -31,7 +31,8 @@ public sealed class SwarmDialTests
         await using Node b = await Node.StartAsync(keyType: listener);
         DialResult result = await a.DialAsync(b);
         Assert.True(result.IsConnected, result.Detail);
-        Assert.Equal((b.Id, false, IPAddress.Loopback), (result.Connection.Peer, result.Connection.IsInbound, result.Connection.RemoteIp));
+        Assert.Equal(
+            (b.Id, false, IPAddress.Loopback), (result.Connection.Peer, result.Connection.IsInbound, result.Connection.RemoteIp));
         Assert.True(a.Swarm.IsConnected(b.Id));
 
         await b.IdentifiedAsync(a.Id);

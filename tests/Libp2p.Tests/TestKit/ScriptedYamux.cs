@@ -56,7 +56,9 @@ internal sealed class ScriptedYamux(MemoryChannel channel)
         return rest;
     }
 
-    /// <summary>A ping and its answer: all frames sent before have been handled then. Pings above the rate are not answered.</summary>
+    /// <summary>
+    /// A ping and its answer: all frames sent before have been handled then. Pings above the rate are not answered.
+    /// </summary>
     public async Task<List<YamuxHeader>> SyncAsync(uint value = 77)
     {
         await SendAsync(YamuxType.Ping, YamuxFlags.Syn, 0, value);

@@ -16,7 +16,8 @@ namespace OpSync.Libp2p.Tests.Transport;
 /// <summary>Names whose TXT records list the addresses of peers. No name server but the one made here is asked.</summary>
 public sealed class DnsAddrTests
 {
-    private const string A = "QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N", B = "16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
+    private const string A = "QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N",
+        B = "16Uiu2HAmTF9Wt4qBDXoN5sYobrtJSSuxzy3GBS8hpyTvQ2HKkv2h";
 
     private static CancellationToken Ct => TestContext.Current.CancellationToken;
 
@@ -25,13 +26,20 @@ public sealed class DnsAddrTests
     {
         Records records = new()
         {
-            ["_dnsaddr.peers.org"] = [$"dnsaddr=/ip4/10.0.0.1/tcp/1/p2p/{A}", "v=spf1 -all", "dnsaddr=nonsense", $"dnsaddr=/ip4/10.0.0.2/tcp/2/p2p/{B}", $"dnsaddr=/dnsaddr/more.org/p2p/{A}", "dnsaddr=/ip4/10.0.0.9/tcp/9"],
+            ["_dnsaddr.peers.org"] =
+            [
+                $"dnsaddr=/ip4/10.0.0.1/tcp/1/p2p/{A}", "v=spf1 -all", "dnsaddr=nonsense",
+                $"dnsaddr=/ip4/10.0.0.2/tcp/2/p2p/{B}", $"dnsaddr=/dnsaddr/more.org/p2p/{A}", "dnsaddr=/ip4/10.0.0.9/tcp/9"
+            ],
             ["_dnsaddr.more.org"] = [$"dnsaddr=/dns4/x.org/tcp/3/p2p/{A}"],
         };
 
-        IReadOnlyList<Multiaddr> found = await ExpandAsync(records, "/ip4/10.0.0.5/tcp/5", $"/dnsaddr/peers.org/p2p/{A}", "/ip4/10.0.0.6/tcp/6");
+        IReadOnlyList<Multiaddr> found = await ExpandAsync(
+            records, "/ip4/10.0.0.5/tcp/5", $"/dnsaddr/peers.org/p2p/{A}", "/ip4/10.0.0.6/tcp/6");
 
-        Assert.Equal(["/ip4/10.0.0.5/tcp/5", $"/ip4/10.0.0.1/tcp/1/p2p/{A}", $"/dns4/x.org/tcp/3/p2p/{A}", "/ip4/10.0.0.6/tcp/6"], found.Select(static a => a.ToString()));
+        Assert.Equal(
+            ["/ip4/10.0.0.5/tcp/5", $"/ip4/10.0.0.1/tcp/1/p2p/{A}", $"/dns4/x.org/tcp/3/p2p/{A}", "/ip4/10.0.0.6/tcp/6"],
+            found.Select(static a => a.ToString()));
     }
 
     [Fact]
@@ -76,7 +84,9 @@ public sealed class DnsAddrTests
         await answering;
     }
 
-    /// <summary>Answers one question with one TXT record of these strings, or says that there is no such name (RFC 1035, section 4).</summary>
+    /// <summary>
+    /// Answers one question with one TXT record of these strings, or says that there is no such name (RFC 1035, section 4).
+    /// </summary>
     private static async Task AnswerAsync(UdpClient server, params string[] strings)
     {
         const int headerSize = 12, answerCountAt = 6, extraCountAt = 10;

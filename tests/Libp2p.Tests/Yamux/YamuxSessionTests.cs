@@ -53,7 +53,8 @@ public sealed class YamuxSessionTests
     {
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted();
-        byte[] wire = [.. Frame(YamuxType.Data, YamuxFlags.Syn, 1, 3), 7, 8, 9, .. Frame(YamuxType.WindowUpdate, YamuxFlags.Fin, 1, 0)];
+        byte[] wire =
+            [.. Frame(YamuxType.Data, YamuxFlags.Syn, 1, 3), 7, 8, 9, .. Frame(YamuxType.WindowUpdate, YamuxFlags.Fin, 1, 0)];
         foreach (byte b in wire)
             await peer.SendAsync(b);
         await using Libp2pStream stream = (await session.AcceptAsync(Ct))!;
@@ -361,7 +362,10 @@ public sealed class YamuxSessionTests
         await using YamuxHarness harness = new();
         (YamuxSession session, ScriptedYamux peer, _) = harness.Scripted(isDialer: true);
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
-        Connection connection = new(new ConnectionInfo(1, identity.Id, Multiaddr.FromEndPoint(new(IPAddress.Loopback, 1)), IPAddress.Loopback, false, default), session, harness.Time);
+        Connection connection = new(
+            new ConnectionInfo(
+                1, identity.Id, Multiaddr.FromEndPoint(new(IPAddress.Loopback, 1)), IPAddress.Loopback, false, default),
+            session, harness.Time);
 
         await peer.SendAsync(YamuxType.GoAway, YamuxFlags.None, 0, code);
 

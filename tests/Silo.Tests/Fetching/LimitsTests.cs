@@ -17,7 +17,8 @@ public sealed class LimitsTests
 {
     private static readonly Type[] s_options =
     [
-        typeof(SwarmOptions), typeof(YamuxOptions), typeof(NoiseOptions), typeof(ServeOptions), typeof(BulkOptions), typeof(PeerLinkOptions),
+        typeof(SwarmOptions), typeof(YamuxOptions), typeof(NoiseOptions),
+        typeof(ServeOptions), typeof(BulkOptions), typeof(PeerLinkOptions),
         typeof(PeerPolicyOptions), typeof(BlocklistOptions), typeof(GatewayLimits), typeof(RpcLimits),
     ];
 
@@ -31,10 +32,12 @@ public sealed class LimitsTests
 
     private static IEnumerable<(string Name, string Text)> Describe(Type options)
     {
-        Dictionary<string, string> texts = XDocument.Load(Path.ChangeExtension(options.Assembly.Location, ".xml")).Descendants("member")
+        Dictionary<string, string> texts = XDocument.Load(Path.ChangeExtension(options.Assembly.Location, ".xml"))
+            .Descendants("member")
             .ToDictionary(static m => m.Attribute("name")!.Value, static m => m.Element("summary")?.Value.Trim() ?? "");
         return options.GetProperties(BindingFlags.Public | BindingFlags.Instance)
-            .Where(static p => p.PropertyType == typeof(int) || p.PropertyType == typeof(long) || p.PropertyType == typeof(double) || p.PropertyType == typeof(TimeSpan))
+            .Where(static p => p.PropertyType == typeof(int) || p.PropertyType == typeof(long)
+                || p.PropertyType == typeof(double) || p.PropertyType == typeof(TimeSpan))
             .Select(p => (p.Name, texts.GetValueOrDefault($"P:{options.FullName}.{p.Name}", "")));
     }
 }

@@ -80,7 +80,8 @@ public sealed class RpcStateTests : HttpMessageHandler, IReadBudget
     }
 
     private static (FetchOutcome Outcome, int Covered, int Items) Parts(PeerResponse answer) =>
-        (answer.Outcome, (answer.Value as StateItemsResponse)?.Covered ?? 0, (answer.Value as StateItemsResponse)?.Values.Length ?? 0);
+        (answer.Outcome, (answer.Value as StateItemsResponse)?.Covered ?? 0,
+            (answer.Value as StateItemsResponse)?.Values.Length ?? 0);
 
     private static JsonObject Result(byte[] bytes) => new() { ["result"] = "0x" + Convert.ToHexStringLower(bytes) };
 

@@ -21,7 +21,8 @@ public sealed class SpanPlanTests
     }
 
     [Fact]
-    public void Height_of_the_cursor_goes_first_and_by_itself() => Assert.Equal(["10", "11-12", "8-9"], Cut([12, 11, 10, 9, 8], urgent: 10));
+    public void Height_of_the_cursor_goes_first_and_by_itself() =>
+        Assert.Equal(["10", "11-12", "8-9"], Cut([12, 11, 10, 9, 8], urgent: 10));
 
     [Fact]
     public void Heights_from_zero_make_a_run() => Assert.Equal(["0-1"], Cut([0, 1]));

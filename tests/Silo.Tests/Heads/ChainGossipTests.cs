@@ -37,7 +37,8 @@ public sealed class ChainGossipTests : IDisposable
     {
         _signers.Set(SampleChainOptions.DefaultChainId, new SignerSet(_sequencer.Address.ToString()));
         ServedChain served = new(Chain.Spec, new TestStore(null!)) { Following = new FollowOptions() };
-        _gossip = new ChainGossip(served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+        _gossip = new ChainGossip(
+            served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
         At(Blocks[10]);
     }
 
@@ -127,7 +128,8 @@ public sealed class ChainGossipTests : IDisposable
             folder, new ChainIdentity(SampleChainOptions.DefaultChainId, Chain.Spec.Genesis.Hash));
         IBlockStore store = directory.Blocks;
         ServedChain served = new(Chain.Spec, store) { Following = new FollowOptions(), IsOnlyLinked = true };
-        ChainGossip gossip = new(served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
+        ChainGossip gossip = new(
+            served, _signers, _budget, _store, new RecentPayloadCache(), (peer, _) => _blamed.Add(peer), _time);
         async Task<GossipRule> JudgeAsync(int number)
         {
             byte[] data = _sequencer.ToMessage(Blocks[number]);

@@ -30,7 +30,8 @@ public sealed class OutboundHttpHandlerTests
         FakeTime time = new();
         string[] addresses = ["127.0.0.1"];
         using NamedServer old = new("127.0.0.1", 0, "old"), next = new("127.0.0.2", old.Port, "new");
-        using JsonRpcClient rpc = new(time, handler: new OutboundHttpHandler(time, resolve: (_, _) => Task.FromResult(Parse(addresses))));
+        using JsonRpcClient rpc = new(
+            time, handler: new OutboundHttpHandler(time, resolve: (_, _) => Task.FromResult(Parse(addresses))));
         Assert.Equal("old", (await AskAsync(rpc, $"http://client.example:{old.Port}")).Result);
         addresses = ["127.0.0.2"];
         time.Advance(TimeSpan.FromSeconds(3));

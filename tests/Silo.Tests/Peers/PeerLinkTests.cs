@@ -21,7 +21,8 @@ public sealed class PeerLinkTests
 
         CancellationToken fresh = _link.TokenOf(Range(2));
 
-        Assert.Equal((true, false, false), (old.IsCancellationRequested, fresh.IsCancellationRequested, other.IsCancellationRequested));
+        Assert.Equal(
+            (true, false, false), (old.IsCancellationRequested, fresh.IsCancellationRequested, other.IsCancellationRequested));
         Assert.Equal(fresh, _link.TokenOf(Range(2)));
     }
 
@@ -110,7 +111,8 @@ public sealed class PeerLinkTests
     {
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Ed25519);
         return new PeerLink(
-            new PeerKey(identity.Id.ToString()), identity.Id, new SwarmHolder(), new ChainRegistry([]), new ClusterPeerIds(), new LinkContext(
+            new PeerKey(identity.Id.ToString()), identity.Id, new SwarmHolder(),
+            new ChainRegistry([]), new ClusterPeerIds(), new LinkContext(
                 Grains: null!, new PeerEpochs(), _ => { }, new PeerLinkOptions(), new FakeTime(), NullLogger.Instance,
                 CancellationToken.None));
     }

@@ -16,7 +16,9 @@ using Xunit;
 
 namespace OpSync.Silo.Tests.Peers;
 
-/// <summary>What strangers say of themselves is remembered as long as they are connected: any of them may become a peer that is asked.</summary>
+/// <summary>
+/// What strangers say of themselves is remembered as long as they are connected: any of them may become a peer that is asked.
+/// </summary>
 public sealed class PeerLinksTests : IAsyncLifetime, ISwarmObserver
 {
     private readonly PeerIdentity _own = PeerIdentity.Create(KeyType.Ed25519);

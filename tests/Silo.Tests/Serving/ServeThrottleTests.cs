@@ -61,7 +61,16 @@ public sealed class ServeThrottleTests
     [Fact]
     public void All_peers_together_share_one_bucket()
     {
-        ServeThrottle throttle = new(new ServeOptions { PeerRate = 100, PeerBurst = 100, TotalRate = 2, TotalBurst = 4, CrowdedWait = TimeSpan.FromSeconds(8) }, _time);
+        ServeThrottle throttle = new(
+            new ServeOptions
+            {
+                PeerRate = 100,
+                PeerBurst = 100,
+                TotalRate = 2,
+                TotalBurst = 4,
+                CrowdedWait = TimeSpan.FromSeconds(8)
+            },
+            _time);
         Assert.Equal([0, 0, 0], Ask(throttle, _peers[0], 3));
 
         Assert.Equal([0, 500, 1_000], Ask(throttle, _peers[1], 3));
@@ -72,7 +81,16 @@ public sealed class ServeThrottleTests
     public void Refusal_for_the_common_bucket_leaves_the_peers_own_untouched()
     {
         ServeThrottle throttle = new(
-            new ServeOptions { PeerRate = 1, PeerBurst = 2, TotalRate = 1, TotalBurst = 1, ThrottleMax = TimeSpan.FromSeconds(1), CrowdedWait = TimeSpan.FromSeconds(1) }, _time);
+            new ServeOptions
+            {
+                PeerRate = 1,
+                PeerBurst = 2,
+                TotalRate = 1,
+                TotalBurst = 1,
+                ThrottleMax = TimeSpan.FromSeconds(1),
+                CrowdedWait = TimeSpan.FromSeconds(1)
+            },
+            _time);
         Assert.Equal([0, 1_000], Ask(throttle, _peers[0], 2));
         for (int i = 0; i < 10; i++) Assert.NotNull(throttle.Admit(_peers[1], s_here).Refusal);
 
@@ -87,7 +105,8 @@ public sealed class ServeThrottleTests
         Assert.Equal([0, 1_000, 2_000], Ask(throttle, _peers[0], 3));
 
         Assert.NotNull(throttle.Admit(_peers[0], s_here).Refusal);
-        Assert.Equal(new ServeAdmission(null, TimeSpan.Zero), throttle.Admit(_peers[1], s_here));   // who need not wait is no burden
+        // who need not wait is no burden
+        Assert.Equal(new ServeAdmission(null, TimeSpan.Zero), throttle.Admit(_peers[1], s_here));
         throttle.WaitEnded(s_here);
 
         Assert.Equal(new ServeAdmission(null, TimeSpan.FromSeconds(3)), throttle.Admit(_peers[0], s_here));
@@ -111,8 +130,11 @@ public sealed class ServeThrottleTests
     public void Identities_of_one_host_share_a_bucket_and_hosts_of_one_subnet_another()
     {
         ServeThrottle throttle = new(
-            new ServeOptions { PeerRate = 1, PeerBurst = 1, HostFactor = 2, SubnetFactor = 3, ThrottleMax = TimeSpan.Zero }, _time);
-        Assert.Equal([null, null, "HostFactor", "HostFactor"], Enumerable.Range(0, 4).Select(_ => throttle.Admit(NewPeer(), s_here).Refusal));
+            new ServeOptions { PeerRate = 1, PeerBurst = 1, HostFactor = 2, SubnetFactor = 3, ThrottleMax = TimeSpan.Zero },
+            _time);
+        Assert.Equal(
+            [null, null, "HostFactor", "HostFactor"],
+            Enumerable.Range(0, 4).Select(_ => throttle.Admit(NewPeer(), s_here).Refusal));
 
         IPAddress neighbour = IPAddress.Parse("127.0.0.2"), stranger = IPAddress.Parse("127.0.1.1");
         Assert.Equal([null, "SubnetFactor"], Enumerable.Range(0, 2).Select(_ => throttle.Admit(NewPeer(), neighbour).Refusal));
@@ -143,7 +165,10 @@ public sealed class ServeThrottleTests
     }
 
     private static int?[] Ask(ServeThrottle throttle, PeerId peer, int times) =>
-        [.. Enumerable.Range(0, times).Select(_ => throttle.Admit(peer, s_here)).Select(a => a.Refusal is null ? (int?)a.Wait.TotalMilliseconds : null)];
+    [
+        .. Enumerable.Range(0, times).Select(_ => throttle.Admit(peer, s_here))
+            .Select(a => a.Refusal is null ? (int?)a.Wait.TotalMilliseconds : null)
+    ];
 
     private static PeerId NewPeer()
     {

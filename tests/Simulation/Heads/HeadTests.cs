@@ -1,7 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Heads;
-using OpSync.GrainSimulationKit;
 using OpSync.SimulationKit;
 using OpSync.Sync.Heads;
 using OpSync.Sync.Storing;
@@ -145,7 +144,8 @@ public sealed class HeadTests
     public void Two_sources_that_disagree_are_named_together_and_a_third_decides()
     {
         _world = Follow(new FollowOptions());
-        GatewaySourceConfig[] offers = [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
+        GatewaySourceConfig[] offers =
+            [.. Enumerable.Range(1, 3).Select(static i => s_source with { Url = $"http://127.0.0.1:{i}/" })];
         _world.Wait(Heads.OfferSource(offers[0] with { Others = offers[1..2] }));
         Tell(330, 320, 310, source: offers[0].Url);
         Tell(330, 320, 310, Other, offers[1].Url);
@@ -228,7 +228,8 @@ public sealed class HeadTests
     }
 
     private void Tell(ulong tip, ulong safe, ulong finalized, ulong fork = 0, string? source = null) => _world.Wait(
-        Heads.ReportSourceHeads(new SourceUpdate(RefOf(tip, fork), RefOf(safe, fork), RefOf(finalized, fork), null, Source: source)));
+        Heads.ReportSourceHeads(
+            new SourceUpdate(RefOf(tip, fork), RefOf(safe, fork), RefOf(finalized, fork), null, Source: source)));
 
     private HeadsReport Until(Func<HeadsReport, bool> isSo) => _world.Until(() => Report, isSo);
 }

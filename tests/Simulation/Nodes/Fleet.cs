@@ -1,6 +1,5 @@
 using OpSync.Contracts.Nodes;
 using OpSync.Grains.Nodes;
-using OpSync.GrainSimulationKit;
 
 namespace OpSync.Simulation.Nodes;
 

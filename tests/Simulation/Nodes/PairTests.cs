@@ -1,5 +1,4 @@
 using OpSync.Contracts.Nodes;
-using OpSync.GrainSimulationKit;
 using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Simulation.Service;
 
@@ -19,7 +18,8 @@ public sealed class PairTests
         // Each would draw its name by chance, and the names say which one is the first.
         _one.Disk.Put(SimSilo.IdOf(_one.Grains.GetPair()), 1, """{"Id":"1","Decisions":[]}"""u8.ToArray());
         _other.Disk.Put(SimSilo.IdOf(_other.Grains.GetPair()), 1, """{"Id":"2","Decisions":[]}"""u8.ToArray());
-        foreach (World world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));   // as the watch does
+        // as the watch does
+        foreach (World world in Both) world.Wait(world.Grains.GetPair().ExchangeStatus("All is well.", []));
     }
 
     private World[] Both => [_one, _other];
@@ -107,7 +107,8 @@ public sealed class PairTests
         foreach (World world in Both)
         {
             world.AddNode("a");
-            Assert.Null(world.Wait(world.Turn.BeginRollingRestart(new RollingRestartPost { Command = "x", Drain = drain })).Refusal);
+            Assert.Null(
+                world.Wait(world.Turn.BeginRollingRestart(new RollingRestartPost { Command = "x", Drain = drain })).Refusal);
         }
 
         IsCut = false;

@@ -1,5 +1,4 @@
 using OpSync.Contracts.Nodes;
-using OpSync.GrainSimulationKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Nodes;

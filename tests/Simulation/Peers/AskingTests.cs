@@ -1,6 +1,5 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.GrainSimulationKit.Hosting;
 using OpSync.Sync.Peers;
 using static OpSync.Simulation.Service;

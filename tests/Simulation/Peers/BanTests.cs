@@ -1,6 +1,5 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.GrainSimulationKit.Hosting;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
@@ -31,7 +30,8 @@ public sealed class BanTests
     {
         _world.Store().Import(320, 345, Finalized);
         _world.Store().Import(346, 350, Safe);
-        _world.Wait(Grain.ReportHashMismatch(new HashMismatchReport(Scenario.ChainId, Id(number, sent), Id(number, Nobodys).Hash, anchor)));
+        _world.Wait(Grain.ReportHashMismatch(
+            new HashMismatchReport(Scenario.ChainId, Id(number, sent), Id(number, Nobodys).Hash, anchor)));
         _world.Pass(10);
         Assert.Equal((lies, lies > 0), (Report.Rejected, Report.RestingUntil is not null));
 
@@ -134,7 +134,8 @@ public sealed class BanTests
     [InlineData(6, 1)]
     public void Score_is_written_within_five_seconds(int seconds, long kept)
     {
-        _world.Wait(Grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
+        _world.Wait(
+            Grain.Report(new OutcomeBatch([new CompletedRequest(FetchOutcome.Good, 1_000, TimeSpan.FromMilliseconds(5))])));
         _world.Pass(seconds);
         _world.Restart();
         Assert.Equal((kept, 1_000 * kept), (Report.Ok, Report.Bytes));
@@ -202,7 +203,8 @@ public sealed class BanTests
     private void Lie(int times)
     {
         for (ulong number = 1; number <= (ulong)times; number++)
-            _world.Wait(Grain.ReportHashMismatch(new HashMismatchReport(Scenario.ChainId, new(number, default), Id(number).Hash, Finalized)));
+            _world.Wait(Grain.ReportHashMismatch(
+                new HashMismatchReport(Scenario.ChainId, new(number, default), Id(number).Hash, Finalized)));
         _world.Pass(0.01);
     }
 

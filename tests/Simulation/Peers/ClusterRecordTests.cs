@@ -1,5 +1,4 @@
 using OpSync.Contracts.Peers;
-using OpSync.GrainSimulationKit;
 using OpSync.Sync.Peers;
 using static OpSync.Simulation.Service;
 

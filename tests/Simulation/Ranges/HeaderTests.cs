@@ -1,5 +1,4 @@
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;
@@ -46,7 +45,8 @@ public sealed class HeaderTests
     [InlineData(PeerBehavior.Honest, 1)]
     [InlineData(PeerBehavior.Fork, 1_024)]
     [InlineData(PeerBehavior.Silent, 1_024)]
-    public void Source_that_gives_hardly_any_headers_is_not_asked_in_a_loop_and_another_takes_its_place(PeerBehavior manner, int most)
+    public void Source_that_gives_hardly_any_headers_is_not_asked_in_a_loop_and_another_takes_its_place(
+        PeerBehavior manner, int most)
     {
         World world = Start(s_headers with { Name = "poor", Manner = manner, HeadersMax = most });
         string range = world.Post(Wish(First, Last));

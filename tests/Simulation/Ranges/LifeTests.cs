@@ -1,6 +1,5 @@
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using static OpSync.Simulation.Service;
 
 namespace OpSync.Simulation.Ranges;

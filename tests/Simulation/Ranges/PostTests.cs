@@ -1,6 +1,5 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 

@@ -1,7 +1,6 @@
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.Serving;
-using OpSync.GrainSimulationKit;
 using OpSync.Sync.Fetching;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
@@ -188,6 +187,7 @@ public sealed class QuarantineTests
 
     private void FillWriter()
     {
-        foreach (ulong number in (ulong[])[1, 3]) Assert.Equal(BlockPostOutcome.Queued, Post(0, Configured, number: number).Outcome);
+        foreach (ulong number in (ulong[])[1, 3])
+            Assert.Equal(BlockPostOutcome.Queued, Post(0, Configured, number: number).Outcome);
     }
 }

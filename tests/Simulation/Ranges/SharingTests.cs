@@ -1,5 +1,4 @@
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;
 

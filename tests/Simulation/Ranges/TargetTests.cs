@@ -1,6 +1,5 @@
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Ranges;
-using OpSync.GrainSimulationKit;
 using OpSync.Sync.Heads;
 using static OpSync.Model.TrustRank;
 using static OpSync.Simulation.Service;

@@ -58,7 +58,9 @@ public sealed class FollowChecks(GossipWorld world, FollowNode node)
         if (record.Finalized is { } final) OnFinal(final.Id);
         if (isDone) CheckRefused(record);
         if (FindTwice(record.Backfills.Values) is var (one, other)) Unless(false, $"has {one} and {other} fetched at a time");
-        if (record.ContiguousHead == _whole || record.ContiguousHead != record.Unsafe?.Id || record.ContiguousHead is not { } whole) return;
+        if (record.ContiguousHead == _whole || record.ContiguousHead != record.Unsafe?.Id
+            || record.ContiguousHead is not { } whole)
+            return;
         string? fault = node.Store.FindBreak(record.From ?? 0, whole);
         Unless(fault is null, $"says that it is whole up to {whole.Number}, but {fault}");
         _whole = whole;

@@ -5,8 +5,10 @@ using OpSync.Sync.Heads.ForkChoice;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>One service that follows the chain: a <see cref="HeadReconciler"/> with small stand-ins for the silo's gossip, the store
-/// and the ranges of the chain. The store goes away, the process dies and others write before any call of a look.</summary>
+/// <summary>
+/// One service that follows the chain: a <see cref="HeadReconciler"/> with small stand-ins for the silo's gossip, the store
+/// and the ranges of the chain. The store goes away, the process dies and others write before any call of a look.
+/// </summary>
 public sealed class FollowNode
 {
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(30);
@@ -71,7 +73,8 @@ public sealed class FollowNode
 
     /// <summary>How it says that it stands.</summary>
     public FollowState State => FollowStatus.Evaluate(
-        _world.Chain, LegacyHeadProjection.ToSnapshot(_look, Record), _tracker, isGossiping: true, isSourceResponding: _plan.SourceLag is not null,
+        _world.Chain, LegacyHeadProjection.ToSnapshot(_look, Record), _tracker,
+        isGossiping: true, isSourceResponding: _plan.SourceLag is not null,
         Now).State;
 
     /// <summary>A clock that only goes forward, as the head grain has it.</summary>
@@ -82,7 +85,8 @@ public sealed class FollowNode
     {
         if (IsUp) return;
         IsUp = true;
-        _signers = new SignerRotation(_writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
+        _signers = new SignerRotation(
+            _writtenSigners.Signers.Current, _writtenSigners.Signers.Previous, _writtenSigners.ChangedAt);
         (_seen, _taken) = (new SeenBlocks(), default);
         _tracker = new CatchUpDetector(SilenceMin);
         _votes = new SourceQuorum(_world.Agenda.Now);
@@ -205,7 +209,8 @@ public sealed class FollowNode
 
         LegacyFollowState before = Record;
         Record = LegacyHeadProjection.ToLegacyState(_look);
-        if ((before.ContiguousHead, before.Unsafe?.Id, before.Safe?.Id) != (Record.ContiguousHead, Record.Unsafe?.Id, Record.Safe?.Id))
+        if ((before.ContiguousHead, before.Unsafe?.Id, before.Safe?.Id)
+            != (Record.ContiguousHead, Record.Unsafe?.Id, Record.Safe?.Id))
         {
             _world.Trace.Add(
                 _world.Agenda.Now, $"{Name} is whole up to {EventText.Of(Record.ContiguousHead)} below "

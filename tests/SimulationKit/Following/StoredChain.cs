@@ -4,9 +4,11 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.SimulationKit.Following;
 
-/// <summary>The block store of one chain in small: blocks by hash, and the canonical one of each height with its rank. It follows
-/// the rules of the real ones (<see cref="CanonicalAppendRules"/>, <see cref="CanonicalSwitch"/>, <see cref="RankPropagation"/>), and after each change
-/// it looks whether what readers have is one chain.</summary>
+/// <summary>
+/// The block store of one chain in small: blocks by hash, and the canonical one of each height with its rank. It follows
+/// the rules of the real ones (<see cref="CanonicalAppendRules"/>, <see cref="CanonicalSwitch"/>, <see cref="RankPropagation"/>),
+/// and after each change it looks whether what readers have is one chain.
+/// </summary>
 /// <param name="pointed">Told whenever a block becomes the canonical one of its height.</param>
 public sealed class StoredChain(Action<BlockId>? pointed = null)
 {
@@ -215,7 +217,8 @@ public sealed class StoredChain(Action<BlockId>? pointed = null)
     {
         for (ulong n = Math.Max(1, first); n <= (last ?? first + 1); n++)
         {
-            bool isBroken = Row(n - 1) is { IsVisible: true } below && Row(n) is { IsVisible: true } row && row.Parent != below.Hash;
+            bool isBroken = Row(n - 1) is { IsVisible: true } below
+                && Row(n) is { IsVisible: true } row && row.Parent != below.Hash;
             if (!isBroken) OldBreaks.Remove(n);
             else if (!OldBreaks.Contains(n))
                 throw new SimulationException($"readers have block {n}, which does not descend from {n - 1}");

@@ -126,7 +126,8 @@ public sealed class ClientModel
         if (parent == _dazed) return new NodeRpcResponse(NodeStatusCode.Accepted);
         if (!_blocks.TryGetValue(parent, out (BlockId Id, Hash32) below)) return Keep(id, parent);
         if (_kind == ClientKind.Geth && id.Number > Head.Number + StatesMax) return new NodeRpcResponse(NodeStatusCode.Syncing);
-        if (_kind == ClientKind.Geth && below.Id.Number + StatesMax < Head.Number) return new NodeRpcResponse(NodeStatusCode.Accepted);
+        if (_kind == ClientKind.Geth && below.Id.Number + StatesMax < Head.Number)
+            return new NodeRpcResponse(NodeStatusCode.Accepted);
         Insert(id, parent);
         return new NodeRpcResponse(NodeStatusCode.Valid);
     }
@@ -151,7 +152,8 @@ public sealed class ClientModel
         }
 
         if (!IsBelow(safe, head)) return new NodeRpcResponse(NodeStatusCode.BadHeads, "safe block not available in database");
-        if (!IsBelow(finalized, head)) return new NodeRpcResponse(NodeStatusCode.BadHeads, "final block not available in database");
+        if (!IsBelow(finalized, head))
+            return new NodeRpcResponse(NodeStatusCode.BadHeads, "final block not available in database");
         (Safe, Finalized) = (safe ?? Safe, finalized ?? Finalized);
         return new NodeRpcResponse(NodeStatusCode.Valid);
     }

@@ -28,7 +28,8 @@ public abstract class SimCalls : INodeCalls
             : At(number) is { } block ? (block, null) : (null, new NodeRpcResponse(NodeStatusCode.Lacking)), default),
         (null, s_unreachable));
 
-    public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following) => CallAsync(() => Take(block), s_unreachable);
+    public Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following) =>
+        CallAsync(() => Take(block), s_unreachable);
 
     public Task<NodeStepResult> DoAsync(NodeStep step) => CallAsync(() => Do(step), new NodeStepResult.Failed(s_unreachable));
 

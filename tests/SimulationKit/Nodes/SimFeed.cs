@@ -4,8 +4,10 @@ using OpSync.Sync.Nodes;
 
 namespace OpSync.SimulationKit.Nodes;
 
-/// <summary>The product's <see cref="NodeRunner"/> and <see cref="NodeStepExecutor"/> for one node, in virtual time. Any chain can stand
-/// behind them.</summary>
+/// <summary>
+/// The product's <see cref="NodeRunner"/> and <see cref="NodeStepExecutor"/> for one node, in virtual time. Any chain can stand
+/// behind them.
+/// </summary>
 /// <param name="chain">The chain as the service knows it.</param>
 /// <param name="world">Time, chance and the rules of the world.</param>
 /// <param name="name">The node's name.</param>

@@ -127,8 +127,10 @@ public sealed class TurnWorld
         Store();
         foreach (string name in _turn.Out.Except(before)) Check(name, "is taken out");
         if (_random.Next(50) == 0) return;   // the answer is lost
-        foreach (string known in _scripts.Keys.Where(k => StageOf(k) != RollingRestartStage.Away).ToArray()) _scripts.Remove(known);
-        foreach (RollingRestartNode node in _turn.State!.Nodes.Where(n => n.Stage == RollingRestartStage.Away && !_scripts.ContainsKey(n.Name)))
+        foreach (string known in _scripts.Keys.Where(k => StageOf(k) != RollingRestartStage.Away).ToArray())
+            _scripts.Remove(known);
+        foreach (RollingRestartNode node in _turn.State!.Nodes.Where(
+            n => n.Stage == RollingRestartStage.Away && !_scripts.ContainsKey(n.Name)))
         {
             Check(node.Name, "is restarted");
             _scripts.Add(node.Name, null);

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>Runs the query texts as Orleans' ADO.NET providers do: by key, with named parameters, a null as a typed DBNull.</summary>
+/// <summary>
+/// Runs the query texts as Orleans' ADO.NET providers do: by key, with named parameters, a null as a typed DBNull.
+/// </summary>
 internal sealed class OrleansDatabase : IAsyncDisposable
 {
     private readonly PostgresOptions _options;
@@ -32,8 +34,11 @@ internal sealed class OrleansDatabase : IAsyncDisposable
         return new OrleansDatabase(options, source, queries);
     }
 
-    /// <summary>All rows of a query, each by the names of its columns; the providers do not mind their case, and nor does this.</summary>
-    public async Task<IReadOnlyList<Dictionary<string, object?>>> QueryAsync(string key, params (string Name, object? Value)[] parameters)
+    /// <summary>
+    /// All rows of a query, each by the names of its columns; the providers do not mind their case, and nor does this.
+    /// </summary>
+    public async Task<IReadOnlyList<Dictionary<string, object?>>> QueryAsync(
+        string key, params (string Name, object? Value)[] parameters)
     {
         await using NpgsqlConnection connection = await Source.OpenConnectionAsync(Token);
         await using NpgsqlCommand command = new(_queries[key], connection);

@@ -12,7 +12,8 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
 
     private static readonly string[] Columns =
     [
-        "Address", "DeploymentId", "Generation", "HostName", "IAmAliveTime", "Port", "ProxyPort", "SiloName", "StartTime", "Status",
+        "Address", "DeploymentId", "Generation", "HostName", "IAmAliveTime",
+        "Port", "ProxyPort", "SiloName", "StartTime", "Status",
         "SuspectTimes", "Version",
     ];
 
@@ -59,7 +60,8 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         Assert.Equal(1, row["Version"]);
         Assert.Equal(
             ("10.0.0.1", 11_111, 1, "silo-1", "host-1", Joining, 30_000, null, Start, Start.AddSeconds(1)),
-            (row["Address"], row["Port"], row["Generation"], row["SiloName"], row["HostName"], row["Status"], row["ProxyPort"], row["SuspectTimes"],
+            (row["Address"], row["Port"], row["Generation"], row["SiloName"],
+                row["HostName"], row["Status"], row["ProxyPort"], row["SuspectTimes"],
                 (DateTime)row["StartTime"]!, (DateTime)row["IAmAliveTime"]!));
         Assert.Equal(1, await InsertAsync(2, version: 1));
         Assert.Equal([2, 2], (await ReadAllAsync("d")).Select(r => (int)r["Version"]!));
@@ -147,7 +149,8 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         await UpdateAsync(1, Active, version: 4);
         await UpdateAsync(2, Active, version: 5);
         await UpdateAsync(3, Active, version: 6);
-        Dictionary<string, object?> row = Assert.Single(await _database.QueryAsync("GatewaysQueryKey", ("DeploymentId", "d"), ("Status", Active)));
+        Dictionary<string, object?> row = Assert.Single(
+            await _database.QueryAsync("GatewaysQueryKey", ("DeploymentId", "d"), ("Status", Active)));
         Assert.Equal(["Address", "Generation", "ProxyPort"], row.Keys.Order(StringComparer.Ordinal));
         Assert.Equal(("10.0.0.1", 30_001, 1), (row["Address"], row["ProxyPort"], row["Generation"]));
     }
@@ -161,7 +164,8 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         await UpdateAsync(2, Dead, version: 4);
         await _database.QueryAsync("UpdateIAmAlivetimeKey", [.. Silo("d", 3), ("IAmAliveTime", Start.AddDays(2))]);
         await _database.QueryAsync("CleanupDefunctSiloEntriesKey", ("DeploymentId", "d"), ("IAmAliveTime", Start.AddDays(1)));
-        Assert.Equal(["silo-1", "silo-3"], (await ReadAllAsync("d")).Select(r => (string)r["SiloName"]!).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["silo-1", "silo-3"], (await ReadAllAsync("d")).Select(r => (string)r["SiloName"]!).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -176,15 +180,18 @@ public sealed class OrleansMembershipTests : IAsyncLifetime
         Assert.Equal("silo-1", Assert.Single(await ReadAllAsync("other"))["SiloName"]);
     }
 
-    private Task<object?> MakeVersionAsync(string deployment) => _database.ValueAsync("InsertMembershipVersionKey", ("DeploymentId", deployment));
+    private Task<object?> MakeVersionAsync(string deployment) =>
+        _database.ValueAsync("InsertMembershipVersionKey", ("DeploymentId", deployment));
 
-    private Task<object?> InsertAsync(int silo, int version, int? proxyPort = 30_000) => ValueOfInsertAsync("d", silo, version, proxyPort);
+    private Task<object?> InsertAsync(int silo, int version, int? proxyPort = 30_000) =>
+        ValueOfInsertAsync("d", silo, version, proxyPort);
 
     private Task<object?> ValueOfInsertAsync(string deployment, int silo, int version, int? proxyPort) => _database.ValueAsync(
         "InsertMembershipKey",
         [
             .. Silo(deployment, silo), ("SiloName", $"silo-{silo}"), ("HostName", $"host-{silo}"), ("Status", Joining),
-            ("ProxyPort", proxyPort is { } port ? port : DbType.Int32), ("StartTime", Start), ("IAmAliveTime", Start.AddSeconds(1)), ("Version", version),
+            ("ProxyPort", proxyPort is { } port ? port : DbType.Int32), ("StartTime", Start),
+            ("IAmAliveTime", Start.AddSeconds(1)), ("Version", version),
         ]);
 
     private Task<object?> UpdateAsync(int silo, int status, int version, string? suspects = null) => _database.ValueAsync(

@@ -22,12 +22,16 @@ public sealed class OrleansReminderTests : IAsyncLifetime
         Dictionary<string, object?> row = Assert.Single(await _database.QueryAsync(
             "ReadReminderRowKey", ("ServiceId", "s"), ("GrainId", "chain/10"), ("ReminderName", "poke")));
         Assert.Equal(["GrainId", "Period", "ReminderName", "StartTime", "Version"], row.Keys.Order(StringComparer.Ordinal));
-        Assert.Equal(("chain/10", "poke", Start, 1_200_000_000L, 1), (row["GrainId"], row["ReminderName"], (DateTime)row["StartTime"]!, row["Period"], row["Version"]));
+        Assert.Equal(
+            ("chain/10", "poke", Start, 1_200_000_000L, 1),
+            (row["GrainId"], row["ReminderName"], (DateTime)row["StartTime"]!, row["Period"], row["Version"]));
         Assert.Equal(
             ["other", "poke"],
-            (await _database.QueryAsync("ReadReminderRowsKey", ("ServiceId", "s"), ("GrainId", "chain/10"))).Select(r => (string)r["ReminderName"]!).Order(StringComparer.Ordinal));
+            (await _database.QueryAsync("ReadReminderRowsKey", ("ServiceId", "s"), ("GrainId", "chain/10")))
+                .Select(r => (string)r["ReminderName"]!).Order(StringComparer.Ordinal));
         Assert.Empty(await _database.QueryAsync("ReadReminderRowsKey", ("ServiceId", "other"), ("GrainId", "chain/10")));
-        Assert.Empty(await _database.QueryAsync("ReadReminderRowKey", ("ServiceId", "s"), ("GrainId", "chain/10"), ("ReminderName", "none")));
+        Assert.Empty(await _database.QueryAsync(
+            "ReadReminderRowKey", ("ServiceId", "s"), ("GrainId", "chain/10"), ("ReminderName", "none")));
     }
 
     [Fact]
@@ -68,14 +72,17 @@ public sealed class OrleansReminderTests : IAsyncLifetime
         Assert.Equal(Enumerable.Range(0, 12), versions.Select(v => (int)v!).Order());
     }
 
-    private Task<object?> UpsertAsync(string grain, string name, int hash, long period, string service = "s") => _database.ValueAsync(
-        "UpsertReminderRowKey",
-        ("ServiceId", service), ("GrainId", grain), ("ReminderName", name), ("StartTime", Start), ("Period", period), ("GrainHash", hash));
+    private Task<object?> UpsertAsync(string grain, string name, int hash, long period, string service = "s") =>
+        _database.ValueAsync(
+            "UpsertReminderRowKey",
+            ("ServiceId", service), ("GrainId", grain), ("ReminderName", name),
+            ("StartTime", Start), ("Period", period), ("GrainHash", hash));
 
     private Task<object?> DeleteReminderAsync(string grain, string name, int version) => _database.ValueAsync(
         "DeleteReminderRowKey", ("ServiceId", "s"), ("GrainId", grain), ("ReminderName", name), ("Version", version));
 
     private async Task<IEnumerable<string>> RingAsync(string key, int begin, int end) =>
         (await _database.QueryAsync(key, ("ServiceId", "s"), ("BeginHash", begin), ("EndHash", end)))
-            .Select(r => (string)r["GrainId"]!).OrderBy(g => int.Parse(g[1..], System.Globalization.CultureInfo.InvariantCulture));
+            .Select(r => (string)r["GrainId"]!)
+            .OrderBy(g => int.Parse(g[1..], System.Globalization.CultureInfo.InvariantCulture));
 }

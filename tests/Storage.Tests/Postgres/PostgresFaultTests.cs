@@ -9,8 +9,10 @@ using Xunit;
 
 namespace OpSync.Storage.Tests.Postgres;
 
-/// <summary>Connections that break, a server that restarts, freezes or runs out of disk: what was acknowledged is there, and writing
-/// goes on.</summary>
+/// <summary>
+/// Connections that break, a server that restarts, freezes or runs out of disk: what was acknowledged is there, and writing
+/// goes on.
+/// </summary>
 public sealed class PostgresFaultTests : IAsyncLifetime
 {
     private const ulong Group = 16;
@@ -114,7 +116,9 @@ public sealed class PostgresFaultTests : IAsyncLifetime
     {
         string disk = Directory.CreateDirectory(Path.Combine(_server!.Directory, "disk")).FullName;
         Skip.Unless(Environment.UserName == "root", "Needs root, to mount a small file system.");
-        Skip.Unless(await CommandAsync("mount", "-t", "tmpfs", "-o", "size=8m,uid=postgres,gid=postgres,mode=700", "tmpfs", disk), "A tmpfs cannot be mounted here.");
+        Skip.Unless(
+            await CommandAsync("mount", "-t", "tmpfs", "-o", "size=8m,uid=postgres,gid=postgres,mode=700", "tmpfs", disk),
+            "A tmpfs cannot be mounted here.");
         try
         {
             await using NpgsqlDataSource source = NpgsqlDataSource.Create(_options.ConnectionString);
@@ -227,7 +231,11 @@ public sealed class PostgresFaultTests : IAsyncLifetime
         for (int group = first; group < end; group++)
         {
             ulong number = (ulong)group * Group;
-            AppendItem[] items = [.. Enumerable.Range(0, (int)Group).Select(i => new AppendItem(_chain.Block(number + (ulong)i, wireMax), TrustRank.Configured))];
+            AppendItem[] items =
+            [
+                .. Enumerable.Range(0, (int)Group)
+                    .Select(i => new AppendItem(_chain.Block(number + (ulong)i, wireMax), TrustRank.Configured))
+            ];
             Assert.All(await _store.AppendAsync(items, Token), r => Assert.Null(r.Conflict));
         }
     }
@@ -260,7 +268,8 @@ public sealed class PostgresFaultTests : IAsyncLifetime
 
             // Only those amid a transaction: the batch is on its way, or waits for its commit.
             await using NpgsqlCommand command = source.CreateCommand(
-                "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE application_name = 'opsync' AND xact_start IS NOT NULL AND random() < 0.3");
+                "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE application_name = 'opsync' "
+                + "AND xact_start IS NOT NULL AND random() < 0.3");
             long more = (long)(await command.ExecuteScalarAsync(Token))!;
             cutHere += more;
             Interlocked.Add(ref _cut, (int)more);

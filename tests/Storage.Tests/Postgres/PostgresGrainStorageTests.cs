@@ -59,8 +59,10 @@ public sealed class PostgresGrainStorageTests : GrainStorageContract
     public async Task Rows_of_the_release_before_open_and_are_written_on()
     {
         await _database!.DisposeAsync();
-        await ExecuteAsync("DROP SCHEMA " + new NpgsqlConnectionStringBuilder(_options!.ConnectionString).SearchPath + " CASCADE; CREATE SCHEMA " + new NpgsqlConnectionStringBuilder(_options.ConnectionString).SearchPath);
-        await PostgresDatabase.QueryAsync(_options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(3)], Token), Token);
+        await ExecuteAsync("DROP SCHEMA " + new NpgsqlConnectionStringBuilder(_options!.ConnectionString).SearchPath
+            + " CASCADE; CREATE SCHEMA " + new NpgsqlConnectionStringBuilder(_options.ConnectionString).SearchPath);
+        await PostgresDatabase.QueryAsync(
+            _options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(3)], Token), Token);
         await ExecuteAsync("""
             INSERT INTO opsync_state (grain_type, grain_key, name, version, payload)
             VALUES ('chain', '10', 'state', nextval('opsync_state_version') + 41, '\x01000000' || convert_to('{"epoch":7}', 'UTF8'))
@@ -68,7 +70,9 @@ public sealed class PostgresGrainStorageTests : GrainStorageContract
         await ReopenAsync();
 
         GrainState<Persisted> read = await ReadAsync("state", Chain);
-        Assert.Equal((1, "{\"epoch\":7}", "42", true), (read.State!.Version, System.Text.Encoding.UTF8.GetString(read.State.Json), read.ETag, read.RecordExists));
+        Assert.Equal(
+            (1, "{\"epoch\":7}", "42", true),
+            (read.State!.Version, System.Text.Encoding.UTF8.GetString(read.State.Json), read.ETag, read.RecordExists));
         read.State.Json = [];
         await Storage.WriteStateAsync("state", Chain, read);
         Assert.Equal(read.ETag, (await ReadAsync("state", Chain)).ETag);

@@ -98,14 +98,16 @@ public sealed class PostgresMembersTests : IAsyncLifetime
         await using OrleansDatabase database = await OrleansDatabase.OpenAsync();
         await database.QueryAsync("InsertMembershipVersionKey", ("DeploymentId", "c"));
         await database.QueryAsync(
-            "InsertMembershipKey", ("DeploymentId", "c"), ("Address", "10.0.0.1"), ("Port", 1), ("Generation", 1), ("SiloName", "s"), ("HostName", "h"),
+            "InsertMembershipKey", ("DeploymentId", "c"), ("Address", "10.0.0.1"),
+            ("Port", 1), ("Generation", 1), ("SiloName", "s"), ("HostName", "h"),
             ("Status", Active), ("ProxyPort", 2), ("StartTime", s_now), ("IAmAliveTime", s_now), ("Version", 0));
         await using NpgsqlCommand select = database.Source.CreateCommand("SELECT contract FROM orleansmembershiptable");
         Assert.Equal(PostgresMembers.Contract, await select.ExecuteScalarAsync(Token));
     }
 
     private Task MigrateAsync(int schema) =>
-        PostgresDatabase.QueryAsync(_options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(schema)], Token), Token);
+        PostgresDatabase.QueryAsync(
+            _options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(schema)], Token), Token);
 
     /// <summary>A silo as the release before wrote it.</summary>
     private async Task AddAsync(string name, int status, int ageSeconds)

@@ -39,7 +39,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     [Fact]
     public async Task Migrate_by_several_processes_at_once_applies_everything_once()
     {
-        IReadOnlyList<PostgresMigration>[] applied = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => PostgresDatabase.MigrateAsync(_options, Token)));
+        IReadOnlyList<PostgresMigration>[] applied = await Task.WhenAll(
+            Enumerable.Range(0, 5).Select(_ => PostgresDatabase.MigrateAsync(_options, Token)));
         Assert.Equal(PostgresMigration.All, applied.SelectMany(a => a));
     }
 
@@ -55,8 +56,11 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     public async Task Newer_schema_is_refused_and_left_alone()
     {
         await PostgresDatabase.MigrateAsync(_options, Token);
-        await ExecuteAsync($"INSERT INTO opsync_migrations (number, name, checksum) VALUES ({PostgresMigration.All.Count + 1}, '0099-later', '\\x00')");
-        DatabaseRefusedException migrate = await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresDatabase.MigrateAsync(_options, Token));
+        await ExecuteAsync(
+            $"INSERT INTO opsync_migrations (number, name, checksum) VALUES ({PostgresMigration.All.Count + 1}, "
+            + $"'0099-later', '\\x00')");
+        DatabaseRefusedException migrate = await Assert.ThrowsAsync<DatabaseRefusedException>(
+            () => PostgresDatabase.MigrateAsync(_options, Token));
         DatabaseRefusedException open = await Assert.ThrowsAsync<DatabaseRefusedException>(
             () => PostgresDatabase.OpenAsync(_options with { MigrateAtStart = false }, null, Token));
         Assert.Equal((DatabaseRefusal.NewerSchema, DatabaseRefusal.NewerSchema), (migrate.Reason, open.Reason));
@@ -68,7 +72,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     {
         await PostgresDatabase.MigrateAsync(_options, Token);
         await ExecuteAsync("UPDATE opsync_migrations SET checksum = '\\x00' WHERE number = 2");
-        DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(() => PostgresDatabase.MigrateAsync(_options, Token));
+        DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(
+            () => PostgresDatabase.MigrateAsync(_options, Token));
         Assert.Equal(DatabaseRefusal.ChangedMigration, refused.Reason);
         Assert.Contains("0002-state", refused.Message, StringComparison.Ordinal);
     }
@@ -76,7 +81,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     [Fact]
     public async Task Older_schema_is_brought_up_to_date()
     {
-        await PostgresDatabase.QueryAsync(_options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(2)], Token), Token);
+        await PostgresDatabase.QueryAsync(
+            _options, c => PostgresSchema.MigrateAsync(c, [.. PostgresMigration.All.Take(2)], Token), Token);
         Assert.Equal(PostgresMigration.All.Skip(2), await PostgresDatabase.MigrateAsync(_options, Token));
     }
 
@@ -89,7 +95,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
         Assert.Contains("opsync migrate", refused.Message, StringComparison.Ordinal);
         Assert.Empty(await TablesAsync());
         await PostgresDatabase.MigrateAsync(_options, Token);
-        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(_options with { MigrateAtStart = false }, null, Token);
+        await using PostgresDatabase database = await PostgresDatabase.OpenAsync(
+            _options with { MigrateAtStart = false }, null, Token);
     }
 
     [Fact]
@@ -98,7 +105,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
         await using PostgresDatabase database = await PostgresDatabase.OpenAsync(_options, null, Token);
         await database.OpenBlocksAsync(TestChain.Identity, Token);
         ChainIdentity other = TestChain.Identity with { GenesisHash = default(Hash32) };
-        DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(() => database.OpenBlocksAsync(other, Token));
+        DatabaseRefusedException refused = await Assert.ThrowsAsync<DatabaseRefusedException>(
+            () => database.OpenBlocksAsync(other, Token));
         Assert.Equal(DatabaseRefusal.OtherChain, refused.Reason);
         await database.OpenBlocksAsync(new ChainIdentity(ulong.MaxValue, default), Token);
         await database.OpenBlocksAsync(TestChain.Identity, Token);
@@ -110,7 +118,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     [InlineData("Host=h;Password=hunter2;Nonsense=1")]
     public void Connection_string_that_cannot_be_used_is_refused_without_repeating_it(string text)
     {
-        DatabaseRefusedException refused = Assert.Throws<DatabaseRefusedException>(() => new PostgresOptions { ConnectionString = text }.CheckConnectionString());
+        DatabaseRefusedException refused = Assert.Throws<DatabaseRefusedException>(
+            () => new PostgresOptions { ConnectionString = text }.CheckConnectionString());
         Assert.Equal(DatabaseRefusal.BadConnectionString, refused.Reason);
         Assert.DoesNotContain("hunter2", refused.ToString(), StringComparison.Ordinal);
     }
@@ -123,7 +132,10 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
             NpgsqlConnectionStringBuilder text = new(database.Source.ConnectionString);
             Assert.Equal((8, 15, "opsync"), (text.MaxPoolSize, text.CommandTimeout, text.ApplicationName));
         }
-        PostgresOptions spelled = _options with { ConnectionString = _options.ConnectionString + ";MaxPoolSize=5;Command Timeout=9;Application Name=mine" };
+        PostgresOptions spelled = _options with
+        {
+            ConnectionString = _options.ConnectionString + ";MaxPoolSize=5;Command Timeout=9;Application Name=mine"
+        };
         await using (PostgresDatabase database = await PostgresDatabase.OpenAsync(spelled, null, Token))
         {
             NpgsqlConnectionStringBuilder text = new(database.Source.ConnectionString);
@@ -134,8 +146,10 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     [Fact]
     public async Task Server_that_cannot_be_reached_is_named()
     {
-        PostgresOptions options = new() { ConnectionString = "Host=/nowhere;Username=u;Password=hunter2;Database=d", RetryTime = TimeSpan.Zero };
-        StoreUnavailableException failed = await Assert.ThrowsAsync<StoreUnavailableException>(() => PostgresDatabase.OpenAsync(options, null, Token));
+        PostgresOptions options =
+            new() { ConnectionString = "Host=/nowhere;Username=u;Password=hunter2;Database=d", RetryTime = TimeSpan.Zero };
+        StoreUnavailableException failed = await Assert.ThrowsAsync<StoreUnavailableException>(
+            () => PostgresDatabase.OpenAsync(options, null, Token));
         Assert.Contains("/nowhere", failed.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", failed.ToString(), StringComparison.Ordinal);
     }
@@ -143,7 +157,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     [Fact]
     public async Task Second_process_is_kept_out_until_the_first_has_gone()
     {
-        await using PostgresDatabase mine = await PostgresDatabase.OpenAsync(_options, null, Token), theirs = await PostgresDatabase.OpenAsync(_options, null, Token);
+        await using PostgresDatabase mine = await PostgresDatabase.OpenAsync(_options, null, Token),
+            theirs = await PostgresDatabase.OpenAsync(_options, null, Token);
         PostgresSchemaLock first = await PostgresSchemaLock.TakeAsync(mine, null, Token);
         Task<PostgresSchemaLock> second = PostgresSchemaLock.TakeAsync(theirs, null, Token);
         Assert.False(second.IsCompleted);
@@ -178,7 +193,8 @@ public sealed class PostgresSchemaTests : IAsyncLifetime
     private async Task<IReadOnlyList<string>> TablesAsync()
     {
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(_options.ConnectionString);
-        await using NpgsqlCommand command = source.CreateCommand("SELECT tablename FROM pg_tables WHERE schemaname = current_schema()");
+        await using NpgsqlCommand command = source.CreateCommand(
+            "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()");
         await using NpgsqlDataReader reader = await command.ExecuteReaderAsync(Token);
         List<string> tables = [];
         while (await reader.ReadAsync(Token)) tables.Add(reader.GetString(0));

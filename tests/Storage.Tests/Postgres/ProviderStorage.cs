@@ -15,10 +15,13 @@ internal static class ProviderStorage
 
     public static async Task<IGrainStorage> StartAsync(PostgresDatabase database)
     {
-        IServiceProvider services = new ServiceCollection().AddLogging().AddSerializer().Configure<ClusterOptions>(static o => o.ServiceId = o.ClusterId = "test")
+        IServiceProvider services = new ServiceCollection().AddLogging().AddSerializer()
+            .Configure<ClusterOptions>(static o => o.ServiceId = o.ClusterId = "test")
             .AddPostgresGrainStorage(Name, database).BuildServiceProvider();
         SiloLifecycleSubject lifecycle = new(NullLogger<SiloLifecycleSubject>.Instance);
-        foreach (ILifecycleParticipant<ISiloLifecycle> participant in services.GetServices<ILifecycleParticipant<ISiloLifecycle>>()) participant.Participate(lifecycle);
+        foreach (ILifecycleParticipant<ISiloLifecycle> participant in
+            services.GetServices<ILifecycleParticipant<ISiloLifecycle>>())
+            participant.Participate(lifecycle);
         await lifecycle.OnStart();
         return services.GetRequiredKeyedService<IGrainStorage>(Name);
     }

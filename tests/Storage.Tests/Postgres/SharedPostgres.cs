@@ -38,13 +38,15 @@ public sealed class SharedPostgres : IAsyncDisposable
     public static async Task<PostgresOptions> NewSchemaAsync(string server)
     {
         string schema = $"t_{Guid.NewGuid():N}";
-        await using NpgsqlConnection connection = new(new NpgsqlConnectionStringBuilder(server) { Pooling = false }.ConnectionString);
+        await using NpgsqlConnection connection = new(
+            new NpgsqlConnectionStringBuilder(server) { Pooling = false }.ConnectionString);
         await connection.OpenAsync();
         await using NpgsqlCommand create = new($"CREATE SCHEMA {schema}", connection);
         await create.ExecuteNonQueryAsync();
         return new PostgresOptions
         {
-            ConnectionString = new NpgsqlConnectionStringBuilder(server) { SearchPath = schema, MinPoolSize = 0 }.ConnectionString,
+            ConnectionString =
+                new NpgsqlConnectionStringBuilder(server) { SearchPath = schema, MinPoolSize = 0 }.ConnectionString,
             PageLength = 700,
             ConnectionsMax = 8,
         };
@@ -53,7 +55,8 @@ public sealed class SharedPostgres : IAsyncDisposable
     /// <summary>Takes the schema away with everything in it.</summary>
     public static async Task DropAsync(PostgresOptions options)
     {
-        await using NpgsqlConnection connection = new(new NpgsqlConnectionStringBuilder(options.ConnectionString) { Pooling = false }.ConnectionString);
+        await using NpgsqlConnection connection = new(
+            new NpgsqlConnectionStringBuilder(options.ConnectionString) { Pooling = false }.ConnectionString);
         await connection.OpenAsync();
         string schema = new NpgsqlConnectionStringBuilder(options.ConnectionString).SearchPath!;
         await using NpgsqlCommand drop = new($"DROP SCHEMA {schema} CASCADE", connection);

@@ -23,7 +23,8 @@ public sealed class TwoSilosTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _options = await SharedPostgres.NewSchemaAsync();
-        PostgresDatabase[] databases = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => PostgresDatabase.OpenAsync(_options, null, Token)));
+        PostgresDatabase[] databases = await Task.WhenAll(
+            Enumerable.Range(0, 3).Select(_ => PostgresDatabase.OpenAsync(_options, null, Token)));
         _databases.AddRange(databases);
         _stores.AddRange(await Task.WhenAll(databases.Select(d => d.OpenBlocksAsync(TestChain.Identity, Token))));
     }
@@ -56,7 +57,9 @@ public sealed class TwoSilosTests : IAsyncLifetime
         foreach (PostgresBlockStore store in _stores)
         {
             Assert.Equal(top, await store.CountAsync(Token));
-            Assert.Equal(new BlockRange(0, top - 1), Assert.Single(await store.GetIslandsAsync(Everything, TrustRank.Caller, Token)).Range);
+            Assert.Equal(
+                new BlockRange(0, top - 1),
+                Assert.Single(await store.GetIslandsAsync(Everything, TrustRank.Caller, Token)).Range);
         }
     }
 
@@ -121,7 +124,8 @@ public sealed class TwoSilosTests : IAsyncLifetime
                 AppendItem[] items =
                 [
                     .. Enumerable.Range(0, random.Next(1, 8)).Select(_ =>
-                        new TestChain(random.Next(1, 4)).Item((ulong)random.Next((int)heights), ranks[random.Next(ranks.Length)])),
+                        new TestChain(random.Next(1, 4))
+                            .Item((ulong)random.Next((int)heights), ranks[random.Next(ranks.Length)])),
                 ];
                 await store.AppendAsync(items, Token);
             }
@@ -144,12 +148,14 @@ public sealed class TwoSilosTests : IAsyncLifetime
         await _stores[0].AppendAsync(_chain.Items(0, 199, TrustRank.Caller), Token);
         Task raising = Task.Run(async () =>
         {
-            for (ulong n = 199; n > 100; n -= 9) await _stores[0].RaiseRankAsync(new Anchor(n, _chain.Hash(n), TrustRank.Safe), 0, Token);
+            for (ulong n = 199; n > 100; n -= 9)
+                await _stores[0].RaiseRankAsync(new Anchor(n, _chain.Hash(n), TrustRank.Safe), 0, Token);
         }, Token);
         await Task.WhenAll(Enumerable.Range(0, 20).Select(i => _stores[1 + (i % 2)].AppendAsync(
             [.. _chain.Items(0, 199, TrustRank.Signed), .. _fork.Items(0, 199, TrustRank.Caller)], Token).AsTask()));
         await raising;
-        Assert.Equal(new BlockRange(0, 199), Assert.Single(await _stores[2].GetIslandsAsync(Everything, TrustRank.Safe, Token)).Range);
+        Assert.Equal(
+            new BlockRange(0, 199), Assert.Single(await _stores[2].GetIslandsAsync(Everything, TrustRank.Safe, Token)).Range);
     }
 
     [Fact]
@@ -180,7 +186,8 @@ public sealed class TwoSilosTests : IAsyncLifetime
         await Task.WhenAll(writers);
         foreach (BlockRun island in await _stores[0].GetIslandsAsync(Everything, TrustRank.None, Token))
         {
-            IReadOnlyList<StoredBlock> blocks = await _stores[1].ReadAsync(island.Range, TrustRank.None, int.MaxValue, long.MaxValue, Token);
+            IReadOnlyList<StoredBlock> blocks = await _stores[1]
+                .ReadAsync(island.Range, TrustRank.None, int.MaxValue, long.MaxValue, Token);
             Assert.Equal(island.Range.Count, (ulong)blocks.Count);
             Assert.All(blocks, b => Assert.True(TestChain.Same(_chain.Block(b.Number), b)));
         }

@@ -58,7 +58,8 @@ public sealed class ByteBudgetTests
     [Fact]
     public void What_never_fits_and_what_was_never_taken_are_bugs_of_the_caller()
     {
-        Assert.Throws<ArgumentOutOfRangeException>(() => { _ = _budget.TakeAsync(23 * MiB, urgent: false, priority: 0, CancellationToken.None); });
+        Assert.Throws<ArgumentOutOfRangeException>(
+            () => { _ = _budget.TakeAsync(23 * MiB, urgent: false, priority: 0, CancellationToken.None); });
         Assert.Throws<InvalidOperationException>(() => _budget.Return(1, urgent: false));
         Assert.Throws<ArgumentOutOfRangeException>(() => new ByteBudget(ByteBudget.Reserve));
     }

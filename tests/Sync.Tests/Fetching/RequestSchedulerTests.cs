@@ -116,7 +116,8 @@ public sealed class RequestSchedulerTests
     public void Peer_that_is_to_be_last_is_asked_only_for_what_no_other_gives()
     {
         RequestScheduler requests = Create(new HeightOrder(10, 2), "a");
-        requests.SetPeers([new AvailablePeer(new PeerKey("a"), 1), new AvailablePeer(new PeerKey("last"), 10, Order: PeerPreference.Last)]);
+        requests.SetPeers(
+            [new AvailablePeer(new PeerKey("a"), 1), new AvailablePeer(new PeerKey("last"), 10, Order: PeerPreference.Last)]);
         (PeerKey peer, BlockRequest item) = Assert.Single(Asked(requests));
         Assert.Equal("a", peer.Value);
         Fail(requests, peer, item, FetchOutcome.NotFound);

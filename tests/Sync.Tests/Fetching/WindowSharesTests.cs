@@ -129,7 +129,11 @@ public sealed class WindowSharesTests
         {
             WindowShares shares = new(random.NextInt64(1, 200 * MiB), random.Next(1, 20_000));
             (RangeKey Key, int Priority, WindowShare Wanted)[] ranges =
-                [.. Enumerable.Range(0, random.Next(1, 40)).Select(i => (new RangeKey(10, $"{i}", 1), random.Next(3), new WindowShare(random.NextInt64(100 * MiB), random.Next(5_000))))];
+            [
+                .. Enumerable.Range(0, random.Next(1, 40)).Select(i =>
+                    (new RangeKey(10, $"{i}", 1), random.Next(3),
+                        new WindowShare(random.NextInt64(100 * MiB), random.Next(5_000))))
+            ];
             foreach (var (key, priority, wanted) in ranges) shares.UpdateClaim(key, priority, wanted, TimeSpan.Zero);
             WindowShare[] given = [.. ranges.Select(r => shares.UpdateClaim(r.Key, r.Priority, r.Wanted, TimeSpan.Zero))];
             Assert.True(given.Sum(g => g.Bytes) <= shares.Bytes, $"round {round}");

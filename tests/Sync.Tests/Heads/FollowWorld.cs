@@ -106,7 +106,8 @@ internal sealed class FollowWorld
         string node, string client, BlockId? refused, BlockId? executed = null, string run = "", string machine = "",
         bool isWitness = false)
     {
-        _look.OnClientStatus(new ClientHeadStatus(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
+        _look.OnClientStatus(
+            new ClientHeadStatus(node, client, machine, executed, refused, run, IsKept: true, isWitness), (Instant)Now);
         Tick();
     }
 

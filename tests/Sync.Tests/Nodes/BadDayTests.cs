@@ -77,7 +77,9 @@ public sealed class BadDayTests
         EngineDriver queue = new(new EngineDriverOptions { Refused = chain[300] }, now);
         Look("1");
         Assert.Equal((chain[299], null), queue.Report);
-        queue.On(new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(NodeStatusCode.Invalid), chain[300]), now);
+        queue.On(
+            new NodeStepResult.Pushed(null, 0, PushStopReason.Refused, new NodeRpcResponse(NodeStatusCode.Invalid), chain[300]),
+            now);
         Look("1");
         Assert.Equal((chain[299], chain[300]), queue.Report);
         Look("2");
@@ -86,7 +88,8 @@ public sealed class BadDayTests
         Assert.Equal((null, null), queue.Report);
 
         void Look(string version) => queue.On(
-            new NodeStepResult.Looked(new NodeHeads(chain[299], Software: new NodeSoftwareInfo("reth", version)), HeadRelation.Canonical),
+            new NodeStepResult.Looked(
+                new NodeHeads(chain[299], Software: new NodeSoftwareInfo("reth", version)), HeadRelation.Canonical),
             now);
     }
 

@@ -94,7 +94,8 @@ internal sealed class EngineWorld : ListStore
             Now += TimeSpan.FromMilliseconds(1);
             if (step is NodeStep.Wait wait)
             {
-                if (!holds()) Now += wait.Timeout < end - Now ? wait.Timeout : end - Now;   // whoever changes something then wakes it
+                // whoever changes something then wakes it
+                if (!holds()) Now += wait.Timeout < end - Now ? wait.Timeout : end - Now;
                 continue;
             }
 

@@ -44,7 +44,8 @@ internal class ListStore : INodeStore
     }
 
     /// <summary>Carries a step out as the product does. Nothing waits here.</summary>
-    public NodeStepResult Do(NodeStep step, INodeCalls node) => new NodeStepExecutor(this).DoAsync(step, node).GetAwaiter().GetResult();
+    public NodeStepResult Do(NodeStep step, INodeCalls node) =>
+        new NodeStepExecutor(this).DoAsync(step, node).GetAwaiter().GetResult();
 
     public ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
         new(Has(number) ? new CanonicalEntry(number, At(number).Hash, RankAt(number)) : null);

@@ -102,7 +102,9 @@ public sealed class OpNodeDriverTests
                 switch (step)
                 {
                     case NodeStep.Wait wait: now += wait.Timeout; break;
-                    case var _ when isBad: queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now); break;
+                    case var _ when isBad:
+                        queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), now);
+                        break;
                     case NodeStep.Look:
                         while (waiting.Remove(head + 1)) head++;
                         waiting.RemoveWhere(n => n <= head);

@@ -37,7 +37,8 @@ public sealed class PendingCallStatusTests
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(9)));
         Assert.True(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(10)));
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Choose(Block, null, null), TimeSpan.FromMinutes(10)));
-        Assert.False(PendingCallStatus.IsStuck(new NodeStep.Look(), TimeSpan.FromHours(1)));   // perhaps only OpSync cannot reach it
+        // perhaps only OpSync cannot reach it
+        Assert.False(PendingCallStatus.IsStuck(new NodeStep.Look(), TimeSpan.FromHours(1)));
     }
 
     /// <summary>With a sequencer that had stopped, clients were shown at the tip.</summary>

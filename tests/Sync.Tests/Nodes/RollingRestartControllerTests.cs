@@ -103,7 +103,8 @@ public sealed class RollingRestartControllerTests
         Assert.Equal("Done Away", Pass(4));   // its script runs again
         Assert.NotNull(Call("four"));         // somebody else is at it
         Assert.NotNull(_turn.Begin(new RollingRestartSpec("three", ["a"], s_rules), [.. _fleet.Values], _now));
-        Assert.Null(_turn.Begin(new RollingRestartSpec("three", ["a"], s_rules) { IsFromStart = true }, [.. _fleet.Values], _now));
+        Assert.Null(
+            _turn.Begin(new RollingRestartSpec("three", ["a"], s_rules) { IsFromStart = true }, [.. _fleet.Values], _now));
     }
 
     /// <summary>On Kubernetes a client has another address after a restart, and may be known by that.</summary>

@@ -111,9 +111,12 @@ public sealed class ClusterBlocklistTests
     }
 
     private static BlocklistEntry Ban(string peer, int? minutes, long sequence = 0) =>
-        new(peer, IsPeer: true, minutes is { } length ? s_now.AddMinutes(length) : null, ["192.0.2.1"], ByOperator: false, Sequence: sequence);
+        new(
+            peer, IsPeer: true, minutes is { } length ? s_now.AddMinutes(length) : null,
+            ["192.0.2.1"], ByOperator: false, Sequence: sequence);
 
-    private static string Names(IEnumerable<BlocklistEntry> entries) => string.Join(' ', entries.Select(e => e.Subject).Order(StringComparer.Ordinal));
+    private static string Names(IEnumerable<BlocklistEntry> entries) =>
+        string.Join(' ', entries.Select(e => e.Subject).Order(StringComparer.Ordinal));
 
     private (bool IsWhole, string Names) Hear(long known)
     {

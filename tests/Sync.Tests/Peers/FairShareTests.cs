@@ -74,7 +74,8 @@ public sealed class FairShareTests
     [Fact]
     public void Those_who_ask_in_vain_get_one_in_sixteen_together_and_all_of_it_alone()
     {
-        PeerRequester busy = new("busy"), here = new("here", PeerRequester.UnproductivePriority(0)), there = new("there", PeerRequester.UnproductivePriority(0));
+        PeerRequester busy = new("busy"), here = new("here", PeerRequester.UnproductivePriority(0)),
+            there = new("there", PeerRequester.UnproductivePriority(0));
         for (int i = 0; i < 1_700; i++) Round(1, here, there, busy);
         Assert.Equal(1_600, _got["busy"], tolerance: 20.0);
         Assert.Equal(1_700, _got.Values.Sum());
@@ -90,7 +91,8 @@ public sealed class FairShareTests
     [Fact]
     public void Newcomers_of_a_crowd_get_one_in_four_together_until_each_was_there_once()
     {
-        PeerRequester[] crowd = [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}", PeerRequester.UnproductivePriority(0)))];
+        PeerRequester[] crowd =
+            [.. Enumerable.Range(0, 100).Select(i => new PeerRequester($"{i}", PeerRequester.UnproductivePriority(0)))];
         for (int i = 0; i < 100; i++) Round(1, [new PeerRequester("busy"), .. crowd]);
         Assert.Equal(100, _got["busy"]);
         Assert.Equal(8 + 33, crowd.Sum(c => _got[c.Id]), tolerance: 3.0);   // eight of them at once

@@ -63,7 +63,9 @@ public sealed class PeerPolicyRulesTests
 
         Assert.True(policy.SetRules(Chain, "new", s_wall));
         PeerSnapshot snapshot = policy.Snapshot(default, s_wall);
-        Assert.Equal((0, null, true, s_wall.AddDays(1), 0), (snapshot.Score, snapshot.CooldownUntil, snapshot.Blocked, snapshot.BannedUntil, snapshot.Bans));
+        Assert.Equal(
+            (0, null, true, s_wall.AddDays(1), 0),
+            (snapshot.Score, snapshot.CooldownUntil, snapshot.Blocked, snapshot.BannedUntil, snapshot.Bans));
         Assert.Equal("RulesChanged", snapshot.Ledger[0].Reason);
         Assert.Empty(policy.PendingPenalties);
     }
@@ -75,7 +77,8 @@ public sealed class PeerPolicyRulesTests
         policy.SetRules(Chain, "old", s_wall);
         policy.SetRules(OtherChain, "old", s_wall);
         policy.Penalize(FetchOutcome.Malformed, default, s_wall, Chain, 1);
-        for (ulong number = 1; number <= 2; number++) policy.Penalize(FetchOutcome.HashMismatch, default, s_wall, OtherChain, number);
+        for (ulong number = 1; number <= 2; number++)
+            policy.Penalize(FetchOutcome.HashMismatch, default, s_wall, OtherChain, number);
         Assert.NotNull(policy.Snapshot(default, s_wall).BannedUntil);
 
         policy.SetRules(Chain, "new", s_wall);
@@ -103,7 +106,9 @@ public sealed class PeerPolicyRulesTests
 
     private static PeerSanction Break(PeerPolicy policy, ulong number, ulong fork) => policy.Report(
         FetchOutcome.Malformed, 100, default, default, s_wall, chainId: Chain, number: number,
-        gap: new ChainRulesMismatch(ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number, fork), Fork.Isthmus, false, 1_000, 1_000, 0));
+        gap: new ChainRulesMismatch(
+            ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number, fork), Fork.Isthmus, false, 1_000, 1_000, 0));
 
-    private static PeerSanction Accept(PeerPolicy policy, ulong number) => policy.ResolvePending(Chain, new BlockId(number, TestChain.Hash(number)), default, s_wall);
+    private static PeerSanction Accept(PeerPolicy policy, ulong number) =>
+        policy.ResolvePending(Chain, new BlockId(number, TestChain.Hash(number)), default, s_wall);
 }

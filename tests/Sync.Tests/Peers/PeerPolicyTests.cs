@@ -391,7 +391,9 @@ public sealed class PeerPolicyTests
 
         Assert.Equal(1, Admit(policy, 1).Granted);
         PeerSnapshot snapshot = Snapshot(policy);
-        Assert.Equal((1L, 0L, 100L, 1), (snapshot.Count(FetchOutcome.Timeout), snapshot.Count(FetchOutcome.Good), snapshot.Bytes, snapshot.InFlight));
+        Assert.Equal(
+            (1L, 0L, 100L, 1),
+            (snapshot.Count(FetchOutcome.Timeout), snapshot.Count(FetchOutcome.Good), snapshot.Bytes, snapshot.InFlight));
         Assert.True(snapshot.Timeout.Latency > TimeSpan.FromSeconds(3), "The wait does not follow what it really takes.");
     }
 
@@ -400,7 +402,8 @@ public sealed class PeerPolicyTests
     {
         PeerPolicy policy = Policy();
         Report(policy, FetchOutcome.Timeout);
-        Assert.Equal(PeerSanction.CooledDown, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.FromSeconds(3), _now, _wall, late: true));
+        Assert.Equal(
+            PeerSanction.CooledDown, policy.Report(FetchOutcome.Malformed, 0, TimeSpan.FromSeconds(3), _now, _wall, late: true));
         Assert.Equal(-21, Snapshot(policy).Score);   // and a timeout
     }
 
@@ -504,7 +507,9 @@ public sealed class PeerPolicyTests
         Assert.Equal(54, learner.Rate);
         learner.SetMax(4);
         Assert.Equal(4, learner.Rate);
-        Assert.Equal(4, Snapshot(Policy(new PeerPolicyOptions(), state with { Rate = double.NaN, Tokens = double.PositiveInfinity })).Rate);
+        Assert.Equal(
+            4,
+            Snapshot(Policy(new PeerPolicyOptions(), state with { Rate = double.NaN, Tokens = double.PositiveInfinity })).Rate);
     }
 
     [Fact]

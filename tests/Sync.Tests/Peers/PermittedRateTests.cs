@@ -6,7 +6,8 @@ namespace OpSync.Sync.Tests.Peers;
 /// <summary>The share of the permitted rate that the policies reach, in virtual time.</summary>
 public sealed class PermittedRateTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan Length = TimeSpan.FromMinutes(Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? 60 : 10);
+    private static readonly TimeSpan Length = TimeSpan.FromMinutes(
+        Environment.GetEnvironmentVariable("OPSYNC_LONG") == "1" ? 60 : 10);
     private static readonly TimeSpan Lookup = TimeSpan.FromMilliseconds(10);
     private static readonly ServerLimits s_limits = ServerLimits.OpNode;
 
@@ -27,7 +28,8 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
 
         double permitted = servers * (s_limits.PeerBurst + (s_limits.PeerRate * Length.TotalSeconds));
         double share = askers.Sum(a => a.Blocks) / permitted;
-        output.WriteLine($"{servers} servers: {share:P1} of the permitted rate; liar: {liar.Lies} answers; dead: {dead.Asked} requests");
+        output.WriteLine(
+            $"{servers} servers: {share:P1} of the permitted rate; liar: {liar.Lies} answers; dead: {dead.Asked} requests");
         Assert.InRange(share, 0.95, 1);
         Assert.Equal(0, honest.Sum(s => s.Refused) + askers.Sum(a => a.TimedOut));
         Assert.InRange(liar.Lies, 1, 3);
@@ -49,7 +51,11 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
 
         double permitted = s_limits.TotalBurst + (s_limits.TotalRate * Length.TotalSeconds);
         double share = askers.Sum(a => a.Blocks) / permitted;
-        output.WriteLine($"{askerCount} askers: {share:P1} of the permitted rate; least {askers.Min(a => a.Blocks)}, most {askers.Max(a => a.Blocks)} blocks; {askers.Sum(a => a.TimedOut)} late; rates {string.Join(' ', askers.Select(a => a.Policy.Snapshot(net.Now, DateTimeOffset.UnixEpoch + net.Now).Rate.ToString("F1")))}");
+        IEnumerable<string> rates =
+            askers.Select(a => a.Policy.Snapshot(net.Now, DateTimeOffset.UnixEpoch + net.Now).Rate.ToString("F1"));
+        output.WriteLine(
+            $"{askerCount} clients: {share:P1} of the permitted rate; least {askers.Min(a => a.Blocks)}, "
+            + $"most {askers.Max(a => a.Blocks)} blocks; {askers.Sum(a => a.TimedOut)} late; rates {string.Join(' ', rates)}");
         Assert.InRange(share, 0.95, 1);
         Assert.Equal(0, server.Refused);
         Assert.True(askers.Min(a => a.Blocks) * 4 > askers.Max(a => a.Blocks), "Somebody starves.");
@@ -68,7 +74,8 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         policy.SetMayGrantMore(true);
         VirtualAsker asker = new(net, policy, RoundTrip(2), now =>
         {
-            if (bucket.TryReserve(1, now, TimeSpan.FromSeconds(8), out TimeSpan wait)) return (now + wait + Lookup, FetchOutcome.Good);
+            if (bucket.TryReserve(1, now, TimeSpan.FromSeconds(8), out TimeSpan wait))
+                return (now + wait + Lookup, FetchOutcome.Good);
             refusals++;
             return (now, FetchOutcome.Failed);
         });
@@ -93,7 +100,9 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
         VirtualAsker asker = new(net, Policy(), RoundTrip(1), now =>
         {
             (TimeSpan at, bool isBlock) = server.Admit("us", now);
-            return (at + net.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(600)), isBlock ? FetchOutcome.Good : FetchOutcome.Failed);
+            return (
+                at + net.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(600)),
+                isBlock ? FetchOutcome.Good : FetchOutcome.Failed);
         });
 
         net.RunUntil(Length);
@@ -106,14 +115,16 @@ public sealed class PermittedRateTests(ITestOutputHelper output)
     [Fact]
     public void Fixed_rate_stays_whatever_the_answers_say()
     {
-        PeerPolicy policy = new(new PeerPolicyOptions { Rate = 100, LearnsRate = false }, null, DateTimeOffset.UnixEpoch, TimeSpan.Zero);
+        PeerPolicy policy = new(
+            new PeerPolicyOptions { Rate = 100, LearnsRate = false }, null, DateTimeOffset.UnixEpoch, TimeSpan.Zero);
         policy.SetMayGrantMore(true);
         TimeSpan now = TimeSpan.Zero;
         for (int i = 0; i < 1_000; i++)
         {
             now += TimeSpan.FromMilliseconds(100);
             TimeSpan took = TimeSpan.FromMilliseconds(i);
-            policy.Report(i % 50 == 0 ? FetchOutcome.Failed : FetchOutcome.Good, 1, took, now, DateTimeOffset.UnixEpoch + now, took);
+            policy.Report(
+                i % 50 == 0 ? FetchOutcome.Failed : FetchOutcome.Good, 1, took, now, DateTimeOffset.UnixEpoch + now, took);
         }
 
         Assert.Equal(100, policy.Snapshot(now, DateTimeOffset.UnixEpoch + now).Rate);

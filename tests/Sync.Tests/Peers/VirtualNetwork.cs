@@ -47,7 +47,8 @@ internal sealed class VirtualAsker
     /// <param name="policy">Under test.</param>
     /// <param name="roundTrip">Network time of an exchange.</param>
     /// <param name="serve">What the server does with a request that arrives now; null for no answer ever.</param>
-    public VirtualAsker(VirtualNetwork net, PeerPolicy policy, TimeSpan roundTrip, Func<TimeSpan, (TimeSpan At, FetchOutcome Outcome)?> serve)
+    public VirtualAsker(
+        VirtualNetwork net, PeerPolicy policy, TimeSpan roundTrip, Func<TimeSpan, (TimeSpan At, FetchOutcome Outcome)?> serve)
     {
         _net = net;
         Policy = policy;
@@ -74,7 +75,9 @@ internal sealed class VirtualAsker
     {
         RequestGrant admission = Policy.Admit(BatchMax, _net.Now, Wall);
         for (int i = 0; i < admission.Granted; i++) Send();
-        TimeSpan pause = admission.RetryAfter > TimeSpan.FromMilliseconds(1) ? admission.RetryAfter : TimeSpan.FromMilliseconds(1);
+        TimeSpan pause = admission.RetryAfter > TimeSpan.FromMilliseconds(1)
+            ? admission.RetryAfter
+            : TimeSpan.FromMilliseconds(1);
         if (pause < TimeSpan.FromHours(12)) _net.At(_net.Now + pause, Wish);
     }
 

@@ -29,7 +29,8 @@ public sealed class AnchorSetTests
                 bool wins = second > first;
                 Assert.Equal(wins ? AnchorAddResult.Repointed : AnchorAddResult.Contradicted, verdict);
                 Assert.Equal(TestChain.Hash(7, wins ? 1UL : 0), book.At(7)!.Value.Hash);
-                Assert.Equal(new HashConflict(7, TestChain.Hash(7, wins ? 1UL : 0), TestChain.Hash(7, wins ? 0UL : 1), "source"), found);
+                Assert.Equal(
+                    new HashConflict(7, TestChain.Hash(7, wins ? 1UL : 0), TestChain.Hash(7, wins ? 0UL : 1), "source"), found);
             }
         }
     }

@@ -3,8 +3,10 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>One range among honest peers whose answers sometimes take far longer, in virtual time from one seed. Measures how long
-/// the cursor stands still.</summary>
+/// <summary>
+/// One range among honest peers whose answers sometimes take far longer, in virtual time from one seed. Measures how long
+/// the cursor stands still.
+/// </summary>
 internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, double slowFactor)
 {
     private readonly PriorityQueue<RangeEvent, (TimeSpan At, long Order)> _events = new();
@@ -47,7 +49,8 @@ internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, 
     public void Run(int blocks, Action<RangeSync, TimeSpan>? look = null)
     {
         RangeSync core = new(Script.Target(1, (ulong)blocks), Options, [], seed);
-        Post(TimeSpan.Zero, new RangeEvent.PeersChanged([.. Enumerable.Range(0, peers).Select(i => new AvailablePeer(new PeerKey($"p{i}"), inFlight, Headers: GiveRuns))]));
+        Post(TimeSpan.Zero, new RangeEvent.PeersChanged(
+            [.. Enumerable.Range(0, peers).Select(i => new AvailablePeer(new PeerKey($"p{i}"), inFlight, Headers: GiveRuns))]));
         ulong? cursor = (ulong)blocks;
         TimeSpan cursorSince = TimeSpan.Zero, wake = TimeSpan.MaxValue;
         while (core.Result == RangeResult.None)
@@ -88,7 +91,8 @@ internal sealed class Latency(int seed, int peers, int inFlight, int slowOneIn, 
                 if (slowOneIn > 0 && _random.Next(slowOneIn) == 0) time *= slowFactor;
                 if (Pace is not null) time = Pace(ask.Peer, Now);
                 _answers.Add(time);
-                Post(time, new RangeEvent.Replied([new FetchReply(item.RequestId, ask.Peer, item.Number, FetchOutcome.Good, TestChain.Block(item.Number))]));
+                Post(time, new RangeEvent.Replied(
+                    [new FetchReply(item.RequestId, ask.Peer, item.Number, FetchOutcome.Good, TestChain.Block(item.Number))]));
             }
         }
     }

@@ -52,7 +52,8 @@ public sealed class RangeRunnerTests
 
         public void Promote(BlockId[] blocks) => Promoted.AddRange(blocks);
 
-        public void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) => Asked.AddRange(items.Select(i => (peer, i)));
+        public void RequestBlocks(PeerKey peer, BlockRequest[] items, int priority) =>
+            Asked.AddRange(items.Select(i => (peer, i)));
 
         public WindowShare Claim(int priority, WindowShare wanted, long held) => wanted;
 

@@ -94,7 +94,8 @@ public sealed class RangeSyncAnchorTests
     public void Two_agreeing_peers_are_not_believed_while_a_third_is_being_dialled()
     {
         Script script = new(10, 12);
-        script.Step(new RangeEvent.PeersChanged([new(new PeerKey("a"), 9), new(new PeerKey("b"), 9)], Awaited: [new PeerKey("c")]));
+        script.Step(
+            new RangeEvent.PeersChanged([new(new PeerKey("a"), 9), new(new PeerKey("b"), 9)], Awaited: [new PeerKey("c")]));
         script.Good(12, fork: 1).Good(12, fork: 1);
         script.Wait(s_silence / 2);
         Assert.Equal(RangeResult.None, script.Core.Result);
@@ -222,7 +223,8 @@ public sealed class RangeSyncAnchorTests
         {
             TimeSpan wake = script.WakeAt < end ? script.WakeAt : end;
             script.Wait(wake - script.Now);
-            for (int i = 0; i < 4 && script.Core.Result == RangeResult.None && script.FindOpen(12) is not null; i++) answer(script);
+            for (int i = 0; i < 4 && script.Core.Result == RangeResult.None && script.FindOpen(12) is not null; i++)
+                answer(script);
         }
     }
 }

@@ -239,8 +239,10 @@ public sealed class RangeSyncAskingTests
     {
         Script script = new Script(10, 12).Peers("a");
         Assert.Throws<ArgumentException>(() => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, null)));
-        Assert.Throws<ArgumentException>(() => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, TestChain.Block(8))));
-        Assert.Throws<ArgumentException>(() => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.HashMismatch, null)));
+        Assert.Throws<ArgumentException>(
+            () => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.Good, TestChain.Block(8))));
+        Assert.Throws<ArgumentException>(
+            () => script.Reply(new FetchReply(1, new PeerKey("a"), 9, FetchOutcome.HashMismatch, null)));
     }
 
     [Fact]

@@ -2,7 +2,9 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>Blocks whose hash was known when they were asked for: the store writer has them before the range hears of them.</summary>
+/// <summary>
+/// Blocks whose hash was known when they were asked for: the store writer has them before the range hears of them.
+/// </summary>
 public class RangeSyncDecidedTests
 {
     [Fact]
@@ -81,7 +83,8 @@ public class RangeSyncDecidedTests
     {
         Script script = new Script(1, 3).Peers("a");
 
-        script.Reply(new FetchReply(0, new PeerKey("a"), 1, FetchOutcome.Good, TestChain.Block(1), IsQueued: true)).Good(3).Good(2);
+        script.Reply(new FetchReply(0, new PeerKey("a"), 1, FetchOutcome.Good, TestChain.Block(1), IsQueued: true))
+            .Good(3).Good(2);
 
         Assert.Equal([3, 2, 1], script.Promoted.Select(p => p.Number));
     }
@@ -90,7 +93,8 @@ public class RangeSyncDecidedTests
 
     private static void Queued(Script script, params ulong[] numbers)
     {
-        foreach (ulong number in numbers) script.Reply(script.Take(number, FetchOutcome.Good, TestChain.Block(number)) with { IsQueued = true });
+        foreach (ulong number in numbers)
+            script.Reply(script.Take(number, FetchOutcome.Good, TestChain.Block(number)) with { IsQueued = true });
     }
 
     /// <summary>Headers link these heights to the anchor.</summary>

@@ -89,7 +89,8 @@ public class RangeSyncHeadersTests
         Assert.Equal(4UL, script.Status.Stored);
         for (ulong number = 3; number > 0; number--) script.Good(number);
         script.Ack([.. Enumerable.Range(1, 20).Select(i => (ulong)i)]);
-        Assert.Equal((RangeResult.Complete, 20UL, 0L), (script.Core.Result, script.Status.Stored, script.Status.QuarantinedBytes));
+        Assert.Equal(
+            (RangeResult.Complete, 20UL, 0L), (script.Core.Result, script.Status.Stored, script.Status.QuarantinedBytes));
     }
 
     [Fact]
@@ -122,7 +123,8 @@ public class RangeSyncHeadersTests
     public void Hashes_above_the_cursor_and_below_the_range_are_ignored()
     {
         Script script = new Script(10, 20).Peers("a");
-        script.Good(20).Step(new RangeEvent.HashesKnown(25, [.. Enumerable.Range(0, 26).Select(i => TestChain.Hash(25 - (ulong)i))]));
+        script.Good(20)
+            .Step(new RangeEvent.HashesKnown(25, [.. Enumerable.Range(0, 26).Select(i => TestChain.Hash(25 - (ulong)i))]));
 
         script.Good(15);
 

@@ -78,7 +78,8 @@ public sealed class RangeSyncHedgingTests
         {
             for (int seed = 0; seed < 5; seed++)
             {
-                Latency world = new(seed, peers: 6, inFlight: 16, slowOneIn: 4, slowFactor: 20) { Options = new() { HedgeShareMax = share } };
+                Latency world =
+                    new(seed, peers: 6, inFlight: 16, slowOneIn: 4, slowFactor: 20) { Options = new() { HedgeShareMax = share } };
                 world.Run(3_000);
                 Assert.Equal(share > 0, world.Requests.Contains(true));
                 int copies = 0;
@@ -91,7 +92,9 @@ public sealed class RangeSyncHedgingTests
         }
     }
 
-    /// <summary>Only the times count in which the range stood still: heights linked in the same step as the one above waited for nothing.</summary>
+    /// <summary>
+    /// Only the times count in which the range stood still: heights linked in the same step as the one above waited for nothing.
+    /// </summary>
     [Fact]
     public void Slowest_stalls_of_the_cursor_stay_within_twice_the_median_answer_when_one_in_ten_is_slow()
     {
@@ -102,7 +105,8 @@ public sealed class RangeSyncHedgingTests
             TimeSpan stall = world.CursorStall(0.99), median = world.MedianAnswer;
             double copies = (double)world.Requests.Count(isCopy => isCopy) / world.Requests.Count;
             TestContext.Current.TestOutputHelper?.WriteLine(
-                $"seed {seed}: {world.Stalls} stalls, p99 {stall.TotalMilliseconds:F0} ms, median answer {median.TotalMilliseconds:F0} ms, copies {copies:P1}");
+                $"seed {seed}: {world.Stalls} stalls, p99 {stall.TotalMilliseconds:F0} ms, "
+                + $"median answer {median.TotalMilliseconds:F0} ms, copies {copies:P1}");
             Assert.True(world.Stalls > 500);   // of which the slowest 1 % are more than chance
             Assert.True(stall <= 2 * median, $"seed {seed}: {stall} against {median}");
             Assert.InRange(copies, 0, 0.05);
@@ -124,7 +128,8 @@ public sealed class RangeSyncHedgingTests
 
         void Answer()
         {
-            while (script.Open.Values.FirstOrDefault(o => o.Peer.Value == "b") is { Item.Number: > 0 and var number }) script.Good(number, peer: "b");
+            while (script.Open.Values.FirstOrDefault(o => o.Peer.Value == "b") is { Item.Number: > 0 and var number })
+                script.Good(number, peer: "b");
         }
     }
 
@@ -147,7 +152,9 @@ public sealed class RangeSyncHedgingTests
         script.Fail(10, FetchOutcome.NotAsked);
         Assert.Equal(1, script.Status.Requests);
         Assert.NotEqual(first, script.WhoWasAsked(10)[1]);
-        script.Step(new RangeEvent.Refused(new PeerKey(script.WhoWasAsked(10)[1]), [script.FindOpen(10)!.Value.Id], TimeSpan.FromSeconds(9), RefusalReason.RateLimited));
+        script.Step(new RangeEvent.Refused(
+            new PeerKey(script.WhoWasAsked(10)[1]), [script.FindOpen(10)!.Value.Id],
+            TimeSpan.FromSeconds(9), RefusalReason.RateLimited));
         Assert.Equal(0, script.Status.Requests);
     }
 

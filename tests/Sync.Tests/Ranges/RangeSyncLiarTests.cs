@@ -4,11 +4,14 @@ namespace OpSync.Sync.Tests.Ranges;
 
 public sealed class RangeSyncLiarTests
 {
-    /// <summary>A liar and one honest peer share a range; the liar has sent forged blocks of its part, its top block excepted.</summary>
+    /// <summary>
+    /// A liar and one honest peer share a range; the liar has sent forged blocks of its part, its top block excepted.
+    /// </summary>
     private static Script WithForgeries(TrustRank rank = TrustRank.Finalized)
     {
         Script script = new Script(10, 29, rank).Peers(10, "liar", "honest");
-        foreach (ulong number in script.Open.Values.Where(o => o.Peer.Value == "liar").Select(o => o.Item.Number).Order().Take(8).ToArray())
+        foreach (ulong number in script.Open.Values.Where(o => o.Peer.Value == "liar")
+            .Select(o => o.Item.Number).Order().Take(8).ToArray())
             script.Good(number, fork: 1, peer: "liar");
         return script;
     }
@@ -65,7 +68,8 @@ public sealed class RangeSyncLiarTests
             cursor = script.Status.Cursor!.Value;
         }
 
-        ulong[] atLiar = [.. script.Open.Values.Where(o => o.Peer.Value == "liar" && o.Item.Number < cursor).Select(o => o.Item.Number)];
+        ulong[] atLiar =
+            [.. script.Open.Values.Where(o => o.Peer.Value == "liar" && o.Item.Number < cursor).Select(o => o.Item.Number)];
         script.Good(cursor, fork: 1, peer: "liar");
         Assert.NotEmpty(atLiar);
         Assert.Equal(atLiar.Length, script.Cancelled.Count);

@@ -168,7 +168,8 @@ public sealed class RangeSyncLinkingTests
         RangeTarget target = Script.Target(10, 12) with { LowerLink = new BlockId(9, TestChain.Hash(9, 5)) };
         Script script = new Script(target).Peers("a");
         script.Good(12).Good(11).Good(10);
-        Assert.Equal(new HashConflict(9, TestChain.Hash(9), TestChain.Hash(9, 5), "lower link"), Assert.Single(script.Contradictions));
+        Assert.Equal(
+            new HashConflict(9, TestChain.Hash(9), TestChain.Hash(9, 5), "lower link"), Assert.Single(script.Contradictions));
 
         script.Ack(12, 11, 10);
         Assert.Equal(RangeResult.DoesNotAttach, script.Core.Result);

@@ -6,7 +6,8 @@ namespace OpSync.Sync.Tests.Ranges;
 public sealed class RangeSyncRoomTests
 {
     private const long MiB = 1 << 20;
-    private static readonly RangeSyncOptions s_options = new() { HedgeShareMax = 0, SizeExpectedFirst = 1 << 20, WindowBytesMax = 64 * MiB };
+    private static readonly RangeSyncOptions s_options =
+        new() { HedgeShareMax = 0, SizeExpectedFirst = 1 << 20, WindowBytesMax = 64 * MiB };
 
     [Fact]
     public void Asks_stay_within_the_share_and_grow_with_it()
@@ -24,7 +25,8 @@ public sealed class RangeSyncRoomTests
     public void Share_that_shrinks_gives_nothing_up_that_is_there_already()
     {
         Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a");
-        foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).Where(n => n < 1_000).ToArray()) script.Good(number, size: (int)MiB / 2);
+        foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).Where(n => n < 1_000).ToArray())
+            script.Good(number, size: (int)MiB / 2);
         script.Step(new RangeEvent.Room(new WindowShare(4 * MiB, 64)));
         Assert.Empty(script.Rejected);
         int open = script.Open.Count;
@@ -40,7 +42,8 @@ public sealed class RangeSyncRoomTests
     {
         Script script = new Script(Script.Target(1, 1_000), s_options).Peers("a", "b");
         Assert.Equal(64, script.Open.Count);
-        foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray()) script.Fail(number, FetchOutcome.OurFault);
+        foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray())
+            script.Fail(number, FetchOutcome.OurFault);
         Assert.Equal(StallReason.MemoryShort, script.Status.Stall);
         Assert.Contains("or the log says why", script.Status.StallText, StringComparison.Ordinal);   // it may be another fault
         script.Wait(script.WakeAt - script.Now);
@@ -87,7 +90,9 @@ public sealed class RangeSyncRoomTests
             // Answers come from the top and, every other time, from the bottom; the store takes a block only now and then.
             ulong[] open = [.. script.Open.Values.Select(o => o.Item.Number).Order()];
             if (open.Length > 0) Late(open[rounds % 2 == 0 ? 0 : ^1]);
-            Assert.InRange(script.Status.QuarantinedBytes + script.Status.InFlightBytes, 0, options.WindowBytesMax + WindowBudget.CursorReserve);
+            Assert.InRange(
+                script.Status.QuarantinedBytes + script.Status.InFlightBytes,
+                0, options.WindowBytesMax + WindowBudget.CursorReserve);
             foreach ((PeerKey peer, ulong id) in script.Cancelled) script.Open.Remove(id);
             if (rounds % 3 == 0 || open.Length == 0) script.Ack([.. script.Promoted.Select(b => b.Number).Distinct()]);
             if (open.Length == 0) script.Wait(TimeSpan.FromSeconds(1));

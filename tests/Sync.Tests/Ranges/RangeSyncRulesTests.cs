@@ -3,7 +3,9 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>Blocks that the rules of the chain, as configured here, do not admit: who is wrong, and what a person is told.</summary>
+/// <summary>
+/// Blocks that the rules of the chain, as configured here, do not admit: who is wrong, and what a person is told.
+/// </summary>
 public sealed class RangeSyncRulesTests
 {
     [Fact]
@@ -13,20 +15,34 @@ public sealed class RangeSyncRulesTests
         for (int i = 0; i < 3; i++) Break(script, 12);
 
         Assert.Equal(StallReason.RulesMismatch, script.Status.Stall);
-        Assert.Equal("From block 12 on, all 3 peers send payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing?", script.Status.StallText);
+        Assert.Equal(
+            "From block 12 on, all 3 peers send payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing?",
+            script.Status.StallText);
         Assert.Empty(script.Charges);
         Assert.Equal(RangeResult.None, script.Core.Result);
     }
 
     [Theory]
-    [InlineData(ChainRulesMismatchKind.NewerFork, true, 0, "payloads of a newer fork than rollup.json knows. Is `isthmus_time` too late?")]
-    [InlineData(ChainRulesMismatchKind.OlderFork, true, 0, "payloads of an older fork than rollup.json has there. Is `isthmus_time` too early?")]
-    [InlineData(ChainRulesMismatchKind.OtherTime, false, 1_000, "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). Is `block_time` wrong? 1 s would fit.")]
-    [InlineData(ChainRulesMismatchKind.OtherTime, false, 0, "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). Is `block_time` or `genesis.l2_time` wrong, or is it the file of another chain?")]
-    public void Text_names_the_setting_that_explains_the_answers(ChainRulesMismatchKind kind, bool isSet, ulong blockTime, string expected)
+    [InlineData(
+        ChainRulesMismatchKind.NewerFork, true, 0,
+        "payloads of a newer fork than rollup.json knows. Is `isthmus_time` too late?")]
+    [InlineData(
+        ChainRulesMismatchKind.OlderFork, true, 0,
+        "payloads of an older fork than rollup.json has there. Is `isthmus_time` too early?")]
+    [InlineData(
+        ChainRulesMismatchKind.OtherTime, false, 1_000,
+        "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). "
+            + "Is `block_time` wrong? 1 s would fit.")]
+    [InlineData(
+        ChainRulesMismatchKind.OtherTime, false, 0,
+        "blocks with other timestamps than rollup.json gives them (1012 and not 1024 for block 12). "
+            + "Is `block_time` or `genesis.l2_time` wrong, or is it the file of another chain?")]
+    public void Text_names_the_setting_that_explains_the_answers(
+        ChainRulesMismatchKind kind, bool isSet, ulong blockTime, string expected)
     {
         Script script = new Script(10, 12).Peers("a", "b");
-        for (int i = 0; i < 2; i++) Break(script, 12, new ChainRulesMismatch(kind, 12, TestChain.Hash(12), Fork.Isthmus, isSet, 1_012, 1_024, blockTime));
+        for (int i = 0; i < 2; i++)
+            Break(script, 12, new ChainRulesMismatch(kind, 12, TestChain.Hash(12), Fork.Isthmus, isSet, 1_012, 1_024, blockTime));
         Assert.Equal($"From block 12 on, all 2 peers send {expected}", script.Status.StallText);
     }
 
@@ -34,7 +50,8 @@ public sealed class RangeSyncRulesTests
     [InlineData(ChainRulesMismatchKind.NewerFork, "payloads of a newer fork than ", " know. It is about Isthmus: give")]
     [InlineData(ChainRulesMismatchKind.OlderFork, "payloads of an older fork than ", " have there. It is about Isthmus: give")]
     [InlineData(
-        ChainRulesMismatchKind.OtherTime, "blocks with other timestamps than ", " give them (1012 and not 1024 for block 12). Give")]
+        ChainRulesMismatchKind.OtherTime, "blocks with other timestamps than ",
+        " give them (1012 and not 1024 for block 12). Give")]
     public void Who_gave_no_file_hears_of_none(ChainRulesMismatchKind kind, string sent, string advice)
     {
         Script script = new Script(Script.Target(10, 12), null, "x-mainnet", []).Peers("a", "b");
@@ -50,8 +67,12 @@ public sealed class RangeSyncRulesTests
     {
         Script script = new Script(10, 12).Peers("a");
         Break(script, 12);
-        Assert.StartsWith("From block 12 on, the only peer, a, sends payloads of a newer fork than rollup.json knows. Is `isthmus_time` missing?", script.Status.StallText, StringComparison.Ordinal);
-        Assert.EndsWith("The peer is no liar: its block has the hash that is expected.", script.Status.StallText, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "From block 12 on, the only peer, a, sends payloads of a newer fork than rollup.json knows. "
+                + "Is `isthmus_time` missing?",
+            script.Status.StallText, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "The peer is no liar: its block has the hash that is expected.", script.Status.StallText, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -60,7 +81,8 @@ public sealed class RangeSyncRulesTests
         Script script = new Script(10, 12).Peers("a");
         Break(script, 12, Unknown(12));
         Assert.Equal(
-            "From block 12 on, the only peer, a, sends payloads of a fork that this OpSync does not know. Is there a newer version of OpSync? Or else the peer lies: ask another one.",
+            "From block 12 on, the only peer, a, sends payloads of a fork that this OpSync does not know. "
+                + "Is there a newer version of OpSync? Or else the peer lies: ask another one.",
             script.Status.StallText);
     }
 
@@ -68,25 +90,33 @@ public sealed class RangeSyncRulesTests
     [InlineData("192.0.2.0", "192.0.2.0", false, true)]
     [InlineData("192.0.2.0", "198.51.100.0", false, false)]
     [InlineData("192.0.2.0", "192.0.2.0", true, false)]
-    public void Peers_of_one_subnet_are_one_party_unless_the_operator_named_them(string first, string second, bool isOperators, bool areSuspects)
+    public void Peers_of_one_subnet_are_one_party_unless_the_operator_named_them(
+        string first, string second, bool isOperators, bool areSuspects)
     {
-        Script script = new Script(10, 12).Step(Offers(("a", first, isOperators), ("b", second, isOperators), ("c", second, isOperators)));
+        Script script = new Script(10, 12)
+            .Step(Offers(("a", first, isOperators), ("b", second, isOperators), ("c", second, isOperators)));
         for (int i = 0; i < 3; i++) Break(script, 12, Unknown(12));
-        Assert.StartsWith("From block 12 on, all 3 peers send payloads of a fork that this OpSync does not know.", script.Status.StallText, StringComparison.Ordinal);
-        Assert.Equal(areSuspects, script.Status.StallText.Contains("Or else they lie: all are of one subnet", StringComparison.Ordinal));
+        Assert.StartsWith(
+            "From block 12 on, all 3 peers send payloads of a fork that this OpSync does not know.",
+            script.Status.StallText, StringComparison.Ordinal);
+        Assert.Equal(
+            areSuspects, script.Status.StallText.Contains("Or else they lie: all are of one subnet", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Three_peers_of_one_subnet_do_not_end_a_range_at_once_by_another_anchor()
     {
-        Script script = new Script(10, 12).Step(Offers(("a", "192.0.2.0", false), ("b", "192.0.2.0", false), ("c", "192.0.2.0", false)));
+        Script script = new Script(10, 12)
+            .Step(Offers(("a", "192.0.2.0", false), ("b", "192.0.2.0", false), ("c", "192.0.2.0", false)));
         for (int i = 0; i < 3; i++) script.Good(12, fork: 1);
         Assert.Equal(RangeResult.None, script.Core.Result);
 
-        script.Step(Offers(("a", "192.0.2.0", false), ("b", "192.0.2.0", false), ("c", "192.0.2.0", false), ("d", "198.51.100.0", false)));
+        script.Step(Offers(
+            ("a", "192.0.2.0", false), ("b", "192.0.2.0", false), ("c", "192.0.2.0", false), ("d", "198.51.100.0", false)));
         script.Good(12, fork: 1, peer: "d");
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
-        Assert.EndsWith("Is the anchor wrong, or rollup.json that of another chain?", script.Status.StallText, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Is the anchor wrong, or rollup.json that of another chain?", script.Status.StallText, StringComparison.Ordinal);
         Assert.Empty(script.Charges);
     }
 
@@ -98,7 +128,8 @@ public sealed class RangeSyncRulesTests
         Assert.Equal(StallReason.HashMismatch, script.Status.Stall);
         Break(script, 12, Newer(12) with { Hash = TestChain.Hash(12, fork: 1) });
         Assert.Equal(RangeResult.AnchorMismatch, script.Core.Result);
-        Assert.EndsWith("Is the anchor wrong, or rollup.json that of another chain?", script.Status.StallText, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Is the anchor wrong, or rollup.json that of another chain?", script.Status.StallText, StringComparison.Ordinal);
         Assert.Empty(script.Charges);
     }
 
@@ -169,9 +200,11 @@ public sealed class RangeSyncRulesTests
     private static RangeEvent.PeersChanged Offers(params (string Name, string Site, bool IsOperators)[] peers) =>
         new([.. peers.Select(p => new AvailablePeer(new PeerKey(p.Name), 16, Origin: new PeerOrigin(p.Site, p.IsOperators)))]);
 
-    private static ChainRulesMismatch Newer(ulong number) => new(ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number), Fork.Isthmus, false, 1_000, 1_000, 0);
+    private static ChainRulesMismatch Newer(ulong number) =>
+        new(ChainRulesMismatchKind.NewerFork, number, TestChain.Hash(number), Fork.Isthmus, false, 1_000, 1_000, 0);
 
-    private static ChainRulesMismatch Unknown(ulong number) => new(ChainRulesMismatchKind.UnknownFork, number, default, default, false, 0, 1_000, 0);
+    private static ChainRulesMismatch Unknown(ulong number) =>
+        new(ChainRulesMismatchKind.UnknownFork, number, default, default, false, 0, 1_000, 0);
 
     private static void Break(Script script, ulong number, ChainRulesMismatch? gap = null) =>
         script.Reply(script.Take(number, FetchOutcome.Malformed, null) with { RulesMismatch = gap ?? Newer(number) });

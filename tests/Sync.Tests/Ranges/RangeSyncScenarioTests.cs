@@ -82,7 +82,8 @@ public sealed class RangeSyncScenarioTests
     {
         Script script = new Script(1, 50).Peers("a").Step(new RangeEvent.StoreState("disk full"));
         Assert.Equal((StallReason.StoreStalled, "disk full"), (script.Status.Stall, script.Status.StallText));
-        foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray()) script.Fail(number, FetchOutcome.OurFault);
+        foreach (ulong number in script.Open.Values.Select(o => o.Item.Number).ToArray())
+            script.Fail(number, FetchOutcome.OurFault);
         script.Step(new RangeEvent.StoreState(null)).Wait(TimeSpan.FromSeconds(1));
         Assert.Equal(50, script.Open.Count);
         Assert.All(script.Asked.CountBy(a => a.Item.Number), c => Assert.Equal(2, c.Value));
@@ -93,7 +94,8 @@ public sealed class RangeSyncScenarioTests
     public void Same_content_fetched_again_charges_nobody_and_different_content_its_sender()
     {
         Script script = new Script(10, 12).Peers("first", "second");
-        FetchReply Block(string peer, ulong number, ulong fork) => new(0, new PeerKey(peer), number, FetchOutcome.Good, TestChain.Block(number, fork));
+        FetchReply Block(string peer, ulong number, ulong fork) =>
+            new(0, new PeerKey(peer), number, FetchOutcome.Good, TestChain.Block(number, fork));
         script.Reply(Block("first", 10, 0), Block("second", 10, 0), Block("first", 11, 1), Block("second", 11, 0));
         script.Good(12);
         Assert.Equal("first", Assert.Single(script.Charges).Peer.Value);

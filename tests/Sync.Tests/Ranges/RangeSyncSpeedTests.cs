@@ -35,10 +35,12 @@ public sealed class RangeSyncSpeedTests
             TimeSpan turn = TimeSpan.FromSeconds(5);
             Latency world = new(seed, peers: 4, inFlight: 4, slowOneIn: 0, slowFactor: 1)
             {
-                Pace = (peer, now) => peer.Value != "p0" ? TimeSpan.FromMilliseconds(60) : now < turn ? s_fast : TimeSpan.FromSeconds(2),
+                Pace = (peer, now) =>
+                    peer.Value != "p0" ? TimeSpan.FromMilliseconds(60) : now < turn ? s_fast : TimeSpan.FromSeconds(2),
             };
             world.Run(4_000);
-            double before = Share(TimeSpan.FromSeconds(2), turn), after = Share(turn + TimeSpan.FromSeconds(5), turn + TimeSpan.FromSeconds(10));
+            double before = Share(TimeSpan.FromSeconds(2), turn),
+                after = Share(turn + TimeSpan.FromSeconds(5), turn + TimeSpan.FromSeconds(10));
             Assert.True(before > 0.4, $"seed {seed}: {before:P1} before");
             Assert.True(after < 0.05, $"seed {seed}: {after:P1} after");
 
@@ -119,7 +121,8 @@ public sealed class RangeSyncSpeedTests
         // The free peer lacks the upper heights, which the busy one holds back: the lower ones must be found beyond them.
         Script script = new(1, 1_000);
         script.Step(new RangeEvent.PeersChanged([new(new PeerKey("busy"), 1), new(new PeerKey("free"), 2_000)]));
-        ulong[] lacking = [.. script.Open.Values.Where(o => o.Peer.Value == "free" && o.Item.Number > 500).Select(o => o.Item.Number)];
+        ulong[] lacking =
+            [.. script.Open.Values.Where(o => o.Peer.Value == "free" && o.Item.Number > 500).Select(o => o.Item.Number)];
         foreach (ulong number in lacking) script.Fail(number, FetchOutcome.NotFound, "free");
         foreach (ulong number in script.Open.Values.Where(o => o.Item.Number <= 500).Select(o => o.Item.Number).ToArray())
             script.Fail(number, FetchOutcome.RateLimited, "free");
@@ -167,7 +170,8 @@ public sealed class RangeSyncSpeedTests
         script.Peers(8, "late", "gone");
         for (int i = 0; i < 2_000 && script.FindOpen(3, "late") is null; i++)
         {
-            foreach (ulong number in script.Open.Values.Where(o => o.Peer.Value == "gone").Select(o => o.Item.Number).ToArray()) script.Fail(number, FetchOutcome.NotAsked, "gone");
+            foreach (ulong number in script.Open.Values.Where(o => o.Peer.Value == "gone").Select(o => o.Item.Number).ToArray())
+                script.Fail(number, FetchOutcome.NotAsked, "gone");
             script.Wait(TimeSpan.FromMilliseconds(100));
         }
 

@@ -15,12 +15,15 @@ public sealed class RangeSyncStatusTests
             world.Run(10_000, (core, now) =>
             {
                 RangeStatus status = core.GetStatus(now);
-                if (told.Count == 0 || now - told[^1].At > TimeSpan.FromSeconds(1)) told.Add((now, status.TimeLeft, status.Stored));
+                if (told.Count == 0 || now - told[^1].At > TimeSpan.FromSeconds(1))
+                    told.Add((now, status.TimeLeft, status.Stored));
             });
             foreach ((TimeSpan at, TimeLeft left, _) in told.Where(t => t.Stored is > 1_000 and < 9_000))
             {
                 double truth = (world.Now - at).TotalSeconds;
-                Assert.True(left.Low is { } low && left.High is { } high && low.TotalSeconds <= truth * 1.1 && high.TotalSeconds >= truth * 0.9,
+                Assert.True(
+                    left.Low is { } low && left.High is { } high
+                        && low.TotalSeconds <= truth * 1.1 && high.TotalSeconds >= truth * 0.9,
                     $"seed {seed}, {at}: {left} but it took {truth:F1} s");
                 Assert.True(left.High!.Value <= left.Low!.Value * 1.5, $"seed {seed}, {at}: {left}");
             }
@@ -50,7 +53,8 @@ public sealed class RangeSyncStatusTests
         Script script = new Script(1, 100);
         script.Step(new RangeEvent.PeersChanged([], "a cannot be reached, is dialled again; b is banned until noon"));
         Assert.Equal(
-            (StallReason.NoPeers, "No peer can be asked for block 100: a cannot be reached, is dialled again; b is banned until noon."),
+            (StallReason.NoPeers,
+                "No peer can be asked for block 100: a cannot be reached, is dialled again; b is banned until noon."),
             (script.Status.Stall, script.Status.StallText));
 
         script.Step(new RangeEvent.PeersChanged([]));

@@ -65,7 +65,8 @@ public sealed class RangeSyncStoringTests
         Script script = new Script(10, 12, TrustRank.Caller).Peers("a").Good(12).Good(11).Good(10);
         script.Step(new RangeEvent.Acknowledged(
             [.. new ulong[] { 12, 11, 10 }.Select(n => new StoreAck(new BlockId(n, TestChain.Hash(n)), TestChain.Hash(n, 2)))]));
-        Assert.Equal(new HashConflict(12, TestChain.Hash(12), TestChain.Hash(12, 2), "store"), Assert.Single(script.Contradictions));
+        Assert.Equal(
+            new HashConflict(12, TestChain.Hash(12), TestChain.Hash(12, 2), "store"), Assert.Single(script.Contradictions));
         Assert.Equal(RangeResult.Complete, script.Core.Result);
         Assert.Equal(3UL, script.Status.NotCanonical);
         Assert.Empty(script.Stored);
@@ -190,7 +191,8 @@ public sealed class RangeSyncStoringTests
         Script script = new Script(Script.Target(10, 20), null, TestChain.Island(10, 19, fork: 2)).Peers("a");
         Assert.Equal([20UL], script.Asked.Select(a => a.Item.Number));
         script.Good(20);
-        Assert.Equal(new HashConflict(19, TestChain.Hash(19), TestChain.Hash(19, 2), "store"), Assert.Single(script.Contradictions));
+        Assert.Equal(
+            new HashConflict(19, TestChain.Hash(19), TestChain.Hash(19, 2), "store"), Assert.Single(script.Contradictions));
         Assert.NotNull(script.FindOpen(10));
         Assert.Equal(0UL, script.Status.Stored);
     }

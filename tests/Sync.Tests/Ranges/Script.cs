@@ -5,8 +5,10 @@ using OpSync.Sync.Ranges;
 
 namespace OpSync.Sync.Tests.Ranges;
 
-/// <summary>Drives a range core step by step and remembers what it said. Unless told otherwise it sends no second copies: they have
-/// tests of their own.</summary>
+/// <summary>
+/// Drives a range core step by step and remembers what it said. Unless told otherwise it sends no second copies: they have
+/// tests of their own.
+/// </summary>
 internal sealed class Script
 {
     public Script(RangeTarget target, RangeSyncOptions? options = null, params BlockRun[] stored)

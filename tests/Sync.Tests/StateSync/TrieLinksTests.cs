@@ -28,7 +28,8 @@ public class TrieLinksTests
         Hash32 one = new(key);
         key[^1] ^= 1;
         state.Add([1, 2, 3], (one, 1), (new Hash32(key), 2));
-        Assert.Equal(TestState.Count(state.Root, state.Items.ToDictionary(i => i.Key.StoreKey, i => i.Value)), Reach(state).Count);
+        Assert.Equal(
+            TestState.Count(state.Root, state.Items.ToDictionary(i => i.Key.StoreKey, i => i.Value)), Reach(state).Count);
     }
 
     [Fact]

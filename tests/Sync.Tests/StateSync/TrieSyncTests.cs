@@ -150,7 +150,8 @@ public class TrieSyncTests
             List<StateItemKey> items = [];
             trie.TakeMissing(1_000, items);
             Assert.True(items.Count > 0 || trie.NotDurable > 0, $"Nothing goes on: {shape}");
-            foreach (StateItemKey key in items) Assert.Equal(TrieDeliveryResult.Processed, trie.Process(key.Hash, state.Items[key]));
+            foreach (StateItemKey key in items)
+                Assert.Equal(TrieDeliveryResult.Processed, trie.Process(key.Hash, state.Items[key]));
             most = Math.Max(most, trie.Bytes);
             Save(trie, store, 100_000);
         }

@@ -29,7 +29,9 @@ public sealed class CanonicalAppendRulesTests
         Assert.Equal(
             fits ? new Placement(true, Safe, null, null) : new Placement(true, Doubted, Hash('b'), null),
             CanonicalAppendRules.Place(Hash('b'), Hash('a'), Safe, null, lower, upper));
-        Assert.Equal(new Placement(true, Caller, null, null), CanonicalAppendRules.Place(Hash('b'), Hash('a'), Caller, null, lower, upper));
+        Assert.Equal(
+            new Placement(true, Caller, null, null),
+            CanonicalAppendRules.Place(Hash('b'), Hash('a'), Caller, null, lower, upper));
     }
 
     [Theory]
@@ -51,7 +53,8 @@ public sealed class CanonicalAppendRulesTests
         char stands, TrustRank has, TrustRank asked, bool fits, bool changes, TrustRank rank, char? conflict, char? replaced) =>
         Assert.Equal(
             new Placement(changes, rank, HashOrNull(conflict), HashOrNull(replaced)),
-            CanonicalAppendRules.Place(Hash('b'), Hash('a'), asked, Row(stands, 'a', has), Row(fits ? 'a' : 'x', 'z', Signed), null));
+            CanonicalAppendRules.Place(
+                Hash('b'), Hash('a'), asked, Row(stands, 'a', has), Row(fits ? 'a' : 'x', 'z', Signed), null));
 
     private static CanonicalRow? Row(char? name, char parent, TrustRank rank) =>
         name is { } known ? new CanonicalRow(Hash(known), Hash(parent), rank) : null;

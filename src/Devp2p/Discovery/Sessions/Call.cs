@@ -5,17 +5,17 @@ namespace OpSync.Devp2p.Discovery.Sessions;
 
 internal enum CallPurpose : byte
 {
-    /// <summary>PING: whether it is still there.</summary>
+    /// <summary>PING: liveness check.</summary>
     Check = 0,
 
-    /// <summary>FINDNODE 0: its newest record.</summary>
+    /// <summary>FINDNODE 0: requests the node's latest record.</summary>
     Record,
 
     /// <summary>FINDNODE: nodes that a lookup wants.</summary>
     Lookup,
 }
 
-/// <summary>A request that is not answered yet.</summary>
+/// <summary>An in-flight request.</summary>
 internal sealed class Call(NodeContact node, CallPurpose purpose, RequestId id, byte[] message, int[] distances)
 {
     public NodeContact Node => node;
@@ -35,10 +35,10 @@ internal sealed class Call(NodeContact node, CallPurpose purpose, RequestId id, 
 
     public TimeSpan Deadline { get; set; }
 
-    /// <summary>A handshake went out for it. There is no second one.</summary>
+    /// <summary>True once a handshake was sent for this request. At most one is sent.</summary>
     public bool HasHandshake { get; set; }
 
-    /// <summary>Packets of NODES that came.</summary>
+    /// <summary>Number of NODES packets received.</summary>
     public int Packets { get; set; }
 
     public List<NodeRecord> Records { get; } = [];

@@ -3,11 +3,13 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery.Sessions;
 
-/// <summary>Our requests without an answer: one per node at a time, as a second one could not be read before the handshake of the
-/// first is done. Not thread-safe.</summary>
+/// <summary>
+/// In-flight requests, at most one per node, because a second could not be decrypted until the first one's handshake completes.
+/// Not thread-safe.
+/// </summary>
 internal sealed class PendingCalls
 {
-    /// <summary>Most requests at a time, so that a look at each costs nothing.</summary>
+    /// <summary>Maximum number of in-flight requests; small enough for linear scans.</summary>
     public const int CountMax = 32;
 
     private readonly List<Call> _open = new(CountMax);
@@ -27,11 +29,11 @@ internal sealed class PendingCalls
         return null;
     }
 
-    /// <summary>Finds the request that a node answers.</summary>
+    /// <summary>Finds the request that a response belongs to.</summary>
     public Call? Find(SessionKey from, RequestId id) => _open.Find(open => open.Id == id && open.Node.SessionKey == from);
 
     public void Remove(Call call) => _open.Remove(call);
 
-    /// <summary>A request whose time is over.</summary>
+    /// <summary>Returns a timed-out request, or null.</summary>
     public Call? FindExpired(TimeSpan now) => _open.Find(open => open.Deadline <= now);
 }

@@ -5,9 +5,11 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery.Sessions;
 
-/// <summary>The keys shared with a node. Not thread-safe.</summary>
-/// <remarks>When both sides begin a handshake at the same time, each takes the other's keys as the newest. So a session still
-/// reads what comes under the keys before.</remarks>
+/// <summary>The session keys shared with a node. Not thread-safe.</summary>
+/// <remarks>
+/// If both sides start a handshake simultaneously, each treats the other's keys as the latest. A session therefore also decrypts
+/// with the previous keys.
+/// </remarks>
 internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, ReadOnlySpan<byte> receivingKey) : IDisposable
 {
     private readonly AesGcm _sending = new(sendingKey, Packet.TagSize), _receiving = new(receivingKey, Packet.TagSize);
@@ -17,7 +19,7 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
 
     public SessionKey Key => key;
 
-    /// <summary>Takes over the place of an older session with the same node, which must not be used any more.</summary>
+    /// <summary>Replaces an older session with the same node. The older session must not be used afterward.</summary>
     public void Replace(Session older)
     {
         _previousReceiving = older._receiving;
@@ -35,7 +37,7 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
         return nonce;
     }
 
-    /// <summary>Makes a packet of its readable head and a message.</summary>
+    /// <summary>Builds an encrypted packet from an unmasked header and a message.</summary>
     public byte[] Seal(ReadOnlySpan<byte> head, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> message)
     {
         byte[] packet = [.. head, .. message, .. new byte[Packet.TagSize]];
@@ -44,7 +46,7 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
         return packet;
     }
 
-    /// <summary>Decrypts the message of a packet; null where it was written under other keys, or changed on its way.</summary>
+    /// <summary>Decrypts a packet's message. Returns null if it uses other keys or was tampered with.</summary>
     public byte[]? Open(Packet packet) =>
         Decrypt(_receiving, packet) ?? (_previousReceiving is null ? null : Decrypt(_previousReceiving, packet));
 
@@ -67,7 +69,7 @@ internal sealed class Session(SessionKey key, ReadOnlySpan<byte> sendingKey, Rea
         }
         catch (AuthenticationTagMismatchException)
         {
-            return null;   // .NET has no other way to say so
+            return null;   // .NET reports a tag mismatch only by exception
         }
     }
 }

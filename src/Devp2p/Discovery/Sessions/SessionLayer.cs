@@ -10,29 +10,31 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery.Sessions;
 
-/// <summary>A message of a node that has proved who it is.</summary>
-/// <param name="Record">The node's record, if the message ended a handshake.</param>
+/// <summary>A message from an authenticated node.</summary>
+/// <param name="Record">The node's record, if the message completed a handshake.</param>
 internal sealed record ReceivedMessage(Session Session, byte[] Message, NodeRecord? Record = null);
 
-/// <summary>Turns datagrams into messages of proven nodes, and back (discv5-theory, "Sessions"). Not thread-safe.</summary>
+/// <summary>Converts between datagrams and authenticated messages (discv5-theory, "Sessions"). Not thread-safe.</summary>
 /// <remarks>
 /// <code>
 /// A                                          B
-/// │ random packet, as A has no keys for B ─► │ cannot read it
-/// │ ◄─ WHOAREYOU, with that packet's nonce   │ keeps the challenge
-/// │ request, signature, ephemeral key ─────► │ checks them, has the keys
-/// │ ◄─ answer under the new keys             │
+/// │ random packet, as A has no keys for B ─► │ cannot decrypt it
+/// │ ◄─ WHOAREYOU, with that packet's nonce   │ stores the challenge
+/// │ request, signature, ephemeral key ─────► │ verifies them, derives the keys
+/// │ ◄─ response under the new keys           │
 /// </code>
-/// A stranger's packet costs a few AES blocks, and an answer no longer than itself. A signature is checked only if its sender has
-/// got a challenge at his address, and once for each challenge.
+/// An unauthenticated packet costs a few AES blocks and a response no larger than itself. A signature is verified only if a
+/// challenge was sent to the sender's address, and only once per challenge.
 /// </remarks>
 internal sealed class SessionLayer(
     NodeKey key, LocalRecord local, NodeTable table, DiscoveryOptions options, RandomNumberGenerator random) : IDisposable
 {
-    /// <summary>Random bytes in place of a message that nobody could read.</summary>
+    /// <summary>Size of the random payload sent when there is no session.</summary>
     private const int FillerSize = 20;
 
-    /// <summary>Seconds whose handshakes a host may begin at once: a network of containers may start behind it.</summary>
+    /// <summary>
+    /// Per-host handshake burst, in seconds of its rate. Many containers behind one address may start together.
+    /// </summary>
     private const int HandshakeBurst = 5;
 
     private readonly Hash32 _self = key.PublicKey.Id;
@@ -47,14 +49,14 @@ internal sealed class SessionLayer(
 
     public int Count => _sessions.Count;
 
-    /// <summary>Our requests without an answer.</summary>
+    /// <summary>In-flight requests.</summary>
     public PendingCalls Calls { get; } = new();
 
-    /// <summary>Packets to send, in this order. Whoever sends them clears it.</summary>
+    /// <summary>Packets to send, in order. The sender clears the list.</summary>
     public List<(UdpAddress To, byte[] Packet)> Outbox { get; } = [];
 
-    /// <summary>Takes a datagram, whose bytes change, and answers what belongs to handshakes.</summary>
-    /// <returns>The message in it, if there is one.</returns>
+    /// <summary>Processes a datagram in place and responds to handshake packets.</summary>
+    /// <returns>The contained message, or null.</returns>
     public ReceivedMessage? Receive(Span<byte> datagram, UdpAddress from, TimeSpan now)
     {
         if (!Packet.TryRead(datagram, _mask, _protocolId, out Packet packet)) return null;
@@ -72,7 +74,7 @@ internal sealed class SessionLayer(
         return null;
     }
 
-    /// <summary>Sends a request, and waits for its answer.</summary>
+    /// <summary>Sends a request and registers it as in flight.</summary>
     public void Send(Call call, TimeSpan now)
     {
         Calls.Add(call);
@@ -116,7 +118,7 @@ internal sealed class SessionLayer(
         Outbox.Add((sender.Address, challenge.Packet));
     }
 
-    /// <summary>Answers WHOAREYOU: proves who we are, and sends the request again.</summary>
+    /// <summary>Responds to WHOAREYOU with a handshake that repeats the request.</summary>
     private void SendHandshake(Call call, Packet challenge, TimeSpan now)
     {
         NodeContact other = call.Node;
@@ -135,10 +137,10 @@ internal sealed class SessionLayer(
         Send(session, PacketFlag.Handshake, call.Nonce, authData, call.Message);
     }
 
-    /// <summary>Checks the answer to our WHOAREYOU.</summary>
+    /// <summary>Verifies the handshake sent in response to our WHOAREYOU.</summary>
     private ReceivedMessage? Accept(Packet packet, SessionKey sender, TimeSpan now)
     {
-        // Taken out whatever comes of it: each challenge buys one look at a signature.
+        // Remove the challenge regardless of the outcome: each one allows a single signature check.
         if (_challenges.Remove(sender) is not { } challenge || challenge.Deadline <= now) return null;
         bool isHostLimited = !_handshakesOfHosts.TryTake(sender.Address, now);
         if (isHostLimited || !_handshakes.TryTake(now, options.HandshakeRate, options.HandshakeRate))
@@ -151,7 +153,8 @@ internal sealed class SessionLayer(
         ReadOnlySpan<byte> newer = packet.AuthData[IdentityProof.AuthSize..];
         if (!newer.IsEmpty && (!NodeRecord.TryRead(newer, out record) || record.Id != sender.Node)) return null;
         if (record is null) return null;
-        if (!IdentityProof.TryRead(packet.AuthData, record.PublicKey, challenge.Head, _self, out NodePublicKey? ephemeral)) return null;
+        if (!IdentityProof.TryRead(packet.AuthData, record.PublicKey, challenge.Head, _self, out NodePublicKey? ephemeral))
+            return null;
 
         Span<byte> keys = stackalloc byte[2 * SessionKeys.KeySize];
         SessionKeys.Derive(key, ephemeral, sender.Node, _self, challenge.Head, keys);

@@ -4,27 +4,27 @@ using OpSync.Devp2p.Discovery.Wire;
 
 namespace OpSync.Devp2p.Discovery.Table;
 
-/// <summary>The way to the nodes that are closest to an id (discv5-theory, "Lookup"). Not thread-safe.</summary>
+/// <summary>Iterative Kademlia lookup of the nodes closest to an ID (discv5-theory, "Lookup"). Not thread-safe.</summary>
 /// <remarks>
 /// <code>
-/// known nodes ─► ask the 3 closest ─► they name closer ones ─► ask the closest of all ... until the 16 closest have answered
+/// known nodes ─► query the 3 closest ─► they return closer ones ─► repeat until the 16 closest have responded
 /// </code>
 /// </remarks>
 internal sealed class Lookup
 {
-    /// <summary>Nodes that are to be found.</summary>
+    /// <summary>Number of nodes to find.</summary>
     public const int Width = 16;
 
     private const int InFlightMax = 3;
 
-    /// <summary>Nodes that one lookup asks at most: somebody might name ever closer ones.</summary>
+    /// <summary>Maximum number of nodes queried per lookup, because an attacker could return ever closer nodes.</summary>
     private const int QueriedMax = 64;
 
-    /// <summary>Neighbouring distances that each node is asked for: one alone often has no nodes.</summary>
+    /// <summary>Number of adjacent distances requested from each node, because a single distance is often empty.</summary>
     private const int DistanceCount = 3;
 
     private readonly Hash32 _target;
-    private readonly SortedList<NodeDistance, Candidate> _candidates = [];   // no more than the start and all answers
+    private readonly SortedList<NodeDistance, Candidate> _candidates = [];   // bounded by the initial nodes and the responses
     private int _queried, _inFlight;
 
     public Lookup(Hash32 target, IEnumerable<NodeContact> start)
@@ -41,7 +41,7 @@ internal sealed class Lookup
     public void Add(NodeContact node) =>
         _candidates.TryAdd(NodeDistance.Between(node.Key.Id, _target), new Candidate(node));
 
-    /// <summary>Takes the next node to ask, if there is one.</summary>
+    /// <summary>Returns the next node to query, or null.</summary>
     public NodeContact? TakeNext(Func<Hash32, bool> canRequest)
     {
         if (_inFlight == InFlightMax || _queried == QueriedMax) return null;
@@ -52,7 +52,7 @@ internal sealed class Lookup
         return next.Node;
     }
 
-    /// <summary>A node that was asked has answered, or its time is over.</summary>
+    /// <summary>Records that a queried node responded or timed out.</summary>
     public void End(Hash32 node, bool hasResponse)
     {
         if (!_candidates.TryGetValue(NodeDistance.Between(node, _target), out Candidate? candidate)) return;

@@ -5,25 +5,27 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery.Table;
 
-/// <summary>The nodes we know, sorted by their distance to us (discv5-theory, "Node Table"). Not thread-safe.</summary>
+/// <summary>
+/// Kademlia routing table, ordered by distance to the local node (discv5-theory, "Node Table"). Not thread-safe.
+/// </summary>
 /// <remarks>
 /// <code>
 /// distance in bits   256  255  254  ...  241   240 and less      half of all nodes are at 256, a quarter at 255, and so on
-/// bucket              16   15   14  ...    1        0            each 16 nodes, and 10 that wait for a place
+/// bucket              16   15   14  ...    1        0            each has 16 nodes and 10 replacements
 /// </code>
-/// Of one site only a few nodes are taken, so that nobody fills the table from a rented subnet.
+/// Nodes per subnet are limited, so that an attacker cannot fill the table from a rented subnet.
 /// </remarks>
 internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
 {
-    /// <summary>Nodes of a bucket; as many are told of in one answer.</summary>
+    /// <summary>Nodes per bucket, and per response.</summary>
     public const int BucketSize = 16;
 
     private const int BucketCount = 17, ReplacementsMax = 10;
 
-    /// <summary>Nodes of one site, a /24 of IPv4 or a /48 of IPv6, in a bucket and in the whole table.</summary>
+    /// <summary>Maximum number of nodes from one IPv4 /24 or IPv6 /48, per bucket and per table.</summary>
     private const int SubnetInBucketMax = 2, SubnetInTableMax = 10;
 
-    /// <summary>A proven node is dropped after so many requests in a row without an answer: packets get lost.</summary>
+    /// <summary>Consecutive timeouts after which a verified node is dropped. Allows for packet loss.</summary>
     private const int FailuresMax = 2;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
@@ -32,14 +34,14 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
 
     public int Count => _buckets.Sum(static b => b.Nodes.Count);
 
-    /// <summary>Nodes that have answered.</summary>
+    /// <summary>Nodes that have responded.</summary>
     public IEnumerable<TableNode> Verified => Nodes.Where(static n => n.IsVerified);
 
     private IEnumerable<TableNode> Nodes => _buckets.SelectMany(static b => b.Nodes);
 
     public TableNode? Find(Hash32 id) => Find(BucketOf(id).Nodes, id);
 
-    /// <summary>Takes in a node, or its newer record.</summary>
+    /// <summary>Adds a node or updates its record.</summary>
     public void Add(NodeRecord record, UdpAddress address, TimeSpan now)
     {
         if (record.Id == self) return;
@@ -62,8 +64,8 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
         bucket.Replacements.Add(node);
     }
 
-    /// <summary>A node has answered from an address.</summary>
-    /// <param name="isChecked">It was PING, which need not be repeated soon.</param>
+    /// <summary>Records that a node responded from an address.</summary>
+    /// <param name="isChecked">True for a PING response, which postpones the next liveness check.</param>
     public void MarkVerified(SessionKey at, bool isChecked, TimeSpan now)
     {
         if (Find(at.Node) is not { } node || node.Address != at.Address) return;
@@ -71,7 +73,7 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
         if (isChecked) node.CheckAt = now + recheckTime;
     }
 
-    /// <summary>A node has not answered. If it goes, the one that has waited least takes its place.</summary>
+    /// <summary>Records a timeout. If the node is dropped, the most recent replacement takes its slot.</summary>
     public void Fail(SessionKey at, TimeSpan now)
     {
         if (Find(at.Node) is not { } node || node.Address != at.Address) return;
@@ -84,14 +86,14 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
         bucket.Replacements.RemoveAt(bucket.Replacements.Count - 1);
     }
 
-    /// <summary>The node to send PING next: one that never answered, else the one due longest; null where none is due.</summary>
+    /// <summary>Returns the next node to ping: unverified nodes first, then the most overdue. Null if none is due.</summary>
     public TableNode? FindDue(TimeSpan now) => Nodes.Where(n => n.CheckAt <= now).MinBy(static n => (n.IsVerified, n.CheckAt));
 
     /// <summary>The nodes closest to an id, the closest first.</summary>
     public IEnumerable<TableNode> Closest(Hash32 target, int count) =>
         Nodes.OrderBy(n => NodeDistance.Between(n.Record.Id, target)).Take(count);
 
-    /// <summary>Proven nodes at a distance from us, for somebody who can reach them.</summary>
+    /// <summary>Returns the verified nodes at a distance that the requester can reach.</summary>
     public IEnumerable<NodeRecord> At(int distance, AddressReach reach) => _buckets[IndexOf(distance)].Nodes
         .Where(n => n.IsVerified && n.Address.Reach >= reach && DistanceOf(n.Record.Id) == distance).Select(static n => n.Record);
 
@@ -112,6 +114,7 @@ internal sealed class NodeTable(Hash32 self, TimeSpan recheckTime)
 
         public List<TableNode> Replacements { get; } = [];
 
-        public int CountOf(UInt128 subnet) => Nodes.Count(n => n.Address.Subnet == subnet) + Replacements.Count(n => n.Address.Subnet == subnet);
+        public int CountOf(UInt128 subnet) =>
+            Nodes.Count(n => n.Address.Subnet == subnet) + Replacements.Count(n => n.Address.Subnet == subnet);
     }
 }

@@ -4,7 +4,7 @@ using OpSync.Devp2p.Records;
 
 namespace OpSync.Devp2p.Discovery.Table;
 
-/// <summary>A node of the table, and how it has behaved.</summary>
+/// <summary>A routing table entry and its liveness state.</summary>
 internal sealed class TableNode(NodeRecord record, UdpAddress address, TimeSpan now)
 {
     public NodeRecord Record { get; private set; } = record;
@@ -13,15 +13,15 @@ internal sealed class TableNode(NodeRecord record, UdpAddress address, TimeSpan 
 
     public NodeContact Contact => new(Record.PublicKey, Address);
 
-    /// <summary>It has answered at this address. Others are told of no node that has not.</summary>
+    /// <summary>True if the node has responded at this address. Only verified nodes are included in responses.</summary>
     public bool IsVerified { get; set; }
 
-    /// <summary>Requests in a row that it did not answer.</summary>
+    /// <summary>Number of consecutive timeouts.</summary>
     public int Failures { get; set; }
 
     public TimeSpan CheckAt { get; set; } = now;
 
-    /// <summary>Takes a newer record. At another address the node has to prove itself again.</summary>
+    /// <summary>Applies a newer record. If the address changed, the node must be verified again.</summary>
     public void Renew(NodeRecord newer, UdpAddress newAddress, TimeSpan now)
     {
         if (newer.Seq <= Record.Seq) return;

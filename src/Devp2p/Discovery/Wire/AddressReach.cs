@@ -1,10 +1,11 @@
 namespace OpSync.Devp2p.Discovery.Wire;
 
-/// <summary>Who can reach an address, the fewest first (RFC 6890). A node hears only of addresses that reach as far as its
-/// own.</summary>
+/// <summary>
+/// Scope of an address, narrowest first (RFC 6890). A node is sent only addresses whose scope is at least as wide as its own.
+/// </summary>
 internal enum AddressReach : byte
 {
-    /// <summary>Nobody: no address of a host.</summary>
+    /// <summary>Not a unicast host address.</summary>
     None = 0,
 
     /// <summary>The machine itself.</summary>
@@ -13,6 +14,6 @@ internal enum AddressReach : byte
     /// <summary>The same private network.</summary>
     Private,
 
-    /// <summary>Everybody.</summary>
+    /// <summary>Globally routable.</summary>
     Public,
 }

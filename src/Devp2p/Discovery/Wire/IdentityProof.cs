@@ -5,8 +5,9 @@ using OpSync.Codec.Secp256k1;
 
 namespace OpSync.Devp2p.Discovery.Wire;
 
-/// <summary>The part of a handshake's authdata in which its initiator proves who it is (discv5-wire, "Handshake Message
-/// Packet").</summary>
+/// <summary>
+/// The part of a handshake's authdata that authenticates the initiator (discv5-wire, "Handshake Message Packet").
+/// </summary>
 /// <remarks>
 /// <code>
 /// ┌ initiator's id ┬ 64 ┬ 33 ┬ signature ┬ ephemeral key ┬ record

@@ -9,7 +9,7 @@ internal ref struct MessageReader
 {
     private RlpReader _items;
 
-    /// <summary>What it is; any byte may stand here.</summary>
+    /// <summary>The message type; may be any byte value.</summary>
     public MessageType Type { get; private init; }
 
     public RequestId Id { get; private init; }
@@ -57,8 +57,8 @@ internal ref struct MessageReader
     }
 
     /// <summary>Reads NODES.</summary>
-    /// <param name="total">Packets that the answer has.</param>
-    /// <param name="records">The records in this one, none of them checked.</param>
+    /// <param name="total">Number of packets in the response.</param>
+    /// <param name="records">The unverified records in this packet.</param>
     public bool TryReadNodes(out ulong total, out RlpReader records)
     {
         records = default;

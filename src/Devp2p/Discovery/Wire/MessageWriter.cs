@@ -15,13 +15,13 @@ internal static class MessageWriter
     public static byte[] FindNode(RequestId id, IEnumerable<int> distances) =>
         Write(MessageType.FindNode, id, RlpItem.ListOf([.. distances.SelectMany(static d => RlpItem.Of((ulong)d))]));
 
-    /// <summary>Writes one packet of NODES.</summary>
-    /// <param name="total">Packets that the answer has.</param>
-    /// <param name="records">Records in RLP, one after the other.</param>
+    /// <summary>Writes one NODES packet.</summary>
+    /// <param name="total">Number of packets in the response.</param>
+    /// <param name="records">Concatenated RLP records.</param>
     public static byte[] Nodes(RequestId id, int total, ReadOnlySpan<byte> records) =>
         Write(MessageType.Nodes, id, [.. RlpItem.Of((ulong)total), .. RlpItem.ListOf(records)]);
 
-    /// <summary>Writes the TALKRESP of a node that speaks no further protocol.</summary>
+    /// <summary>Writes an empty TALKRESP, because no subprotocol is supported.</summary>
     public static byte[] TalkResponse(RequestId id) => Write(MessageType.TalkResponse, id, RlpItem.Of([]));
 
     private static byte[] Write(MessageType type, RequestId id, ReadOnlySpan<byte> items) =>

@@ -3,12 +3,12 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Devp2p.Discovery.Wire;
 
-/// <summary>The distance between two node ids: both XORed, taken as a number of 256 bits.</summary>
+/// <summary>XOR distance between two node IDs, as a 256-bit number.</summary>
 internal readonly record struct NodeDistance(UInt128 High, UInt128 Low) : IComparable<NodeDistance>
 {
     public const int BitsMax = 256;
 
-    /// <summary>Length of the distance in bits: what FINDNODE asks by. 0 only for the same id.</summary>
+    /// <summary>The log distance used by FINDNODE. 0 only for equal IDs.</summary>
     public int Bits => High > 0 ? BitsMax - (int)UInt128.LeadingZeroCount(High) : 128 - (int)UInt128.LeadingZeroCount(Low);
 
     public static NodeDistance Between(in Hash32 a, in Hash32 b) =>

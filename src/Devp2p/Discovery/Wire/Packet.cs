@@ -41,7 +41,7 @@ internal readonly ref struct Packet(ReadOnlySpan<byte> bytes, int headSize)
 
     public PacketFlag Flag => (PacketFlag)_bytes[FlagOffset];
 
-    /// <summary>Its nonce; in WHOAREYOU that of the packet it answers.</summary>
+    /// <summary>The nonce. WHOAREYOU echoes the nonce of the packet that triggered it.</summary>
     public ReadOnlySpan<byte> Nonce => _bytes.Slice(NonceOffset, NonceSize);
 
     /// <summary>The data that depends on the kind.</summary>

@@ -3,10 +3,10 @@ using OpSync.Codec.Rlp;
 
 namespace OpSync.Devp2p.Discovery.Wire;
 
-/// <summary>What ties an answer to its request: up to 8 bytes, whose leading zeros count.</summary>
+/// <summary>Correlates a response with its request. Up to 8 bytes; leading zeros are significant.</summary>
 internal readonly record struct RequestId(ulong Value, int Length)
 {
-    /// <summary>Most bytes. A longer id is not answered.</summary>
+    /// <summary>Maximum length in bytes. Requests with a longer ID are ignored.</summary>
     public const int LengthMax = 8;
 
     public static bool TryRead(ref RlpReader reader, out RequestId id)

@@ -4,8 +4,9 @@ using OpSync.Codec.Secp256k1;
 
 namespace OpSync.Devp2p.Discovery.Wire;
 
-/// <summary>The keys that a handshake agrees on (discv5-theory, "Handshake Steps"). Whoever was asked WHOAREYOU is its
-/// initiator.</summary>
+/// <summary>
+/// Derives the session keys of a handshake (discv5-theory, "Handshake Steps"). The recipient of WHOAREYOU is the initiator.
+/// </summary>
 internal static class SessionKeys
 {
     public const int KeySize = 16;

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 
 namespace OpSync.Devp2p.Discovery.Wire;
 
-/// <summary>An address and a port, comparable and without an allocation of its own.</summary>
-/// <param name="Ip">The address as one of IPv6; IPv4 stands behind <c>::ffff:0:0/96</c>.</param>
+/// <summary>An IP address and port as an allocation-free, comparable value.</summary>
+/// <param name="Ip">The IPv6 address; IPv4 is mapped into <c>::ffff:0:0/96</c>.</param>
 internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
 {
     // The layout of sockaddr_in and sockaddr_in6, which all systems share but for the first two bytes.
@@ -15,15 +15,15 @@ internal readonly record struct UdpAddress(UInt128 Ip, ushort Port)
 
     public bool IsIp4 => Ip >> 32 == 0xffff;
 
-    /// <summary>The host: an address of IPv4, or a /64 of IPv6, which one host may have as a whole.</summary>
+    /// <summary>The host: an IPv4 address, or an IPv6 /64, which a single host may own entirely.</summary>
     public UInt128 Host => IsIp4 ? Ip : Ip >> 64 << 64;
 
-    /// <summary>The site: a /24 of IPv4 or a /48 of IPv6.</summary>
+    /// <summary>The subnet: an IPv4 /24 or an IPv6 /48.</summary>
     public UInt128 Subnet => IsIp4 ? Ip >> 8 << 8 : Ip >> 80 << 80;
 
     public AddressReach Reach => IsIp4 ? ReachOf((uint)Ip) : ReachOf(Ip);
 
-    /// <summary>Reads what a socket tells of a sender.</summary>
+    /// <summary>Converts a socket's sender address.</summary>
     public static UdpAddress Read(SocketAddress source)
     {
         ReadOnlySpan<byte> bytes = source.Buffer.Span;

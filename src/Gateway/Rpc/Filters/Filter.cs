@@ -6,23 +6,24 @@ using OpSync.Gateway.Security;
 
 namespace OpSync.Gateway.Rpc.Filters;
 
-/// <summary>A filter that a caller asks again and again for what is new.</summary>
-/// <param name="logs">The logs of new blocks; null for a filter of the blocks themselves.</param>
-/// <param name="query">What the caller gave for it.</param>
+/// <summary>A filter that a caller polls for changes.</summary>
+/// <param name="logs">The logs of new blocks; null for a block filter.</param>
+/// <param name="query">The caller's filter criteria.</param>
 internal sealed class Filter(
     ulong chainId, Caller caller, HeadFeed feed, LogTail? logs, JsonElement query, TimeProvider time) : IDisposable
 {
-    /// <summary>Bytes after which an answer ends; the rest comes with the next call.</summary>
+    /// <summary>Maximum response size. The rest is returned by the next call.</summary>
     private const int ResponseBytesMax = 8 << 20;
 
-    /// <summary>Time after which it looks for nothing more. Where clients are behind a fast chain, there is always a block whose
-    /// logs come in a moment.</summary>
+    /// <summary>
+    /// Time limit for collecting changes. If clients lag behind a fast chain, there is always another block to wait for.
+    /// </summary>
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(3);
 
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly Lock _gate = new();
-    private readonly Queue<byte[]> _waiting = [];   // what no answer has had room for yet; under the lock
-    private long _bytes, _delivered;   // of what waits, and how many things were taken; under the lock
+    private readonly Queue<byte[]> _waiting = [];   // undelivered items; guarded by the lock
+    private long _bytes, _delivered;   // bytes queued and items delivered; guarded by the lock
     private readonly HeadReader _heads = new(
         feed, logs, static head => Encoding.ASCII.GetBytes($"\"{HeadEvent.Read(head).Block.Hash}\""));
     private long? _unavailableSince;
@@ -40,7 +41,7 @@ internal sealed class Filter(
     /// <summary>Timestamp of the last call.</summary>
     public long UsedAt { get; set; }
 
-    /// <summary>Writes what came since the last call, as one array.</summary>
+    /// <summary>Writes the changes since the last call as an array.</summary>
     public async Task WriteChangesAsync(RpcCall call)
     {
         await _mutex.WaitAsync(call.Caller.Aborted);
@@ -49,7 +50,8 @@ internal sealed class Filter(
             long bytesMax = Math.Min(ResponseBytesMax, call.BytesMax / 2), bytes = Add([]);
             bool isUnavailable = false;
             long started = time.GetTimestamp();
-            while (bytes < bytesMax && !isUnavailable && time.GetElapsedTime(started) < PollTimeout && await _heads.NextAsync() is { } chunk)
+            while (bytes < bytesMax && !isUnavailable && time.GetElapsedTime(started) < PollTimeout
+                && await _heads.NextAsync() is { } chunk)
             {
                 if (chunk.IsLost && bytes == 0) throw FilterRegistry.NotFound();
                 if (chunk.IsLost) break;
@@ -57,12 +59,12 @@ internal sealed class Filter(
                 bytes = Add(chunk.Items ?? []);
             }
 
-            // What nobody can tell yet comes with the next call. Who waits for long has to know why.
+            // Logs that are not available yet are returned by a later call. After a long wait, report the cause.
             _unavailableSince = isUnavailable ? _unavailableSince ?? time.GetTimestamp() : null;
             if (bytes == 0 && _unavailableSince is { } since && time.GetElapsedTime(since) > LogTail.ReceiptGracePeriod)
                 throw new RpcException(RpcError.TryAgain(LogTail.UnavailableMessage));
 
-            // What a caller that has gone was waiting for comes with its next call.
+            // If the caller has disconnected, keep the items for its next call.
             call.Caller.Aborted.ThrowIfCancellationRequested();
             lock (_gate) Write(call, bytesMax);
         }
@@ -74,7 +76,7 @@ internal sealed class Filter(
 
     public void Dispose() => _mutex.Dispose();
 
-    /// <returns>Bytes that wait.</returns>
+    /// <returns>The number of bytes queued.</returns>
     private long Add(IReadOnlyList<byte[]> items)
     {
         lock (_gate)
@@ -89,7 +91,7 @@ internal sealed class Filter(
         }
     }
 
-    /// <summary>Writes what waits, and forgets it once the answer has had room for it.</summary>
+    /// <summary>Writes the queued items, and dequeues them once the response has been buffered.</summary>
     private void Write(RpcCall call, long bytesMax)
     {
         long end = _delivered;

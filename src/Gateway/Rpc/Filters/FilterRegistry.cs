@@ -6,12 +6,11 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc.Filters;
 
-/// <summary>The filters that callers have open: each is a place among the new heads of a chain. Who asks too seldom has to open a
-/// new one, as with execution clients.</summary>
-/// <remarks>Thread-safe. They live in this process: behind several gateways a caller has to stay with one.</remarks>
+/// <summary>The open filters, each a cursor into a chain's new heads. Idle filters expire, as in execution clients.</summary>
+/// <remarks>Thread-safe. Filters are local to this process, so multiple gateways require sticky sessions.</remarks>
 internal sealed class FilterRegistry : IDisposable
 {
-    /// <summary>A filter that nobody asks is closed after this time, as by geth.</summary>
+    /// <summary>Idle time after which a filter expires, as in geth.</summary>
     public static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromMinutes(1);
@@ -31,11 +30,11 @@ internal sealed class FilterRegistry : IDisposable
         _sweeper = time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
     }
 
-    /// <summary>Programs know this text, and open a new filter.</summary>
+    /// <summary>Clients match this exact message and create a new filter.</summary>
     public static RpcException NotFound() => RpcException.Server("filter not found");
 
-    /// <param name="logs">What it gives the logs of; null for blocks.</param>
-    /// <returns>Its id.</returns>
+    /// <param name="logs">The log source; null for a block filter.</param>
+    /// <returns>The filter ID.</returns>
     public async Task<string> AddAsync(RpcCall call, LogTail? logs = null)
     {
         Caller caller = call.Caller.Id;
@@ -56,7 +55,7 @@ internal sealed class FilterRegistry : IDisposable
         }
     }
 
-    /// <summary>The filter of a chain with an id, which counts as used now; null if there is none.</summary>
+    /// <summary>Returns a chain's filter by ID and resets its idle time, or returns null.</summary>
     public Filter? Find(ulong chainId, string id)
     {
         lock (_lock)
@@ -79,7 +78,7 @@ internal sealed class FilterRegistry : IDisposable
 
         filter.Feed.Leave();
         _slots.Leave(filter.Caller);
-        return true;   // not disposed of: another call may be reading from it
+        return true;   // not disposed: another call may still be reading from it
     }
 
     public void Dispose() => _sweeper.Dispose();

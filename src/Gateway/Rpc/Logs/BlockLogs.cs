@@ -15,18 +15,18 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc.Logs;
 
-/// <summary>Gets the receipts of stored blocks, and the logs in them.</summary>
+/// <summary>Reads the receipts and logs of stored blocks.</summary>
 internal sealed class BlockLogs(
     IGrainFactory grains, BlockResolver blocks, ReceiptCache cache, GatewaySettings settings, TimeProvider time,
     CallerMetrics metrics)
 {
-    /// <summary>Blocks that are asked for one by one, at a time.</summary>
+    /// <summary>Maximum number of tracked single-block reads.</summary>
     private const int RecentRequestsMax = 256;
 
-    /// <summary>Readers that catch up with a chain at a time: each holds the receipts of many blocks.</summary>
+    /// <summary>Maximum concurrent catch-up readers, each of which holds the receipts of many blocks.</summary>
     private const int GapsMax = 4;
 
-    /// <summary>What nobody gave is not asked for again before this time has passed.</summary>
+    /// <summary>Minimum delay before unavailable receipts are requested again.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
 
     private readonly CallerBudget _slots = new(settings.RpcLimits.ReceiptReadsMax, settings.RpcLimits.CallerReceiptReadsMax);
@@ -34,12 +34,11 @@ internal sealed class BlockLogs(
     private readonly Lock _lock = new();
     private readonly Dictionary<Hash32, (long At, Task<Receipt[]?> Read)> _recentRequests = [];
 
-    /// <summary>Where the receipts of a block are, for whoever is asked.</summary>
+    /// <summary>Returns the reference used to request a block's receipts.</summary>
     public static ReceiptsBlockRef RefOf(ExecutionPayloadView payload) =>
         new(new BlockId(payload.BlockNumber, payload.BlockHash), payload.ReceiptsRoot);
 
-    /// <summary>Waits for a place among the calls that hold receipts, to be given back once they are written; null where none
-    /// came free in time.</summary>
+    /// <summary>Acquires a slot for holding receipts, to be released once they are written. Returns null on timeout.</summary>
     public async ValueTask<IDisposable?> EnterAsync(RpcCall call)
     {
         IDisposable? place = await _slots.TakeAsync(
@@ -48,12 +47,14 @@ internal sealed class BlockLogs(
         return place;
     }
 
-    /// <summary>Reads the receipts of blocks, as many as one call may ask for.</summary>
-    /// <returns>Those of each block; null where nobody gave them, and then why. Without a reason, the rest comes with the next
-    /// call.</returns>
+    /// <summary>Reads the receipts of several blocks, up to the limit of one grain call.</summary>
+    /// <returns>
+    /// Each block's receipts, or null if unavailable, and the reason. Nulls without a reason mean that the rest needs another
+    /// call.
+    /// </returns>
     public async Task<(Receipt[]?[] Receipts, string Problem)> ReadAsync(GatewayChain chain, ReceiptsBlockRef[] blockRefs)
     {
-        // Nobody has to be asked for the receipts of a block without transactions.
+        // A block without transactions needs no request.
         Receipt[]?[] found = [.. blockRefs.Select(p => p.Root == OrderedTrie.EmptyRoot ? [] : FindCached(p.Block.Hash))];
         int[] missing = [.. Enumerable.Range(0, blockRefs.Length).Where(i => found[i] is null)];
         if (missing.Length == 0) return (found, "");
@@ -63,15 +64,16 @@ internal sealed class BlockLogs(
             if (page.Lists[i] is not { } list || !ReceiptList.TryRead(list, out Receipt[]? receipts)) continue;
             found[missing[i]] = receipts;
 
-            // A search passes by. Whoever names a block asks for more of it.
+            // Cache only single-block reads, which tend to repeat. A range scan does not revisit blocks.
             if (blockRefs.Length == 1) cache.Add(blockRefs[missing[i]].Block.Hash, list);
         }
 
         return (found, page.Problem);
     }
 
-    /// <summary>Reads the receipts of one block; null where nobody gave them. Clients are asked once, however many callers wait
-    /// for a new block.</summary>
+    /// <summary>
+    /// Reads one block's receipts, or returns null if they are unavailable. Concurrent callers share one request.
+    /// </summary>
     public Task<Receipt[]?> ReadAsync(GatewayChain chain, ReceiptsBlockRef place)
     {
         lock (_lock)
@@ -90,8 +92,10 @@ internal sealed class BlockLogs(
         async Task<Receipt[]?> ReadOneAsync() => (await ReadAsync(chain, [place])).Receipts[0];
     }
 
-    /// <summary>Reads a part of many blocks that a reader has missed. After an outage all of them do, so they take
-    /// turns.</summary>
+    /// <summary>
+    /// Reads a chunk of the blocks that a reader missed. Concurrency is limited, because all readers catch up together after an
+    /// outage.
+    /// </summary>
     public async Task<SubscriptionChunk> ThrottleCatchUpAsync(Func<Task<SubscriptionChunk>> read)
     {
         if (!await _gaps.WaitAsync(TimeSpan.FromSeconds(1))) return SubscriptionChunk.Unavailable;
@@ -105,10 +109,11 @@ internal sealed class BlockLogs(
         }
     }
 
-    /// <summary>Reads the receipts of many blocks in few calls, for whoever asks for them next.</summary>
+    /// <summary>Prefetches the receipts of many blocks into the cache, in batches.</summary>
     public async Task ReadAheadAsync(GatewayChain chain, IEnumerable<ReceiptsBlockRef> blockRefs)
     {
-        ReceiptsBlockRef[] missing = [.. blockRefs.Where(p => p.Root != OrderedTrie.EmptyRoot && cache.Find(p.Block.Hash) is null)];
+        ReceiptsBlockRef[] missing =
+            [.. blockRefs.Where(p => p.Root != OrderedTrie.EmptyRoot && cache.Find(p.Block.Hash) is null)];
         foreach (ReceiptsBlockRef[] some in missing.Chunk(GetReceiptsRequest.BlocksMax))
         {
             ReceiptsPage page = await grains.GetReceipts(chain.ChainId).ReadPart(some);
@@ -119,23 +124,24 @@ internal sealed class BlockLogs(
         }
     }
 
-    /// <summary>Looks through headers for blocks that may have certain logs.</summary>
-    public Task<LogCandidateBlocks> FindCandidatesAsync(GatewayChain chain, LogQuery query) => grains.GetReceipts(chain.ChainId).Find(query);
+    /// <summary>Scans header bloom filters for blocks that may contain matching logs.</summary>
+    public Task<LogCandidateBlocks> FindCandidatesAsync(GatewayChain chain, LogQuery query) =>
+        grains.GetReceipts(chain.ChainId).Find(query);
 
     /// <inheritdoc cref="HeadFeed.FindReorgedAsync"/>
     public Task<(byte[] Headers, BlockId? Stayed)?> FindReorgedAsync(GatewayChain chain, BlockId published) =>
         HeadFeed.FindReorgedAsync(chain.Spec, grains.GetReader(chain.ChainId), blocks, published);
 
-    /// <summary>The receipts of a block as far as somebody has asked for them lately; else null.</summary>
+    /// <summary>Returns a block's cached receipts, or null.</summary>
     public Receipt[]? FindCached(Hash32 block) =>
         cache.Find(block) is { } list && ReceiptList.TryRead(list, out Receipt[]? receipts) ? receipts : null;
 
-    /// <summary>Whether the chain has left a block, or it was deleted.</summary>
+    /// <summary>Returns whether a block was reorged out or deleted.</summary>
     public async Task<bool> IsGoneAsync(GatewayChain chain, BlockId block) =>
         await grains.GetReader(chain.ChainId).GetRank(block) is null;
 
-    /// <summary>The logs of a block that pass a filter, each as an object of its own.</summary>
-    /// <returns>Null if the block is not stored any more. One that the chain has left still is.</returns>
+    /// <summary>Returns a block's logs that match a filter, each as a JSON object.</summary>
+    /// <returns>Null if the block is no longer stored. Reorged-out blocks remain stored.</returns>
     public async Task<List<byte[]>?> FindAsync(GatewayChain chain, BlockId block, Receipt[] receipts, LogFilter filter)
     {
         if (!Array.Exists(receipts, r => HasAny(r, filter))) return [];

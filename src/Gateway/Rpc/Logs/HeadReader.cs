@@ -4,18 +4,18 @@ using OpSync.Gateway.Live;
 
 namespace OpSync.Gateway.Rpc.Logs;
 
-/// <summary>What a reader of new heads gets at once.</summary>
-/// <param name="Items">Heads or logs, in their order; null while nobody gives them.</param>
-/// <param name="IsComplete">False if more of the same event comes with the next call.</param>
+/// <summary>One chunk of results for a subscription or filter.</summary>
+/// <param name="Items">Heads or logs in order; null if they are unavailable.</param>
+/// <param name="IsComplete">False if the next call continues the same event.</param>
 internal readonly record struct SubscriptionChunk(IReadOnlyList<byte[]>? Items, bool IsComplete = true)
 {
-    /// <summary>Nobody gives the receipts that are needed. They may come later.</summary>
+    /// <summary>The required receipts are currently unavailable.</summary>
     public static readonly SubscriptionChunk Unavailable = new(null, IsComplete: false);
 
-    /// <summary>Something was missed, and nobody can say what. The reader has to begin anew.</summary>
+    /// <summary>Events were missed and cannot be reconstructed. The reader must start over.</summary>
     public static readonly SubscriptionChunk Lost = new(null);
 
-    /// <summary>The chain has left what was being read. The reader finds out what it has missed.</summary>
+    /// <summary>The blocks being read were reorged out. The reader must catch up.</summary>
     public static readonly SubscriptionChunk Behind = new([], IsComplete: false) { IsBehind = true };
 
     public bool IsLost => Items is null && IsComplete;
@@ -23,16 +23,16 @@ internal readonly record struct SubscriptionChunk(IReadOnlyList<byte[]>? Items, 
     public bool IsBehind { get; private init; }
 }
 
-/// <summary>One reader's place among the new heads of a chain. Who reads logs misses none, however long it was away.</summary>
-/// <param name="logs">The logs of new blocks; null for the blocks themselves.</param>
-/// <param name="write">Writes a head for a reader of blocks.</param>
+/// <summary>One reader's cursor into a chain's new heads. A log reader misses no logs, however far it lags.</summary>
+/// <param name="logs">The logs of new blocks; null to read the heads themselves.</param>
+/// <param name="write">Serializes a head for a head reader.</param>
 internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, byte[]> write)
 {
     private long _cursor = Begin(feed, logs);
-    private LiveEvent? _open;   // the event that is being told
+    private LiveEvent? _open;   // the event being delivered
     private bool _isBehind;
 
-    /// <summary>Reads on.</summary>
+    /// <summary>Reads the next chunk.</summary>
     /// <returns>Null if there is nothing new.</returns>
     public async Task<SubscriptionChunk?> NextAsync()
     {
@@ -44,7 +44,7 @@ internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, b
                 if (logs is null) return SubscriptionChunk.Lost;
                 (next, bool isLost) = await logs.CatchUpAsync(feed.Log, _cursor);
                 if (next is null) return isLost ? SubscriptionChunk.Lost : SubscriptionChunk.Unavailable;
-                _isBehind = next.Type != HeadFeed.Gap;   // first what the chain has left, then the rest
+                _isBehind = next.Type != HeadFeed.Gap;   // reorged-out blocks first, then the gap
             }
 
             if ((_open = next) is null) return null;
@@ -57,7 +57,7 @@ internal sealed class HeadReader(HeadFeed feed, LogTail? logs, Func<LiveEvent, b
         return chunk;
     }
 
-    /// <summary>A reader of logs can catch up from its first block, also if it has read nothing yet.</summary>
+    /// <summary>Records the starting block, so that a log reader can catch up even before its first read.</summary>
     private static long Begin(HeadFeed feed, LogTail? logs)
     {
         (long sequence, BlockId? block) = feed.Cursor;

@@ -4,16 +4,16 @@ using OpSync.Codec.Receipts;
 
 namespace OpSync.Gateway.Rpc.Logs;
 
-/// <summary>Which logs a caller wants, as <c>eth_getLogs</c> takes it (execution-apis, "Filter").</summary>
+/// <summary>Log filter criteria as accepted by <c>eth_getLogs</c> (execution-apis, "Filter").</summary>
 internal sealed class LogFilter
 {
-    /// <summary>Alternatives of one place, as geth takes them.</summary>
+    /// <summary>Maximum alternatives per position, as in geth.</summary>
     private const int AlternativesMax = 1_000;
 
     private const int TopicsMax = 4;
 
     private readonly byte[][] _addresses;
-    private readonly byte[]?[][] _topics;   // for each place its alternatives; none where anything will do
+    private readonly byte[]?[][] _topics;   // alternatives per position; empty matches anything
 
     private ulong _first, _last = ulong.MaxValue;
 
@@ -24,10 +24,10 @@ internal sealed class LogFilter
             static a => a.Select(static value => LogsBloom.BitsOf(value)).ToArray())];
     }
 
-    /// <summary>What the filter of a header must show: one of each group.</summary>
+    /// <summary>Bloom bits that a header must contain: at least one alternative of each group.</summary>
     public ulong[][] Wanted { get; }
 
-    /// <summary>Reads <c>address</c> and <c>topics</c> of an object, and heights between which new logs are wanted.</summary>
+    /// <summary>Parses <c>address</c>, <c>topics</c> and the optional height range for new logs.</summary>
     public static LogFilter Read(JsonElement json)
     {
         if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null) return new LogFilter([], []);
@@ -42,7 +42,8 @@ internal sealed class LogFilter
         List<byte[][]> topics = [];
         if (positions.ValueKind == JsonValueKind.Array)
         {
-            if (positions.GetArrayLength() > TopicsMax) throw RpcException.InvalidParameters("exceed max topics");   // geth's words
+            // geth's error message
+            if (positions.GetArrayLength() > TopicsMax) throw RpcException.InvalidParameters("exceed max topics");
             foreach (JsonElement position in positions.EnumerateArray())
             {
                 if (ReadValues(position, Hash32.Size) is not { } alternatives)
@@ -60,10 +61,10 @@ internal sealed class LogFilter
         return filter;
     }
 
-    /// <summary>Whether a height is among those that were named.</summary>
+    /// <summary>True if a height is within the filter's range.</summary>
     public bool Covers(ulong number) => number >= _first && number <= _last;
 
-    /// <summary>Whether the filter of a header may have such logs.</summary>
+    /// <summary>True if a header's bloom filter may contain matching logs.</summary>
     public bool MayMatch(ReadOnlySpan<byte> bloom) => new HeaderLogs(default, bloom).MayHave(Wanted);
 
     public bool Matches(LogView log)
@@ -88,7 +89,10 @@ internal sealed class LogFilter
         return false;
     }
 
-    /// <summary>One value, or several; none for null, or where one of them is null. Null if it has another form.</summary>
+    /// <summary>
+    /// Parses one value or a list. Returns an empty array (wildcard) if the value or any item is null, and null if it is
+    /// malformed.
+    /// </summary>
     private static byte[][]? ReadValues(JsonElement json, int size)
     {
         if (json.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null) return [];

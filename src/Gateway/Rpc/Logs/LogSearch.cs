@@ -7,24 +7,24 @@ using OpSync.Contracts.Serving;
 
 namespace OpSync.Gateway.Rpc.Logs;
 
-/// <summary>Answers <c>eth_getLogs</c>: the filters in the headers of stored blocks say whose receipts are wanted.</summary>
+/// <summary>Implements <c>eth_getLogs</c>. Header bloom filters select the blocks whose receipts are fetched.</summary>
 /// <remarks>
 /// <code>
-/// heights ──► headers that may have such logs ──► their receipts, proven ──► logs that do pass
+/// heights ──► headers that may match ──► verified receipts ──► matching logs
 /// </code>
-/// What is too much ends in an error that names a range that is not: programs know these texts of providers, and split their
-/// queries.
+/// A query that exceeds a limit fails with an error that suggests a smaller range. The messages match those of RPC providers,
+/// which clients recognize in order to split their queries.
 /// </remarks>
 internal sealed class LogSearch(
     IGrainFactory grains, BlockResolver blocks, LatestBlocks latest, BlockLogs logs, GatewaySettings settings, TimeProvider time)
 {
-    /// <summary>Blocks whose receipts are asked for at once.</summary>
+    /// <summary>Number of blocks whose receipts are requested together.</summary>
     private const int BatchSize = 64;
 
-    /// <summary>Part of the time of a request that a search may take: what is found has to be sent, too.</summary>
+    /// <summary>Fraction of the request timeout available for searching. The rest is for sending the results.</summary>
     private const double TimeShare = 0.6;
 
-    /// <summary>Writes the logs that pass a filter, as one array.</summary>
+    /// <summary>Writes the logs that match a filter as an array.</summary>
     public async Task WriteAsync(RpcCall call, JsonElement query)
     {
         LogFilter filter = LogFilter.Read(query);
@@ -55,7 +55,7 @@ internal sealed class LogSearch(
         call.Result.WriteEndArray();
     }
 
-    /// <summary>Why receipts are not there. They may be in a moment: clients repeat such a call.</summary>
+    /// <summary>Creates a retryable error for receipts that are currently unavailable.</summary>
     public static RpcException NoReceipts(ulong number, string problem) =>
         new(RpcError.TryAgain($"the receipts of block {number} are not available: {problem}"));
 
@@ -108,9 +108,9 @@ internal sealed class LogSearch(
                     ulong number = some[i].Block.Number;
                     if (receipts[i] is not { } found)
                     {
-                        if (i > 0 && problem.Length == 0) break;   // one answer had no room for all
+                        if (i > 0 && problem.Length == 0) break;   // the rest did not fit in one response
 
-                        // Who asks for the rest later may get it: clients grant so much in a second.
+                        // A later request for the rest may succeed, since clients are rate limited.
                         RpcException error = NoReceipts(number, problem);
                         throw number > from ? LimitExceeded(error.Message, from, number - 1) : error;
                     }
@@ -128,7 +128,8 @@ internal sealed class LogSearch(
 
                 call.Caller.Aborted.ThrowIfCancellationRequested();
                 ulong done = some[at - begun - 1].Block.Number;
-                if (time.GetElapsedTime(started) > timeBudget && done < to) throw LimitExceeded("query timeout exceeded", from, done);
+                if (time.GetElapsedTime(started) > timeBudget && done < to)
+                    throw LimitExceeded("query timeout exceeded", from, done);
             }
 
             if (candidates.IsMissing)
@@ -137,7 +138,7 @@ internal sealed class LogSearch(
             next = candidates.Next;
         }
 
-        // If the highest block is still the same, so are those that it links to.
+        // If the highest block is unchanged, so are its ancestors.
         if (await FindHashAsync(call, to) != top) throw new RpcException(RpcError.Reorged);
         call.Result.WriteEndArray();
     }

@@ -7,47 +7,49 @@ using OpSync.Gateway.Live;
 
 namespace OpSync.Gateway.Rpc.Logs;
 
-/// <summary>The logs of new blocks, for one subscriber or filter. When the chain leaves blocks, their logs come once more, as
-/// removed.</summary>
+/// <summary>
+/// Produces the logs of new blocks for one subscription or filter. After a reorg, the logs of the old blocks are sent again,
+/// marked as removed.
+/// </summary>
 /// <remarks>
 /// <code>
 /// heads:  7   8    9    left 8 9          8'     gap 10 to 900    901
 /// logs:   a   b,c  -    b,c removed       d      all of these     e
 /// </code>
-/// What was told is not kept but read again: of a busy chain it would be hundreds of megabytes for each subscriber. The oldest
-/// come first, as geth tells them.
+/// Delivered logs are read again instead of retained, which on a busy chain would take hundreds of megabytes per subscriber. The
+/// oldest are sent first, as in geth.
 /// </remarks>
 internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs logs)
 {
-    /// <summary>Time for the clients of a chain to give the receipts of a new block.</summary>
+    /// <summary>Grace period for a chain's execution clients to serve the receipts of a new block.</summary>
     public static readonly TimeSpan ReceiptGracePeriod = TimeSpan.FromMinutes(1);
 
-    /// <summary>What is said behind that.</summary>
+    /// <summary>The error message after the grace period.</summary>
     public const string UnavailableMessage = "no execution client gives the logs of new blocks";
 
-    /// <summary>Bytes after which a part ends.</summary>
+    /// <summary>Target size of a chunk in bytes.</summary>
     private const long ChunkBytes = 1 << 20;
 
-    /// <summary>Blocks of a gap whose receipts are read at once.</summary>
+    /// <summary>Number of blocks in a gap whose receipts are read together.</summary>
     private const int BatchSize = 32;
 
-    /// <summary>Blocks of a gap whose headers are looked at for these.</summary>
+    /// <summary>Number of headers in a gap that are scanned per step.</summary>
     private const ulong ScanBlocksMax = 256;
 
     private static readonly byte[] s_removed = "true}"u8.ToArray();
 
-    /// <summary>How a log ends that was not removed.</summary>
+    /// <summary>Length of the JSON suffix of a log that is not removed.</summary>
     private const int EndLength = 6;   // false}
 
-    private readonly HashSet<Hash32> _skipped = [];   // blocks that were replaced before anybody gave their receipts
-    private ulong _since = ulong.MaxValue;   // the lowest height that was told
-    private BlockId? _last;   // all logs from there up to this block were told
-    private ulong _at;   // how far an event is that is told in parts
+    private readonly HashSet<Hash32> _skipped = [];   // blocks reorged out before their receipts were available
+    private ulong _since = ulong.MaxValue;   // the lowest height delivered
+    private BlockId? _last;   // all logs from that height up to this block were delivered
+    private ulong _at;   // progress within an event that is delivered in chunks
 
-    /// <summary>The logs above this block are the first ones to tell; null if nobody knows the block.</summary>
+    /// <summary>Starts delivery above the given block, which is null if unknown.</summary>
     public void BeginAbove(BlockId? block) => _last = block;
 
-    /// <summary>What an event brings. One that is not whole goes on with the next call.</summary>
+    /// <summary>Returns the logs for an event. If the chunk is incomplete, the next call continues the event.</summary>
     public async Task<SubscriptionChunk> TakeAsync(LiveEvent published)
     {
         switch (published.Type)
@@ -64,7 +66,7 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
         List<byte[]>? found = [];
         if (MayHave(head) && (found = await ReadAsync(head)) is null)
         {
-            // Clients give no receipts of a block that was replaced meanwhile. As its logs were never told, none are missed.
+            // Clients do not serve receipts of a reorged-out block. Its logs were never delivered, so it can be skipped.
             if (!await logs.IsGoneAsync(chain, head.Block)) return SubscriptionChunk.Unavailable;
             _skipped.Add(head.Block.Hash);
         }
@@ -73,24 +75,28 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
         return new SubscriptionChunk(found ?? []);
     }
 
-    /// <summary>An event that stands for what this reader has missed: it was away, nobody gave receipts for longer than heads are
-    /// remembered, or the chain left what was being read.</summary>
-    /// <param name="cursor">The last event that it has heard.</param>
-    /// <returns>No event while the blocks that the chain has now are not told yet; lost if nobody knows what it has
-    /// missed.</returns>
+    /// <summary>
+    /// Synthesizes an event for what this reader missed because it lagged, receipts were unavailable for longer than heads are
+    /// retained, or the blocks being read were reorged out.
+    /// </summary>
+    /// <param name="cursor">Sequence number of the last event received.</param>
+    /// <returns>No event until the new canonical blocks are published; lost if the missed blocks cannot be determined.</returns>
     public async Task<(LiveEvent? Event, bool IsLost)> CatchUpAsync(LiveLog heads, long cursor)
     {
         _at = 0;
         if (_last is not { } last || await logs.FindReorgedAsync(chain, last) is not var (reorged, _)) return (null, true);
-        if (reorged.Length > 0) return (new LiveEvent("", cursor, HeadFeed.Reorged, "", reorged), false);   // and then from there on
+        // The gap follows in a later call.
+        if (reorged.Length > 0) return (new LiveEvent("", cursor, HeadFeed.Reorged, "", reorged), false);
 
-        // The gap ends at a head that is not the newest: that one may soon be replaced.
+        // End the gap below the latest head, which is more likely to be reorged.
         LiveEvent[] published = [.. heads.After(0, heads.KeysMax).Where(static e => e.Type == HeadFeed.Head)];
         foreach (LiveEvent head in published.Skip(published.Length / 2))
         {
             BlockId end = HeadEvent.Read(head).Block;
             if (end.Number >= last.Number && !await logs.IsGoneAsync(chain, end))
-                return (new LiveEvent("", head.Sequence, HeadFeed.Gap, "", new SkippedHeadsEvent(last.Number + 1, end).ToJson()), false);
+                return (
+                    new LiveEvent("", head.Sequence, HeadFeed.Gap, "", new SkippedHeadsEvent(last.Number + 1, end).ToJson()),
+                    false);
         }
 
         return (null, false);
@@ -98,7 +104,7 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
 
     private bool MayHave(in HeadEvent head) => filter.Covers(head.Block.Number) && filter.MayMatch(head.LogsBloom);
 
-    /// <summary>Tells the logs of blocks that the chain has left.</summary>
+    /// <summary>Returns the logs of reorged-out blocks, marked as removed.</summary>
     private async Task<SubscriptionChunk> RemoveReorgedAsync(HeadEvent[] reorged)
     {
         List<byte[]> all = [];
@@ -114,12 +120,12 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
             }
             catch (Exception) when (all.Count > 0)
             {
-                return new SubscriptionChunk(all, IsComplete: false);   // these are told, and the next call fails, or goes on
+                return new SubscriptionChunk(all, IsComplete: false);   // deliver these; the next call fails or continues
             }
 
             if (found is null)
             {
-                if (head.Block.Number >= _since) return SubscriptionChunk.Lost;   // no client has a block that the chain has left
+                if (head.Block.Number >= _since) return SubscriptionChunk.Lost;   // clients do not serve reorged-out blocks
                 continue;
             }
 
@@ -135,14 +141,15 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
         return new SubscriptionChunk(all);
     }
 
-    /// <summary>Tells the logs of many blocks, a part of them at a time.</summary>
+    /// <summary>Returns the next chunk of logs in a gap.</summary>
     private async Task<SubscriptionChunk> SearchAsync(SkippedHeadsEvent gap)
     {
         ulong next = Math.Max(_at, gap.First);
         LogCandidateBlocks? candidates = next > gap.Last.Number ? null : await logs.FindCandidatesAsync(
             chain, new LogQuery(next, Math.Min(gap.Last.Number, next + ScanBlocksMax - 1), filter.Wanted));
 
-        // What was told, what comes now and the end must be of one chain. Looked at last, so that nothing changes between.
+        // Delivered blocks, this chunk and the gap's end must be on one branch. Check last, so that a reorg in between is
+        // detected.
         if (await logs.IsGoneAsync(chain, gap.Last) || (_last is { } before && await logs.IsGoneAsync(chain, before)))
             return SubscriptionChunk.Behind;
         if (candidates is null)
@@ -164,13 +171,13 @@ internal sealed class LogTail(GatewayChain chain, LogFilter filter, BlockLogs lo
 
         if (read == 0 && some.Length > 0) return SubscriptionChunk.Unavailable;
 
-        // Only now: where a read fails, all of them are read again.
+        // Advance only after all reads succeed, so that a failure retries the whole chunk.
         if (read > 0) (_since, _last) = (Math.Min(_since, gap.First), some[read - 1].Block);
         _at = read < some.Length || read == BatchSize ? some[read - 1].Block.Number + 1 : candidates.Next;
         return new SubscriptionChunk(all, IsComplete: false);
     }
 
-    /// <summary>The logs of a block; null if nobody gives its receipts.</summary>
+    /// <summary>Returns a block's matching logs, or null if its receipts are unavailable.</summary>
     private async Task<List<byte[]>?> ReadAsync(HeadEvent head) =>
         await logs.ReadAsync(chain, new ReceiptsBlockRef(head.Block, head.ReceiptsRoot)) is { } receipts
             ? await logs.FindAsync(chain, head.Block, receipts, filter) : null;

@@ -9,17 +9,20 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The namespace admin: takes blocks that are pushed, as op-node does (op-node/node/api.go).</summary>
-/// <remarks>As there, null means taken. Unlike there, a block that was refused is an error, and null comes only once the block is
-/// durable, or in quarantine where nobody vouches for it.</remarks>
-internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings settings, TimeProvider time, CallerMetrics metrics, ILogger<AdminMethods> log)
+/// <summary>The admin namespace: accepts posted payloads, as op-node does (op-node/node/api.go).</summary>
+/// <remarks>
+/// As in op-node, a null result means accepted. Unlike in op-node, a rejected block is an error, and null is returned only once
+/// the block is durable, or quarantined if it is not yet trusted.
+/// </remarks>
+internal sealed class AdminMethods(
+    IGrainFactory grains, GatewaySettings settings, TimeProvider time, CallerMetrics metrics, ILogger<AdminMethods> log)
 {
     private static readonly TimeSpan PollFirst = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(200);
 
     private readonly CallerBudget _slots = new(settings.RpcLimits.PostsMax, settings.RpcLimits.PostsMax);
 
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         if (call.Method != "admin_postUnsafePayload") return false;
@@ -42,7 +45,9 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
         if (id.Number == chain.Genesis.Number && id != chain.Genesis)
             throw RpcException.Server($"the genesis block of this chain is {chain.Genesis.Hash}");
 
-        PostedBlock block = new(id.Hash, payload.ParentHash, payload.Timestamp, PayloadResponse.Encode(payload.ToSsz(version), version), await RankAsync(call.Chain, id));
+        PostedBlock block = new(
+            id.Hash, payload.ParentHash, payload.Timestamp,
+            PayloadResponse.Encode(payload.ToSsz(version), version), await RankAsync(call.Chain, id));
         await PostAsync(call, id, block);
         call.Result.WriteNullValue();
         return true;
@@ -67,10 +72,11 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
         BlockPostOutcome last = default;
         for (TimeSpan delay = PollFirst; ; delay = delay * 2 < PollMax ? delay * 2 : PollMax)
         {
-            // Once it is on its way only its rank is asked for, which is cheap; a writer without room is asked again.
+            // Once the block is queued, poll only its rank, which is cheap. If the writer's queue was full, post again.
             BlockPostResult result = last != BlockPostOutcome.Queued
                 ? await grains.GetBlock(call.Chain.ChainId, id.Number).Post(block)
-                : new BlockPostResult(await reader.GetRank(id) is not null ? BlockPostOutcome.Stored : BlockPostOutcome.Queued, null);
+                : new BlockPostResult(
+                    await reader.GetRank(id) is not null ? BlockPostOutcome.Stored : BlockPostOutcome.Queued, null);
             last = result.Outcome;
             switch (result.Outcome)
             {
@@ -79,7 +85,8 @@ internal sealed class AdminMethods(IGrainFactory grains, GatewaySettings setting
                     return;
                 case BlockPostOutcome.Contradicted:
                     throw RpcException.Server(
-                        $"block {id.Number} {id.Hash} is refused: block {result.Other!.Value.Number} of this chain is {result.Other.Value.Hash}");
+                        $"block {id.Number} {id.Hash} is refused: "
+                        + $"block {result.Other!.Value.Number} of this chain is {result.Other.Value.Hash}");
                 case BlockPostOutcome.NotServed:
                     throw RpcException.Server($"chain {call.Chain.ChainId} has no store here");
             }

@@ -10,18 +10,19 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The namespaces eth, net and web3, as far as stored blocks answer them (execution-apis).</summary>
+/// <summary>The eth, net and web3 methods that can be served from stored blocks (execution-apis).</summary>
 internal sealed class EthMethods(
     IGrainFactory grains, HeadsReportCache heads, LatestBlocks latest, BlockResolver blocks, RecentTransactions transactions,
     DepositReceipts deposits, StateMethods states, ReceiptMethods receipts, FilterMethods filters, FeeMethods fees,
     GatewaySettings settings, TimeProvider time)
 {
-    private readonly PerChainCache<RangeReport[]> _open = new(chainId => ReadOpenAsync(grains, chainId, settings.RpcLimits.ReportsMax), time);
+    private readonly PerChainCache<RangeReport[]> _open = new(
+        chainId => ReadOpenAsync(grains, chainId, settings.RpcLimits.ReportsMax), time);
 
-    /// <summary>What this software calls itself.</summary>
+    /// <summary>OpSync's client version string.</summary>
     public static string Version { get; } = $"opsync/v{typeof(EthMethods).Assembly.GetName().Version?.ToString(3)}";
 
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         switch (call.Method)
@@ -67,9 +68,11 @@ internal sealed class EthMethods(
         }
     }
 
-    /// <summary>The block that parameter 0 names: by its hash where the method says so, else by its height or a tag.</summary>
+    /// <summary>Parses parameter 0 as a block hash for by-hash methods, otherwise as a height or tag.</summary>
     private async Task<BlockSelector?> NameAsync(RpcCall call) =>
-        call.Method.Contains("Hash", StringComparison.Ordinal) ? BlockSelector.Of(call.GetHash(0)) : await blocks.SelectAsync(call, 0);
+        call.Method.Contains("Hash", StringComparison.Ordinal)
+            ? BlockSelector.Of(call.GetHash(0))
+            : await blocks.SelectAsync(call, 0);
 
     private static void WriteCount(Utf8JsonWriter result, ExecutionPayloadView payload) =>
         result.WriteQuantityValue((ulong)payload.Transactions.Count);
@@ -77,7 +80,7 @@ internal sealed class EthMethods(
     /// <summary>No OP Stack block has uncles.</summary>
     private static void WriteNone(Utf8JsonWriter result, ExecutionPayloadView payload) => result.WriteQuantityValue(0);
 
-    /// <summary>Writes a transaction by its place, or null where the block has fewer.</summary>
+    /// <summary>Writes the transaction at an index, or null if the index is out of range.</summary>
     private Task WriteOneAsync(RpcCall call, BlockSelector? block, ulong index) =>
         deposits.WriteAsync(call, block, (int)Math.Min(index, int.MaxValue), (result, payload, known) =>
         {
@@ -102,12 +105,15 @@ internal sealed class EthMethods(
     private static async Task<RangeReport[]> ReadOpenAsync(IGrainFactory grains, ulong chainId, int countMax)
     {
         ChainReport chain = await grains.GetChain(chainId).GetReport();
-        RangeReport[] ranges = await Task.WhenAll(chain.RangeIds.Take(countMax).Select(id => grains.GetRange(chainId, id).GetReport()));
+        RangeReport[] ranges = await Task.WhenAll(
+            chain.RangeIds.Take(countMax).Select(id => grains.GetRange(chainId, id).GetReport()));
         return [.. ranges.Where(static r => r.State == RangeState.Running)];
     }
 
-    /// <summary>How far the chain has to go to the highest block that is known to exist; false while it has that one. Old blocks
-    /// that are fetched do not count: proxies send nobody to a node that gives an object.</summary>
+    /// <summary>
+    /// Writes the sync progress toward the highest known block, or false if that block is stored. Backfill of old blocks is
+    /// ignored, because proxies route no traffic to a syncing node.
+    /// </summary>
     private async Task WriteSyncingAsync(RpcCall call)
     {
         HeadsReport? report = await heads.FindAsync(call.Chain.ChainId);

@@ -10,20 +10,19 @@ using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>What wallets ask about fees before they send a transaction, from stored blocks and their receipts, as op-geth answers
-/// it.</summary>
+/// <summary>Fee estimation methods for wallets, computed from stored blocks and receipts in the same way as op-geth.</summary>
 internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, BlockLogs logs)
 {
-    /// <summary>Blocks of one answer, as many as geth gives.</summary>
+    /// <summary>Maximum blocks per response, as in geth.</summary>
     private const ulong BlocksMax = 1_024;
 
-    /// <summary>Percentiles of one call, as many as geth takes.</summary>
+    /// <summary>Maximum percentiles per call, as in geth.</summary>
     private const int PercentilesMax = 100;
 
-    /// <summary>Blocks whose receipts are asked for at once.</summary>
+    /// <summary>Number of blocks whose receipts are requested together.</summary>
     private const int BatchSize = 64;
 
-    /// <summary>What op-geth suggests at least: 0.001 gwei. The sequencer takes it while blocks are not full.</summary>
+    /// <summary>op-geth's minimum suggested tip, 0.001 gwei. The sequencer accepts it while blocks are not full.</summary>
     private const ulong TipMin = 1_000_000;
 
     public Task HandleAsync(RpcCall call) => call.Method == "eth_feeHistory" ? WriteHistoryAsync(call) : WritePriceAsync(call);
@@ -64,7 +63,8 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         {
             BlockFees fees = await ReadAsync(call, number)
                 ?? throw RpcException.Server($"block {number} is not stored here: post a range that has it");
-            if (found is [.., var below] && fees.ParentHash != below.BlockRef.Block.Hash) throw new RpcException(RpcError.Reorged);
+            if (found is [.., var below] && fees.ParentHash != below.BlockRef.Block.Hash)
+                throw new RpcException(RpcError.Reorged);
             found.Add(fees);
         }
 
@@ -77,7 +77,7 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
             int read = 0;
             for (; read < some.Length && receipts[read] is { } list; read++) rewards.Add(some[read].Rewards(list, percentiles));
 
-            // Without a problem, one answer had no room for all.
+            // Without a problem, the rest merely did not fit in one response.
             if (read < some.Length && (read == 0 || problem.Length > 0))
                 throw LogSearch.NoReceipts(some[read].BlockRef.Block.Number, problem);
         }
@@ -101,7 +101,7 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
             result.WriteEndArray();
         }
 
-        // Both lists of fees have one for the block that comes next.
+        // Both fee lists include an entry for the next block.
         result.WriteStartArray("baseFeePerGas"u8);
         foreach (BlockFees fees in found) Write(result, fees.BaseFee);
         Write(result, found[^1].NextBaseFee);
@@ -113,13 +113,15 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         foreach (BlockFees fees in found.Append(found[^1])) result.WriteQuantityValue(fees.BlobBaseFee);
         result.WriteEndArray();
         result.WriteStartArray("blobGasUsedRatio"u8);
-        foreach (BlockFees _ in found) result.WriteNumberValue(0);   // no blobs there
+        foreach (BlockFees _ in found) result.WriteNumberValue(0);   // L2 blocks have no blobs
         result.WriteEndArray();
         result.WriteEndObject();
     }
 
-    /// <summary>A tenth above the usual tip where the newest block was full, and else the least: then the next one will have
-    /// room.</summary>
+    /// <summary>
+    /// Suggests 10% above the median tip if the latest block was full. Otherwise suggests the minimum, since the next block will
+    /// have capacity.
+    /// </summary>
     private async Task<UInt128> SuggestAsync(RpcCall call, BlockFees head)
     {
         (Receipt[]?[] receipts, _) = await logs.ReadAsync(call.Chain, [head.BlockRef]);
@@ -149,8 +151,8 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         return all;
     }
 
-    /// <summary>What a block says of fees.</summary>
-    /// <param name="Tips">What each transaction paid per gas above the base fee; 0 for deposits.</param>
+    /// <summary>The fee data of one block.</summary>
+    /// <param name="Tips">Each transaction's price per gas above the base fee; 0 for deposits.</param>
     private sealed record BlockFees(
         ReceiptsBlockRef BlockRef, Hash32 ParentHash, UInt128 BaseFee, UInt128 NextBaseFee, ulong GasUsed, ulong GasLimit,
         ulong BlobBaseFee,
@@ -167,7 +169,7 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
                 tips[i] = Wei(transaction.PriceAt(baseFee)) - UInt128.Min(Wei(baseFee), Wei(transaction.PriceAt(baseFee)));
             }
 
-            // Without blobs their fee stays the least there is.
+            // Without blobs, the blob base fee stays at its minimum.
             return new BlockFees(
                 BlockLogs.RefOf(payload), payload.ParentHash, Wei(baseFee),
                 Wei(Codec.OpStack.NextBaseFee.After(payload, chain)), payload.GasUsed,
@@ -180,7 +182,7 @@ internal sealed class FeeMethods(BlockResolver blocks, LatestBlocks latest, Bloc
         public static IEnumerable<ulong> GasOf(Receipt[] receipts) =>
             receipts.Select((r, i) => r.CumulativeGasUsed - (i == 0 ? 0 : receipts[i - 1].CumulativeGasUsed));
 
-        /// <summary>The tips below which these parts of the block's gas were paid for.</summary>
+        /// <summary>Returns the tips at the given percentiles, weighted by gas used.</summary>
         public UInt128[] Rewards(Receipt[] receipts, double[] percentiles)
         {
             if (Tips.Length == 0 || receipts.Length != Tips.Length) return new UInt128[percentiles.Length];

@@ -24,7 +24,8 @@ internal sealed class FilterMethods(FilterRegistry filters, BlockLogs logs, LogS
                 call.Result.WriteBooleanValue(filters.Remove(call.Chain.ChainId, IdOf(call)));
                 break;
             case "eth_getFilterLogs":
-                await search.WriteAsync(call, Find(call) is { IsOfLogs: true } open ? open.Query : throw FilterRegistry.NotFound());
+                await search.WriteAsync(
+                    call, Find(call) is { IsOfLogs: true } open ? open.Query : throw FilterRegistry.NotFound());
                 break;
             default:
                 await Find(call).WriteChangesAsync(call);

@@ -6,8 +6,10 @@ using OpSync.Contracts.Peers;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>Addresses and subnets as op-node's RPC has them: those of Go's package net, an address as text, a subnet as
-/// <c>{"IP": "192.0.2.0", "Mask": "////AA=="}</c> with the mask's 4 or 16 bytes in base64.</summary>
+/// <summary>
+/// Reads and writes addresses and subnets in op-node's RPC format, that of Go's net package: an address as a string, a subnet as
+/// <c>{"IP": "192.0.2.0", "Mask": "////AA=="}</c> with the 4-byte or 16-byte mask in base64.
+/// </summary>
 internal static class NetworkJson
 {
     private const int V4Size = 4, V6Size = 16;
@@ -15,15 +17,18 @@ internal static class NetworkJson
     public static bool TryReadAddress(JsonElement value, out IPNetwork network)
     {
         network = default;
-        return value.ValueKind == JsonValueKind.String && value.GetString() is { } text && !text.Contains('/', StringComparison.Ordinal) && NetworkText.TryParse(text, out network);
+        return value.ValueKind == JsonValueKind.String && value.GetString() is { } text
+            && !text.Contains('/', StringComparison.Ordinal) && NetworkText.TryParse(text, out network);
     }
 
-    /// <summary>Reads a subnet. A mask of 16 bytes for an IPv4 address counts by its last 4.</summary>
+    /// <summary>Reads a subnet. For an IPv4 address with a 16-byte mask, the last 4 bytes are used.</summary>
     public static bool TryReadSubnet(JsonElement value, out IPNetwork network)
     {
         network = default;
-        if (value.ValueKind != JsonValueKind.Object || !value.TryGetProperty("IP"u8, out JsonElement ip) || !TryReadAddress(ip, out IPNetwork address)) return false;
-        Span<byte> mask = stackalloc byte[V6Size + 2];   // base64 comes in threes
+        if (value.ValueKind != JsonValueKind.Object || !value.TryGetProperty("IP"u8, out JsonElement ip)
+            || !TryReadAddress(ip, out IPNetwork address))
+            return false;
+        Span<byte> mask = stackalloc byte[V6Size + 2];   // base64 decodes in groups of 3 bytes
         if (!value.TryGetProperty("Mask"u8, out JsonElement encoded) || encoded.ValueKind != JsonValueKind.String
             || !Convert.TryFromBase64String(encoded.GetString()!, mask, out int size))
         {
@@ -43,7 +48,9 @@ internal static class NetworkJson
     {
         writer.WriteStartObject();
         writer.WriteString("IP"u8, network.BaseAddress.ToString());
-        writer.WriteBase64String("Mask"u8, Mask(network.PrefixLength, network.BaseAddress.AddressFamily == AddressFamily.InterNetwork ? V4Size : V6Size));
+        writer.WriteBase64String(
+            "Mask"u8,
+            Mask(network.PrefixLength, network.BaseAddress.AddressFamily == AddressFamily.InterNetwork ? V4Size : V6Size));
         writer.WriteEndObject();
     }
 

@@ -6,14 +6,16 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>Methods that are answered without a look at the chain. Clients ask them when they connect (execution-apis; geth,
-/// "net", "web3" and "rpc" namespaces).</summary>
+/// <summary>
+/// Methods that need no chain data, which clients call when they connect (execution-apis; geth's "net", "web3" and "rpc"
+/// namespaces).
+/// </summary>
 internal static class NodeInfoMethods
 {
-    /// <summary>Namespaces of <c>rpc_modules</c>, as far as everybody may call them.</summary>
+    /// <summary>The namespaces listed by <c>rpc_modules</c>: those that any caller may use.</summary>
     private static readonly string[] s_modules = ["eth", "net", "opp2p", "optimism", "rpc", "web3"];
 
-    /// <summary>Answers a call; false if it is of another method.</summary>
+    /// <summary>Handles a call. Returns false if this class does not handle the method.</summary>
     public static bool TryHandle(RpcCall call)
     {
         switch (call.Method)

@@ -5,10 +5,10 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The namespace optimism, shaped as an op-node of today answers it (op-node/node/api.go).</summary>
+/// <summary>The optimism namespace, in the format of current op-node versions (op-node/node/api.go).</summary>
 internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver blocks)
 {
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         switch (call.Method)
@@ -28,7 +28,10 @@ internal sealed class OptimismMethods(HeadsReportCache heads, BlockResolver bloc
         }
     }
 
-    /// <summary>The status of the trusted source. Only the unsafe head may be a later one from here: all else would be a guess.</summary>
+    /// <summary>
+    /// Writes the trusted source's sync status. Only the unsafe head is replaced by a newer local one; other fields are not known
+    /// locally.
+    /// </summary>
     private async Task WriteStatusAsync(RpcCall call)
     {
         TrustedHeads trusted = await heads.FindSourceAsync(call.Chain.ChainId);

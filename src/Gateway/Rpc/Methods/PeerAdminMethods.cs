@@ -6,20 +6,22 @@ using OpSync.Gateway.Endpoints;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The methods of the namespace opp2p that change something, for administrators (op-node/p2p/rpc_server.go). They do what the
-/// routes below <c>/v1/peers</c> do; a peer is one that the chain knows, except where it is to be kept out or met. Addresses and subnets
-/// are kept out by every silo.</summary>
+/// <summary>
+/// The mutating opp2p methods, for administrators (op-node/p2p/rpc_server.go). They are equivalent to the <c>/v1/peers</c>
+/// routes. A peer must be known to the chain, except to block or connect it. Addresses and subnets are blocked on all silos.
+/// </summary>
 internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings settings, TimeProvider time)
 {
     private static readonly TimeSpan PollFirst = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PollMax = TimeSpan.FromMilliseconds(500);
 
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         Func<Task>? change = call.Method switch
         {
-            "opp2p_blockPeer" or "opp2p_unblockPeer" or "opp2p_protectPeer" or "opp2p_unprotectPeer" or "opp2p_disconnectPeer" => () => ChangeAsync(call, Text(call)),
+            "opp2p_blockPeer" or "opp2p_unblockPeer" or "opp2p_protectPeer" or "opp2p_unprotectPeer" or "opp2p_disconnectPeer" =>
+                () => ChangeAsync(call, Text(call)),
             "opp2p_connectPeer" => () => ConnectAsync(call, Text(call)),
             "opp2p_blockAddr" => () => BlockAsync(AddressOf(call)),
             "opp2p_unblockAddr" => () => UnblockAsync(AddressOf(call)),
@@ -51,7 +53,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
                 + "unblock some, or block a subnet in the place of its addresses");
     }
 
-    /// <summary>As with op-node, one that was not blocked is no error.</summary>
+    /// <summary>Unblocks a network. As in op-node, it is not an error if the network was not blocked.</summary>
     private async Task UnblockAsync(IPNetwork network) => await grains.GetCluster().UnblockNetwork(NetworkText.Write(network));
 
     private async Task ChangeAsync(RpcCall call, string id)
@@ -89,7 +91,8 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
         if (PeerAddress.PeerIdOf(address) is not { } id)
             throw RpcException.InvalidParameters(
                 "parameter 0 is no TCP multiaddr that ends in a peer id: /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HA...");
-        PeerReport report = await grains.GetChain(call.Chain.ChainId).AddPeer(id, [PeerAddress.Clean(address)], configured: false);
+        PeerReport report = await grains.GetChain(call.Chain.ChainId)
+            .AddPeer(id, [PeerAddress.Clean(address)], configured: false);
         long start = time.GetTimestamp();
         for (TimeSpan delay = PollFirst; !report.Connected; delay = delay * 2 < PollMax ? delay * 2 : PollMax)
         {

@@ -4,8 +4,9 @@ using OpSync.Contracts.Peers;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>A peer, or a silo of our own, as op-node's RPC shows a peer (op-service/apis/p2p.go). What is not known has its zero
-/// value.</summary>
+/// <summary>
+/// A peer or a local silo in op-node's RPC format (op-service/apis/p2p.go). Unknown fields have their zero value.
+/// </summary>
 internal sealed record PeerInfo
 {
     private const int Connected = 1;
@@ -25,10 +26,10 @@ internal sealed record PeerInfo
 
     public required ulong ChainId { get; init; }
 
-    /// <summary>What is known of a peer; of a silo of our own nothing is.</summary>
+    /// <summary>The peer's report; null for a local silo.</summary>
     public PeerReport? Report { get; init; }
 
-    /// <summary>A peer, as it looks from a chain.</summary>
+    /// <summary>Describes a peer in the context of a chain.</summary>
     public static PeerInfo Of(PeerReport peer, ulong chainId) => new()
     {
         PeerId = peer.PeerId,
@@ -71,7 +72,9 @@ internal sealed record PeerInfo
         result.WriteStartObject("gossip"u8);
         result.WriteNumber("total"u8, Report?.Score ?? 0);
         result.WriteStartObject("blocks"u8);
-        foreach (string unknown in (string[])["timeInMesh", "firstMessageDeliveries", "meshMessageDeliveries", "invalidMessageDeliveries"]) result.WriteNumber(unknown, 0);
+        foreach (string unknown in
+            (string[])["timeInMesh", "firstMessageDeliveries", "meshMessageDeliveries", "invalidMessageDeliveries"])
+            result.WriteNumber(unknown, 0);
         result.WriteEndObject();
         result.WriteNumber("IPColocationFactor"u8, 0);
         result.WriteNumber("behavioralPenalty"u8, 0);

@@ -7,21 +7,26 @@ using OpSync.Gateway.Views;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The namespace opp2p, over the peers and the silos of the cluster (op-node/p2p/rpc_server.go). Fields without a meaning here
-/// have their zero values.</summary>
-internal sealed class PeerMethods(IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time, PeerAdminMethods changes)
+/// <summary>
+/// The namespace opp2p, over the peers and the silos of the cluster (op-node/p2p/rpc_server.go). Fields without a meaning here
+/// have their zero values.
+/// </summary>
+internal sealed class PeerMethods(
+    IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time, PeerAdminMethods changes)
 {
-    private readonly PerChainCache<PeerReport[]> _peers = new(chainId => ReadAsync(grains, reports, chainId, settings.RpcLimits.ReportsMax), time);
-    private readonly PerChainCache<BlockedEntry[]> _blockedEntries = new(async _ => (await grains.GetCluster().List()).Entries, time);
+    private readonly PerChainCache<PeerReport[]> _peers = new(
+        chainId => ReadAsync(grains, reports, chainId, settings.RpcLimits.ReportsMax), time);
+    private readonly PerChainCache<BlockedEntry[]> _blockedEntries = new(
+        async _ => (await grains.GetCluster().List()).Entries, time);
     private readonly PerChainCache<SiloPresence[]> _silos = new(async _ => (await grains.GetCluster().GetSilos()).Silos, time);
 
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         switch (call.Method)
         {
             case "opp2p_self":
-                // Of several silos always the same one, for as long as it is there.
+                // With several silos, always return the same one while it is running.
                 if (await _silos.GetAsync(call.Chain.ChainId) is not [{ } first, ..])
                     throw RpcException.Server("no silo of this service has told of itself yet; try again in a second");
                 PeerInfo.Of(first, call.Chain.ChainId).WriteTo(call.Result);
@@ -32,20 +37,24 @@ internal sealed class PeerMethods(IGrainFactory grains, GrainReportReader report
             case "opp2p_peers":
                 if (call[0].ValueKind is not (JsonValueKind.True or JsonValueKind.False))
                     throw RpcException.InvalidParameters("parameter 0 is neither true (connected only) nor false");
-                WritePeers(call, await _peers.GetAsync(call.Chain.ChainId), await _blockedEntries.GetAsync(call.Chain.ChainId), call[0].GetBoolean());
+                WritePeers(
+                    call, await _peers.GetAsync(call.Chain.ChainId),
+                    await _blockedEntries.GetAsync(call.Chain.ChainId), call[0].GetBoolean());
                 return true;
             case "opp2p_peerStats":
                 PeerReport[] peers = await _peers.GetAsync(call.Chain.ChainId);
                 call.Result.WriteStartObject();
                 call.Result.WriteNumber("connected"u8, peers.Count(p => p.Connected));
-                foreach (string unknown in (string[])["table", "blocksTopic", "blocksTopicV2", "blocksTopicV3", "blocksTopicV4"]) call.Result.WriteNumber(unknown, 0);
+                foreach (string unknown in (string[])["table", "blocksTopic", "blocksTopicV2", "blocksTopicV3", "blocksTopicV4"])
+                    call.Result.WriteNumber(unknown, 0);
                 call.Result.WriteNumber("banned"u8, peers.Count(p => p.BannedUntil is not null));
                 call.Result.WriteNumber("known"u8, peers.Length);
                 call.Result.WriteEndObject();
                 return true;
             case "opp2p_listBlockedPeers":
                 call.Result.WriteStartArray();
-                foreach (PeerReport peer in (await _peers.GetAsync(call.Chain.ChainId)).Where(p => p.Blocked)) call.Result.WriteStringValue(peer.PeerId);
+                foreach (PeerReport peer in (await _peers.GetAsync(call.Chain.ChainId)).Where(p => p.Blocked))
+                    call.Result.WriteStringValue(peer.PeerId);
                 call.Result.WriteEndArray();
                 return true;
             case "opp2p_listBlockedAddrs":
@@ -59,14 +68,17 @@ internal sealed class PeerMethods(IGrainFactory grains, GrainReportReader report
                 call.Result.WriteEndArray();
                 return true;
             case "opp2p_discoveryTable":
-                throw RpcException.Server("discovery disabled");   // op-node's words
+                throw RpcException.Server("discovery disabled");   // op-node's error message
             default:
                 return await changes.TryHandleAsync(call);
         }
     }
 
-    /// <summary>The peers of a chain. A silo of the cluster is none, though another one may have been told to ask it.</summary>
-    private static async Task<PeerReport[]> ReadAsync(IGrainFactory grains, GrainReportReader reports, ulong chainId, int countMax)
+    /// <summary>
+    /// Returns a chain's peers, excluding the cluster's own silos even if they are configured as peers of each other.
+    /// </summary>
+    private static async Task<PeerReport[]> ReadAsync(
+        IGrainFactory grains, GrainReportReader reports, ulong chainId, int countMax)
     {
         ChainReport chain = await grains.GetChain(chainId).GetReport();
         return await Task.WhenAll(chain.PeerIds.Except(chain.SiloPeerIds ?? []).Take(countMax).Select(reports.OfPeerAsync));
@@ -106,7 +118,8 @@ internal sealed class PeerMethods(IGrainFactory grains, GrainReportReader report
 
     private static void WriteSubnets(Utf8JsonWriter result, BlockedEntry[] blockedEntries)
     {
-        foreach (IPNetwork network in Networks(blockedEntries).Where(n => !NetworkText.IsAddress(n))) NetworkJson.WriteSubnet(result, network);
+        foreach (IPNetwork network in Networks(blockedEntries).Where(n => !NetworkText.IsAddress(n)))
+            NetworkJson.WriteSubnet(result, network);
     }
 
     private static IEnumerable<IPNetwork> Networks(BlockedEntry[] blockedEntries)

@@ -7,7 +7,7 @@ using OpSync.Gateway.Rpc.Logs;
 
 namespace OpSync.Gateway.Rpc.Methods;
 
-/// <summary>The methods of the namespace eth that read receipts and logs, as op-geth answers them.</summary>
+/// <summary>The eth methods for receipts and logs, compatible with op-geth.</summary>
 internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions transactions, BlockLogs logs, LogSearch search)
 {
     public Task HandleAsync(RpcCall call) => call.Method switch
@@ -17,7 +17,7 @@ internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions tr
         _ => search.WriteAsync(call, call[0]),
     };
 
-    /// <summary>The block that is named by height, tag or hash, or by an object with one of them (EIP-1898).</summary>
+    /// <summary>Parses a block given by height, tag or hash, or by an EIP-1898 object.</summary>
     private async Task<BlockSelector?> SelectBlockAsync(RpcCall call)
     {
         if (call.TryGetHash(0, out Hash32 hash)) return BlockSelector.Of(hash);
@@ -41,7 +41,7 @@ internal sealed class ReceiptMethods(BlockResolver blocks, RecentTransactions tr
         else call.Result.WriteNullValue();
     }
 
-    /// <summary>Writes the receipts of a block, or one of them. Nobody holds the block while clients are asked.</summary>
+    /// <summary>Writes one or all receipts of a block. The block is not held in memory while waiting for clients.</summary>
     private async Task WriteAsync(RpcCall call, ReceiptsBlockRef blockRef, int? only)
     {
         using IDisposable reading = await logs.EnterAsync(call) ?? throw LogSearch.Busy();

@@ -11,7 +11,7 @@ namespace OpSync.Gateway.Rpc.Methods;
 /// RPC endpoint (execution-apis, EIP-1186).</summary>
 internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, StateResolver states)
 {
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         Task? handling = call.Method switch
@@ -53,7 +53,9 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
         call.Result.WriteDataValue(code);
     }
 
-    /// <summary>Reads an account and some of its slots. What comes is proven by the state root, as it is for callers.</summary>
+    /// <summary>
+    /// Reads an account and some of its slots, and verifies the proof against the state root as a caller would.
+    /// </summary>
     private async Task<(AccountProof Proof, Dictionary<Hash32, byte[]> Known)> ProveAsync(
         RpcCall call, byte[][] slots, int block, bool withCode = false)
     {
@@ -86,8 +88,10 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
         return slots;
     }
 
-    /// <summary>Reads a storage key as geth does: with 0x or without, any number of digits, of which a whole key keeps its
-    /// zeros.</summary>
+    /// <summary>
+    /// Parses a storage key as geth does: the 0x prefix is optional, any number of digits is allowed, and a full-length key keeps
+    /// its leading zeros.
+    /// </summary>
     private static bool TryReadSlot(JsonElement key, out byte[] slot)
     {
         slot = [];
@@ -105,7 +109,7 @@ internal sealed class StateMethods(IGrainFactory grains, BlockResolver blocks, S
     private static void WriteNonce(Utf8JsonWriter result, AccountProof proof) =>
         result.WriteQuantityValue(proof.Account?.Nonce ?? 0);
 
-    /// <summary>Writes the value of the only slot, with all its zeros.</summary>
+    /// <summary>Writes the value of the single slot, zero-padded to 32 bytes.</summary>
     private static void WriteValue(Utf8JsonWriter result, AccountProof proof)
     {
         Span<byte> word = stackalloc byte[UInt256.Size];

@@ -11,7 +11,7 @@ internal sealed class SubscriptionMethods(BlockLogs logs)
     private const string NewHeads = "newHeads", Logs = "logs";
     private const int KindLengthMax = 64;
 
-    /// <returns>False if the method is none of these.</returns>
+    /// <returns>False if this class does not handle the method.</returns>
     public async Task<bool> TryHandleAsync(RpcCall call)
     {
         if (call.Method is not (Subscribe or Unsubscribe)) return false;

@@ -1,7 +1,6 @@
 namespace OpSync.Gateway.Rpc.Sockets;
 
-/// <summary>One long message, as a stream that is written part by part. Other messages wait from its first part to its
-/// end.</summary>
+/// <summary>A stream that writes one long WebSocket message in fragments. Other messages wait until it ends.</summary>
 internal sealed class SocketMessage(SocketWriter writer) : Stream
 {
     private IDisposable? _sendLock;

@@ -2,8 +2,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace OpSync.Gateway.Rpc.Sockets;
 
-/// <summary>Has the routes of JSON-RPC take the WebSockets that are opened on their paths. These come with GET, for which the
-/// same paths have nothing, or the page.</summary>
+/// <summary>
+/// Routes WebSocket upgrades to the JSON-RPC POST routes. Upgrades use GET, which on these paths is unmapped or serves the
+/// dashboard.
+/// </summary>
 internal sealed class SocketRouting(RequestDelegate next)
 {
     public Task InvokeAsync(HttpContext context)

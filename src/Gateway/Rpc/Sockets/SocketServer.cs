@@ -11,23 +11,24 @@ using OpSync.Gateway.Telemetry;
 
 namespace OpSync.Gateway.Rpc.Sockets;
 
-/// <summary>JSON-RPC over WebSockets: each message is answered as a request over HTTP is, and what is subscribed to is told in
-/// between. A few messages are answered at a time, so that a small call does not wait for a large one: answers may come in
-/// another order, as from geth.</summary>
+/// <summary>
+/// JSON-RPC over WebSockets. Each message is handled like an HTTP request, interleaved with subscription notifications. Several
+/// messages are handled concurrently so that a small call does not wait for a large one, so responses may be out of order, as in
+/// geth.
+/// </summary>
 internal sealed class SocketServer(
     RpcServer server, HeadFeeds feeds, GatewaySettings settings, RpcBudgets budgets, CallerRateLimiter rates, TimeProvider time,
     CallerMetrics metrics, IHostApplicationLifetime lifetime, ILogger<AuditLog> auditLog)
 {
     private const int ReceiveBytes = 8 << 10;
 
-    /// <summary>Messages of one connection that are answered at a time. Further ones are not even read.</summary>
+    /// <summary>Maximum concurrent messages per connection. Further messages are not read.</summary>
     private const int ConcurrencyMax = 8;
 
     /// <summary>Opens a connection and serves it until either side ends it.</summary>
     public async Task RunAsync(HttpContext context, GatewayChain chain)
     {
-        // A browser asks nobody before it opens a WebSocket to another site, and hands over whatever comes: it is for us to
-        // refuse.
+        // Browsers do not apply CORS to WebSockets, so the server must check the origin itself.
         if (LocalGuard.IsForeignPage(context.Request) && !LocalGuard.IsNamedOrigin(context.Request, settings))
         {
             await RpcEndpoint.RefuseAsync(
@@ -47,7 +48,7 @@ internal sealed class SocketServer(
         {
             context.Features.Get<IHttpRequestTimeoutFeature>()?.DisableTimeout();
             if (context.Features.Get<IHttpMetricsTagsFeature>() is { } measured)
-                measured.MetricsDisabled = true;   // its length is no response time
+                measured.MetricsDisabled = true;   // the connection's duration is not a response time
             using WebSocket socket = await context.WebSockets.AcceptWebSocketAsync();
             using SocketWriter writer = new(socket, settings.RpcLimits.SocketSendTimeout, time);
             await ServeAsync(context, chain, caller, socket, writer);
@@ -75,9 +76,10 @@ internal sealed class SocketServer(
                 try
                 {
                     if (!await ReadAsync(socket, writer, body, bytesMax)) return;
-                    if (socket.State != WebSocketState.Open) continue;   // we have closed our half, and wait for the other
+                    // This side has closed; wait for the client's close frame.
+                    if (socket.State != WebSocketState.Open) continue;
                     inFlight.Add(HandleAsync(context, chain, id, body, permissions, subscriptions, writer));
-                    body = null;   // it belongs to the answer now
+                    body = null;   // the handler owns it
                 }
                 finally
                 {
@@ -94,11 +96,11 @@ internal sealed class SocketServer(
         }
         catch (Exception e) when (SocketWriter.IsEnd(e))
         {
-            // The connection is lost, or took nothing any more.
+            // The connection was lost, or the client stopped reading.
         }
         finally
         {
-            writer.Abort();   // else what is being told could wait for a reader that has gone
+            writer.Abort();   // otherwise pending sends could wait for a disconnected client
             await Task.WhenAll(inFlight).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -106,9 +108,10 @@ internal sealed class SocketServer(
             await failed;
     }
 
-    /// <summary>Answers one message. Whatever ends this ends the connection.</summary>
+    /// <summary>Handles one message. Any exception aborts the connection.</summary>
     private async Task HandleAsync(
-        HttpContext context, GatewayChain chain, Caller id, RequestBody body, RpcPermissions permissions, Subscriptions subscriptions,
+        HttpContext context, GatewayChain chain, Caller id, RequestBody body,
+        RpcPermissions permissions, Subscriptions subscriptions,
         SocketWriter writer)
     {
         await Task.Yield();
@@ -149,14 +152,14 @@ internal sealed class SocketServer(
         await message.EndAsync();
     }
 
-    /// <summary>Reads a message, or ends the connection and says why.</summary>
-    /// <returns>False at the end of the connection.</returns>
+    /// <summary>Reads a message, or closes the connection with a reason.</summary>
+    /// <returns>False if the connection has ended.</returns>
     private async Task<bool> ReadAsync(WebSocket socket, SocketWriter writer, RequestBody body, int bytesMax)
     {
         byte[] part = ArrayPool<byte>.Shared.Rent(ReceiveBytes);
         try
         {
-            // Nobody has to say anything; but what was begun comes within a time, as over HTTP.
+            // A connection may be idle indefinitely, but a started message is subject to the body timeout, as over HTTP.
             ValueWebSocketReceiveResult received = await socket.ReceiveAsync(part.AsMemory(), writer.Ended);
             using CancellationTokenSource deadline = new(settings.RpcLimits.BodyTimeout, time);
             using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, writer.Ended);
@@ -173,7 +176,7 @@ internal sealed class SocketServer(
                             ? $"the message is larger than {bytesMax} bytes"
                             : "more messages come in than this service holds at a time");
 
-                    // To hang up on what is still under way would take the reason back.
+                    // Drain the input: disconnecting with unread data could discard the close reason.
                     while (received.MessageType != WebSocketMessageType.Close)
                         received = await socket.ReceiveAsync(part.AsMemory(), writer.Ended);
                     return false;

@@ -2,28 +2,29 @@ using System.Net.WebSockets;
 
 namespace OpSync.Gateway.Rpc.Sockets;
 
-/// <summary>The sending half of a WebSocket: one message at a time, each part of it within a time.</summary>
-/// <remarks>Thread-safe. A part that is not taken in time ends the connection, with no reason given: that would not be taken
-/// either.</remarks>
+/// <summary>The sending side of a WebSocket. Sends one message at a time, with a timeout per fragment.</summary>
+/// <remarks>
+/// Thread-safe. A send timeout aborts the connection without a close frame, which the client would not read either.
+/// </remarks>
 internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeProvider time) : IDisposable
 {
-    /// <summary>Time that the other side gets to close its half.</summary>
+    /// <summary>Timeout for the client to complete the close handshake.</summary>
     public static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
     private readonly SemaphoreSlim _sendLock = new(1, 1);
     private readonly CancellationTokenSource _end = new();
 
-    /// <summary>Cancelled when the connection is at its end.</summary>
+    /// <summary>Canceled when the connection ends.</summary>
     public CancellationToken Ended => _end.Token;
 
-    /// <param name="waitToken">Ends the wait for its turn. A message that was begun is sent to its end.</param>
+    /// <param name="waitToken">Cancels only the wait for the send lock. A started message is always sent completely.</param>
     public async Task SendAsync(ReadOnlyMemory<byte> message, CancellationToken waitToken = default)
     {
         using IDisposable sendLock = await EnterAsync(waitToken);
         await SendPartAsync(message, isLast: true);
     }
 
-    /// <summary>Waits until no other message is under way.</summary>
+    /// <summary>Acquires the send lock.</summary>
     public async Task<IDisposable> EnterAsync(CancellationToken cancellationToken = default)
     {
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(_end.Token, cancellationToken);
@@ -31,7 +32,7 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeP
         return new Releaser(_sendLock);
     }
 
-    /// <summary>Sends a part of a message, by whoever has the turn.</summary>
+    /// <summary>Sends one fragment. The caller must hold the send lock.</summary>
     public async Task SendPartAsync(ReadOnlyMemory<byte> part, bool isLast)
     {
         using CancellationTokenSource deadline = new(sendTimeout, time);
@@ -39,7 +40,7 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeP
         await socket.SendAsync(part, WebSocketMessageType.Text, isLast, either.Token);
     }
 
-    /// <summary>Says why the connection ends, and ends it once the other side has answered or had its time.</summary>
+    /// <summary>Sends a close frame with a reason. The connection ends when the client responds or the timeout expires.</summary>
     public async Task CloseAsync(WebSocketCloseStatus status, string reason)
     {
         try
@@ -51,13 +52,13 @@ internal sealed class SocketWriter(WebSocket socket, TimeSpan sendTimeout, TimeP
         }
         catch (Exception e) when (IsEnd(e))
         {
-            // It has gone by itself, or takes nothing any more.
+            // The client has already disconnected or stopped reading.
         }
     }
 
     public void Abort() => _end.Cancel();
 
-    /// <summary>True for what sending and receiving fail with once a connection is at its end.</summary>
+    /// <summary>True for exceptions that indicate a closed connection.</summary>
     public static bool IsEnd(Exception e) =>
         e is OperationCanceledException or WebSocketException or IOException or ObjectDisposedException;
 

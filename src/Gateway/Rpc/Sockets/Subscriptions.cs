@@ -16,13 +16,15 @@ internal sealed class Subscriptions(
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Subscription> _open = [];
-    private int _count;   // with those that are being opened
+    private int _count;   // includes those being opened
 
     private static readonly TimeSpan LogsRetryDelay = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Subscribes to the new heads of a chain, or to their logs. They come once <see cref="Start"/> is called: a client
-    /// must know the id first.</summary>
-    /// <returns>The id, or null if there are as many as may be.</returns>
+    /// <summary>
+    /// Subscribes to a chain's new heads or logs. Notifications begin only after <see cref="Start"/>, because the client must
+    /// receive the ID first.
+    /// </summary>
+    /// <returns>The subscription ID, or null if the limit is reached.</returns>
     public async Task<string?> AddAsync(GatewayChain chain, LogTail? logs = null)
     {
         lock (_lock)
@@ -45,7 +47,7 @@ internal sealed class Subscriptions(
         }
     }
 
-    /// <summary>Lets subscriptions begin whose ids were sent.</summary>
+    /// <summary>Starts the subscriptions whose IDs have been sent.</summary>
     public void Start(IEnumerable<string> ids)
     {
         lock (_lock)
@@ -57,8 +59,8 @@ internal sealed class Subscriptions(
         }
     }
 
-    /// <summary>Ends a subscription. Nothing of it comes after this.</summary>
-    /// <returns>False if there is none of that id.</returns>
+    /// <summary>Ends a subscription. No notifications are sent after this returns.</summary>
+    /// <returns>False if the ID is unknown.</returns>
     public async Task<bool> RemoveAsync(string id)
     {
         Subscription? one;
@@ -118,7 +120,7 @@ internal sealed class Subscriptions(
 
                 if (chunk.Items is null)
                 {
-                    // However long it takes: a program that subscribed again would miss what came between.
+                    // Retry indefinitely: a client that had to resubscribe would miss the logs in between.
                     await Task.Delay(LogsRetryDelay, time, one.End.Token);
                     continue;
                 }
@@ -135,12 +137,13 @@ internal sealed class Subscriptions(
         }
         catch (Exception e) when (SocketWriter.IsEnd(e))
         {
-            // Nobody listens any more; a connection that failed is seen by the loop that reads from it.
+            // The subscription or connection has ended. The receive loop handles connection failures.
         }
     }
 
-    /// <summary>Reads on. A store that is away for a moment fails as a lost connection does, and must not be taken for
-    /// one.</summary>
+    /// <summary>
+    /// Reads the next chunk. Catches store failures here, because they throw the same exceptions as a lost connection.
+    /// </summary>
     private async Task<SubscriptionChunk?> ReadAsync(Subscription one)
     {
         try
@@ -169,7 +172,7 @@ internal sealed class Subscriptions(
 
         public HeadFeed Feed => feed;
 
-        /// <summary>Whether it was said that it cannot be read.</summary>
+        /// <summary>True if the current read failure has been logged.</summary>
         public bool HasFailed { get; set; }
 
         public CancellationTokenSource End { get; } = new();

@@ -1,18 +1,20 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Messages by request: tells peers outside the mesh what we have, sends what they want, asks for the rest.</summary>
-/// <remarks>What the mesh fails to bring comes this way, a beat later: gossipsub 1.0, "Gossip emission"; 1.1, "Adaptive Gossip
-/// Dissemination" and "Spam Protection Measures".</remarks>
+/// <summary>Lazy push: sends IHAVE to peers outside the mesh, serves IWANT, and requests missing messages.</summary>
+/// <remarks>
+/// Messages that the mesh fails to deliver arrive this way one heartbeat later: gossipsub 1.0, "Gossip emission"; 1.1, "Adaptive
+/// Gossip Dissemination" and "Spam Protection Measures".
+/// </remarks>
 internal sealed class Announcer(GossipsubOptions options, Random random, GossipHistory history, GossipCommands commands)
 {
     private readonly GossipPromises _promises = new(options);
 
     public int Promises => _promises.Count;
 
-    /// <summary>A message has come.</summary>
+    /// <summary>Records that a message was received.</summary>
     public void Fulfill(GossipId message) => _promises.Fulfill(message);
 
-    /// <summary>A peer tells what it has: we ask for what we have not seen.</summary>
+    /// <summary>Handles IHAVE by requesting the messages that we have not seen.</summary>
     public void OnIHave(
         RouterPeer peer, IEnumerable<(string Topic, List<GossipId> Ids)> announced, SeenMessages seen, TimeSpan now)
     {
@@ -36,7 +38,7 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
         _promises.Add(missing[random.Next(missing.Count)], peer, now);
     }
 
-    /// <summary>A peer asks for messages.</summary>
+    /// <summary>Handles IWANT by sending the cached messages.</summary>
     public void OnIWant(RouterPeer peer, IReadOnlyList<GossipId> ids)
     {
         foreach (GossipId id in ids)
@@ -46,7 +48,7 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
         }
     }
 
-    /// <summary>Tells some peers outside the mesh of a topic about its recent messages.</summary>
+    /// <summary>Sends IHAVE for a topic's recent messages to some peers outside its mesh.</summary>
     public void Announce(RouterTopic topic, List<GossipId> recent, TimeSpan now)
     {
         RouterPeer[] others =
@@ -62,7 +64,7 @@ internal sealed class Announcer(GossipsubOptions options, Random random, GossipH
         }
     }
 
-    /// <summary>Charges those who did not send what they announced.</summary>
+    /// <summary>Penalizes peers that did not deliver the messages they announced.</summary>
     public void PenalizeBrokenPromises(TimeSpan now)
     {
         foreach (RouterPeer peer in _promises.TakeBroken(now))

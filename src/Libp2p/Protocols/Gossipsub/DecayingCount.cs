@@ -1,9 +1,9 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>A count that fades: after <c>decay</c>, one hundredth of it is left (gossipsub 1.1, "Parameter Decay").</summary>
+/// <summary>An exponentially decaying counter that falls to 1% after <c>decay</c> (gossipsub 1.1, "Parameter Decay").</summary>
 internal struct DecayingCount
 {
-    /// <summary>What is less counts as nothing.</summary>
+    /// <summary>Smaller values are treated as zero.</summary>
     private const double Least = 0.01;
 
     private double _value;

@@ -2,7 +2,7 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>What the router wants done. The shell does it at once and in this order.</summary>
+/// <summary>An action that the router requests. Commands are executed immediately and in order.</summary>
 internal abstract record GossipCommand
 {
     internal abstract record Tell(PeerId Peer) : GossipCommand;
@@ -13,7 +13,7 @@ internal abstract record GossipCommand
     /// <summary>The peer is in our mesh from now on.</summary>
     internal sealed record Graft(PeerId Peer, string Topic) : Tell(Peer);
 
-    /// <summary>The peer is not in our mesh, and must not graft for a while.</summary>
+    /// <summary>Removes the peer from our mesh; it must not graft during the backoff.</summary>
     internal sealed record Prune(PeerId Peer, string Topic, TimeSpan Backoff) : Tell(Peer);
 
     /// <summary>Messages that we have.</summary>
@@ -30,7 +30,7 @@ internal abstract record GossipCommand
     /// <summary>A peer broke the protocol.</summary>
     internal sealed record Report(PeerId Peer, GossipFault Fault) : GossipCommand;
 
-    /// <summary>Something was refused at the limit of this name.</summary>
+    /// <summary>The named limit caused a rejection.</summary>
     internal sealed record Refused(string Limit) : GossipCommand;
 }
 
@@ -41,7 +41,7 @@ internal sealed class GossipCommands
 
     public void Add(GossipCommand command) => _commands.Add(command);
 
-    /// <summary>All since the last time.</summary>
+    /// <summary>Returns and clears the collected commands.</summary>
     public IReadOnlyList<GossipCommand> Take()
     {
         if (_commands.Count == 0)

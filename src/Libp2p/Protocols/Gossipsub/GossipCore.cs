@@ -5,15 +5,17 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>The router behind one lock, and the links that carry out its commands.</summary>
-/// <remarks>A lock and no channel: an event takes microseconds, commands only add to queues, and the thread that has a verdict
-/// queues the message itself. A channel would wake another thread for it, which takes longer than all of that.</remarks>
+/// <summary>Runs the router under one lock and executes its commands on the peer links.</summary>
+/// <remarks>
+/// Uses a lock rather than a channel: an event takes microseconds, commands only enqueue, and the validating thread enqueues the
+/// message itself. Waking another thread through a channel would take longer than all of that.
+/// </remarks>
 internal sealed class GossipCore(
     Swarm swarm, GossipRouter router, GossipsubOptions options, IGossipHandler handler, TimeProvider time, ILogger logger)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<PeerId, GossipLink> _links = [];
-    private readonly HashSet<GossipLink> _packed = [];   // links with a frame begun by the commands being carried out
+    private readonly HashSet<GossipLink> _packed = [];   // links with a partial frame from the current commands
     private readonly WorkTracker _work = new();
     private readonly long _startedAt = time.GetTimestamp();
     private bool _isStopped;
@@ -31,24 +33,24 @@ internal sealed class GossipCore(
         }
     }
 
-    /// <summary>Gives the router an event and carries out what it commands.</summary>
+    /// <summary>Passes an event to the router and executes the resulting commands.</summary>
     public void Apply(Func<GossipRouter, TimeSpan, IReadOnlyList<GossipCommand>> step)
     {
         List<GossipCommand.Report>? reports = null;
         lock (_gate)
             Execute(step(router, Now), ref reports);
-        foreach (GossipCommand.Report report in reports ?? [])   // foreign code, so outside of the lock
+        foreach (GossipCommand.Report report in reports ?? [])   // caller code, so run it outside the lock
             handler.Misbehaved(report.Peer, report.Fault);
     }
 
-    /// <summary>Asks the router something that changes nothing.</summary>
+    /// <summary>Runs a read-only query on the router.</summary>
     public T Query<T>(Func<GossipRouter, TimeSpan, T> query)
     {
         lock (_gate)
             return query(router, Now);
     }
 
-    /// <summary>Whether a message that waited for a peer is still to be sent.</summary>
+    /// <summary>Whether a queued message should still be sent to a peer.</summary>
     public bool Wants(PeerId peer, GossipId message)
     {
         lock (_gate)
@@ -67,12 +69,12 @@ internal sealed class GossipCore(
         }
         Apply(static (r, now) => r.Heartbeat(now));
 
-        // Any stranger may speak gossip. Only who is in a mesh keeps its place when others need one.
+        // Any peer can open a gossip stream, so only mesh membership marks a connection as in use for eviction.
         foreach (PeerId peer in Query(static (r, _) => r.MeshPeers.ToArray()))
             swarm.MarkUsed(peer);
     }
 
-    /// <summary>A connected peer speaks gossipsub. Null where there are too many.</summary>
+    /// <summary>Gets or creates the link to a connected gossipsub peer. Returns null at the peer limit.</summary>
     public GossipLink? GetOrAddLink(PeerId peer, GossipVersion version)
     {
         bool isOutbound = swarm.Connections.Any(c => c.Peer == peer && !c.IsInbound);
@@ -99,7 +101,7 @@ internal sealed class GossipCore(
         return link;
     }
 
-    /// <summary>A peer began to write to us. Its former stream, if there is one, gives way.</summary>
+    /// <summary>Registers a peer's inbound stream and resets its previous one, if any.</summary>
     public GossipLink? Attach(InboundStream request)
     {
         GossipLink? link = GetOrAddLink(request.Peer, GossipProtocols.VersionOf(request.Protocol));
@@ -118,7 +120,9 @@ internal sealed class GossipCore(
         return link;
     }
 
-    /// <summary>Our stream to a peer is open. The first carries what is queued, a later one begins anew.</summary>
+    /// <summary>
+    /// Handles a newly opened outbound stream. The first sends what is queued; a later one restarts with an empty queue.
+    /// </summary>
     public void Opened(GossipLink link, GossipVersion version, bool isFirst) => Apply((r, _) =>
     {
         r.UpdatePeer(link.Peer, version);
@@ -173,7 +177,7 @@ internal sealed class GossipCore(
         await _work.WhenIdleAsync();
     }
 
-    /// <summary>Counts a task that <see cref="StopAsync"/> waits for, and tells its failure.</summary>
+    /// <summary>Tracks a task that <see cref="StopAsync"/> waits for, and logs its failure.</summary>
     public async Task TrackAsync(Task task)
     {
         _work.Enter();
@@ -185,7 +189,7 @@ internal sealed class GossipCore(
         {
             // Stopped.
         }
-#pragma warning disable CA1031 // nobody awaits this work: a bug in it has to be seen
+#pragma warning disable CA1031 // this work is not awaited, so a bug must be logged
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -206,7 +210,7 @@ internal sealed class GossipCore(
                 case GossipCommand.Send send:
                     OutboundFrame frame = new(send.Message.Bytes, send.Message);
                     if (frame.Bytes.Length > options.GossipSizeMax)
-                        break;   // small enough for us, but not for others
+                        break;   // within our receive tolerance, but too large for other clients
                     if (_links.TryGetValue(send.Peer, out GossipLink? receiver))
                         receiver.Queue.TryAdd(frame, OutboundLane.Bulk, Now);
                     break;

@@ -4,13 +4,13 @@ using OpSync.Codec.Varint;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>A message in the form in which it travels. One buffer serves the validation, the history and all queues.</summary>
+/// <summary>A message in wire format. Validation, the history and all queues share one buffer.</summary>
 /// <remarks>
 /// <code>
 /// length | 12 length | 12 length data | 22 length topic
 ///          publish     data             topic
 /// </code>
-/// A frame that came in exactly this form, as those of other implementations do, is passed on as it is.
+/// A frame received in exactly this format, as other implementations send it, is forwarded unchanged.
 /// </remarks>
 internal sealed class GossipFrame
 {
@@ -65,7 +65,7 @@ internal sealed class GossipFrame
         return size == layout.Size && dataStart == layout.DataStart;
     }
 
-    /// <summary>Takes a frame over that is plain.</summary>
+    /// <summary>Wraps a frame that already has this format, without copying.</summary>
     public static GossipFrame FromPlain(GossipId id, string topic, ReadOnlyMemory<byte> frame, int dataStart, int dataSize) =>
         new(id, topic, frame, dataStart, dataSize);
 

@@ -9,38 +9,42 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 
 internal enum GossipRead
 {
-    /// <summary>There is one.</summary>
+    /// <summary>A frame was read.</summary>
     Frame,
 
-    /// <summary>The peer sends no more.</summary>
+    /// <summary>The peer closed the stream.</summary>
     End,
 
-    /// <summary>Its length is no number, or too large.</summary>
+    /// <summary>The length prefix is invalid or too large.</summary>
     Malformed,
 
-    /// <summary>It came too slowly.</summary>
+    /// <summary>The read timed out.</summary>
     Late,
 
-    /// <summary>There was no memory for it.</summary>
+    /// <summary>The memory quota is exhausted.</summary>
     NoRoom,
 }
 
 /// <summary>Reads the frames of one inbound stream.</summary>
-/// <remarks>Small frames share one buffer. The buffer of a large one grows with what has come, at most to twice of it, and the
-/// growth is taken from what all peers share: announcing a length costs us nothing.</remarks>
+/// <remarks>
+/// Small frames share one buffer. The buffer of a large frame grows to at most twice the bytes received, using a quota shared by
+/// all peers, so a declared length alone costs no memory.
+/// </remarks>
 internal sealed class GossipFrameReader(
     Libp2pStream stream, IPAddress from, FairShareQuota quota, GossipsubOptions options, TimeProvider time) : IDisposable
 {
     private const int SmallSize = 4 * 1024;
 
-    /// <summary>Bytes that a frame may have more than what we send: others count their limits in other ways.</summary>
+    /// <summary>
+    /// Bytes by which a received frame may exceed our send limit, because other implementations measure size differently.
+    /// </summary>
     private const int Tolerance = 64 * 1024;
 
     private readonly byte[] _small = new byte[SmallSize];
     private int _start;   // of what is in the small buffer and not read
     private int _end;
     private byte[]? _large;
-    private int _taken;   // of the shared room
+    private int _taken;   // bytes reserved from the shared quota
 
     /// <summary>The last frame with its length in front. Valid until the next is read.</summary>
     public ReadOnlyMemory<byte> Frame { get; private set; }
@@ -75,7 +79,7 @@ internal sealed class GossipFrameReader(
         }
     }
 
-    /// <summary>Hands the last frame over to whoever needs it for longer.</summary>
+    /// <summary>Returns the last frame in memory that stays valid after the next read.</summary>
     public ReadOnlyMemory<byte> Detach()
     {
         if (_large is null)

@@ -2,12 +2,12 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Accepted messages of the last beats, for peers that ask for them (gossipsub 1.0, "Message cache").</summary>
+/// <summary>Caches the accepted messages of recent heartbeats to serve IWANT (gossipsub 1.0, "Message cache").</summary>
 internal sealed class GossipHistory(GossipsubOptions options)
 {
     private sealed record Entry(GossipFrame Message, long Heartbeat)
     {
-        /// <summary>How often a peer got it on request.</summary>
+        /// <summary>Number of times the message was sent to each peer on request.</summary>
         public Dictionary<PeerId, int> Sent { get; } = [];
     }
 
@@ -30,7 +30,7 @@ internal sealed class GossipHistory(GossipsubOptions options)
             DropOldest();
     }
 
-    /// <summary>Gives a message to a peer that asks for it, a few times at most.</summary>
+    /// <summary>Returns a requested message, up to the retransmission limit per peer.</summary>
     public GossipFrame? Take(GossipId id, PeerId peer)
     {
         if (!_byId.TryGetValue(id, out Entry? entry))
@@ -42,7 +42,7 @@ internal sealed class GossipHistory(GossipsubOptions options)
         return entry.Message;
     }
 
-    /// <summary>Ids of the last beats by topic: what is to be announced.</summary>
+    /// <summary>Returns the IDs to announce from recent heartbeats, by topic.</summary>
     public Dictionary<string, List<GossipId>> Recent()
     {
         Dictionary<string, List<GossipId>> recent = [];
@@ -57,7 +57,7 @@ internal sealed class GossipHistory(GossipsubOptions options)
         return recent;
     }
 
-    /// <summary>A beat is over: what is too old goes.</summary>
+    /// <summary>Advances one heartbeat and evicts expired messages.</summary>
     public void Heartbeat()
     {
         _heartbeat++;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Name of a message within its network: 20 bytes or fewer. What is equal in bytes is equal.</summary>
+/// <summary>A message ID of up to 20 bytes, compared by value.</summary>
 public readonly record struct GossipId
 {
     /// <summary>Longest id in bytes. op-node's ids have exactly this size.</summary>
@@ -41,7 +41,7 @@ public readonly record struct GossipId
         return padded[.._size].ToArray();
     }
 
-    /// <summary>Differs from process to process, so that nobody can pick ids that collide in our tables.</summary>
+    /// <summary>Seeded per process, so that attackers cannot choose IDs that collide in our tables.</summary>
     public override int GetHashCode() => HashCode.Combine(_first, _second, _third, _size);
 
     public override string ToString() => Convert.ToHexStringLower(ToArray());

@@ -8,8 +8,8 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>One connected peer: the stream that we write to, what waits for it, and the stream that the peer writes to.</summary>
-/// <remarks>Each side writes to a stream of its own and never answers on the other's (libp2p pubsub spec).</remarks>
+/// <summary>One connected peer: our outbound stream, its queue, and the peer's inbound stream.</summary>
+/// <remarks>Each side writes only to its own stream (libp2p pubsub spec).</remarks>
 internal sealed class GossipLink(
     PeerId peer, GossipCore core, Swarm swarm, GossipsubOptions options, TimeProvider time, ILogger logger)
 {
@@ -17,7 +17,7 @@ internal sealed class GossipLink(
     private static readonly TimeSpan BackoffMax = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly GossipRpcWriter[] _writers = [new(), new(), new()];   // by lane; the core's lock
+    private readonly GossipRpcWriter[] _writers = [new(), new(), new()];   // one per lane; guarded by the core's lock
     private TokenMeter _restarts = new(burst: 8, perSecond: 1, time);
     private Libp2pStream? _outbound;
 
@@ -25,16 +25,18 @@ internal sealed class GossipLink(
 
     public OutboundQueue Queue { get; } = new(options);
 
-    /// <summary>The stream that was opened last by the peer. The core's lock.</summary>
+    /// <summary>The peer's latest inbound stream. Guarded by the core's lock.</summary>
     public Libp2pStream? Inbound { get; set; }
 
-    /// <summary>Whether the peer may begin one more inbound stream: each has us tell all our topics. The core's lock.</summary>
+    /// <summary>
+    /// Rate-limits new inbound streams, because each makes us resend all subscriptions. Call under the core's lock.
+    /// </summary>
     public bool MayRestart() => _restarts.TryTake(1);
 
-    /// <summary>Ends it for good.</summary>
+    /// <summary>Stops the link permanently.</summary>
     public void Stop() => _stop.Cancel();
 
-    /// <summary>Puts a command into the next frame. The core's lock.</summary>
+    /// <summary>Adds a command to the next frame. Call under the core's lock.</summary>
     public void Pack(GossipCommand.Tell command)
     {
         OutboundLane lane = command switch
@@ -60,13 +62,17 @@ internal sealed class GossipLink(
         }
     }
 
-    /// <summary>Keeps a stream to the peer open while there is a connection. The first new attempt is made at once, since one of
-    /// two connections may have been closed; then pauses grow.</summary>
+    /// <summary>
+    /// Keeps an outbound stream open while the peer is connected. The first retry is immediate, because one of two connections
+    /// may have closed; later retries use exponential backoff.
+    /// </summary>
     public async Task RunAsync()
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         bool isFirst = true;
-        for (TimeSpan backoff = default; ; backoff = TimeSpan.FromTicks(Math.Clamp(2 * backoff.Ticks, BackoffMin.Ticks, BackoffMax.Ticks)))
+        for (TimeSpan backoff = default;
+            ;
+            backoff = TimeSpan.FromTicks(Math.Clamp(2 * backoff.Ticks, BackoffMin.Ticks, BackoffMax.Ticks)))
         {
             OpenResult open = await swarm.OpenStreamAsync(peer, GossipProtocols.All, _stop.Token);
             if (open.IsOpened)
@@ -130,7 +136,10 @@ internal sealed class GossipLink(
         Log.GossipStreamEnded(logger, peer);
     }
 
-    /// <summary>The peer never writes here: whatever comes is the end, or the refusal of the protocol.</summary>
+    /// <summary>
+    /// Detects the end of the outbound stream. The peer never writes to it, so a completed read means that it closed or rejected
+    /// the protocol.
+    /// </summary>
     private async Task WatchAsync(Libp2pStream stream, string protocol, CancellationTokenSource ended)
     {
         try

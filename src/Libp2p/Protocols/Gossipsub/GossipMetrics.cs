@@ -27,19 +27,19 @@ internal static class GossipMetrics
         null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 1] });
 
-    /// <summary>What became of a message before its validation.</summary>
+    /// <summary>Counts a message that is dropped before validation.</summary>
     public static void Arrived(GossipArrival arrival)
     {
         if (arrival != GossipArrival.New)
             Count(arrival.ToString());
     }
 
-    /// <summary>What became of it by its validation.</summary>
+    /// <summary>Counts a validation result.</summary>
     public static void Validated(GossipVerdict verdict) => Count(verdict.ToString());
 
-    /// <summary>An accepted message waits for its receivers.</summary>
-    /// <param name="duration">Time since its last byte came.</param>
-    /// <param name="validationTime">The part of it that its validation took.</param>
+    /// <summary>Records the latency until an accepted message was queued for its recipients.</summary>
+    /// <param name="duration">Time since its last byte was received.</param>
+    /// <param name="validationTime">The part of that time spent in validation.</param>
     public static void Forwarded(TimeSpan duration, TimeSpan validationTime)
     {
         s_forward.Record((duration - validationTime).TotalSeconds);

@@ -1,14 +1,16 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Messages that peers announced and we asked for (gossipsub 1.1, "Spam Protection Measures").</summary>
-/// <remarks>Bounded: one for each announcement that counts (<see cref="GossipsubOptions.IHavesMax"/>).</remarks>
+/// <summary>
+/// Tracks IWANT promises: messages that peers announced and we requested (gossipsub 1.1, "Spam Protection Measures").
+/// </summary>
+/// <remarks>Bounded to one per processed announcement (<see cref="GossipsubOptions.IHavesMax"/>).</remarks>
 internal sealed class GossipPromises(GossipsubOptions options)
 {
     private readonly Dictionary<GossipId, Dictionary<RouterPeer, TimeSpan>> _open = [];
 
     public int Count => _open.Count;
 
-    /// <summary>The peer is to send a message in time. An earlier promise of it stays.</summary>
+    /// <summary>Sets a deadline for the peer to deliver a message. Keeps an earlier deadline.</summary>
     public void Add(GossipId message, RouterPeer peer, TimeSpan now)
     {
         if (!_open.TryGetValue(message, out Dictionary<RouterPeer, TimeSpan>? promises))
@@ -16,10 +18,10 @@ internal sealed class GossipPromises(GossipsubOptions options)
         promises.TryAdd(peer, now + options.FollowUpTime);
     }
 
-    /// <summary>The message has come, whoever sent it.</summary>
+    /// <summary>Clears all promises of a message, regardless of which peer delivered it.</summary>
     public void Fulfill(GossipId message) => _open.Remove(message);
 
-    /// <summary>Takes those that were not kept.</summary>
+    /// <summary>Removes expired promises and returns their peers.</summary>
     public List<RouterPeer> TakeBroken(TimeSpan now)
     {
         List<RouterPeer> broken = [];

@@ -1,6 +1,6 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>What a peer can do. Later versions can do all that earlier ones can.</summary>
+/// <summary>A peer's pubsub version. Each includes the features of earlier ones.</summary>
 internal enum GossipVersion : byte
 {
     /// <summary>No mesh: it gets every message of its topics.</summary>

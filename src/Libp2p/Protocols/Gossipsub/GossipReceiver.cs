@@ -7,11 +7,11 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Reads what peers write, and has new messages validated.</summary>
+/// <summary>Reads inbound gossip streams and validates new messages.</summary>
 internal sealed class GossipReceiver(
     GossipCore core, GossipsubOptions options, IGossipHandler handler, TimeProvider time, ILogger logger, CancellationToken stop)
 {
-    /// <summary>How long a peer rests that sends too many frames.</summary>
+    /// <summary>Read delay for a peer that exceeds the frame rate.</summary>
     private static readonly TimeSpan ThrottleDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly FairShareQuota _frameQuota = new(options.GossipBytesMax);
@@ -19,7 +19,7 @@ internal sealed class GossipReceiver(
     private readonly Dictionary<PeerId, int> _validatedBy = [];   // its own lock
     private int _validated;
 
-    /// <summary>Present use of the limits here.</summary>
+    /// <summary>Returns the current usage of the receiver's limits.</summary>
     public IEnumerable<LimitUse> Measure() =>
     [
         new(nameof(options.GossipBytesMax), _frameQuota.Used, _frameQuota.Capacity),
@@ -27,7 +27,7 @@ internal sealed class GossipReceiver(
         new(nameof(options.ValidationBytesMax), _validatedBytes.Used, options.ValidationBytesMax),
     ];
 
-    /// <summary>Reads one inbound stream to its end.</summary>
+    /// <summary>Reads one inbound stream until it ends.</summary>
     public async ValueTask ServeAsync(InboundStream request, CancellationToken cancellationToken)
     {
         if (stop.IsCancellationRequested || core.Attach(request) is not { } link)
@@ -89,7 +89,8 @@ internal sealed class GossipReceiver(
         GossipArrival arrival = default;
         core.Apply((r, now) =>
         {
-            arrival = r.OnMessage(from, message.Topic, id, data.Length, hasCapacity, now, out IReadOnlyList<GossipCommand> commands);
+            arrival = r.OnMessage(
+                from, message.Topic, id, data.Length, hasCapacity, now, out IReadOnlyList<GossipCommand> commands);
             return commands;
         });
         GossipMetrics.Arrived(arrival);
@@ -111,7 +112,8 @@ internal sealed class GossipReceiver(
         // The peer's next frame is read meanwhile.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         long began = time.GetTimestamp();
-        GossipVerdict verdict = await InvokeValidatorAsync(new GossipMessage(frame.Topic, frame.Data, frame.Id, from, receivedAt));
+        GossipVerdict verdict = await InvokeValidatorAsync(
+            new GossipMessage(frame.Topic, frame.Data, frame.Id, from, receivedAt));
         TimeSpan validationTime = time.GetElapsedTime(began);
         core.Apply((r, now) => r.OnValidated(frame, verdict, now));
         if (verdict == GossipVerdict.Accept)
@@ -132,7 +134,7 @@ internal sealed class GossipReceiver(
             if (deadline.HasPassed)
                 LimitMetrics.Refused(nameof(options.ValidationTimeout));
         }
-#pragma warning disable CA1031 // the handler is foreign code: its fault costs one message, and is told
+#pragma warning disable CA1031 // the handler is caller code: a failure drops one message and is logged
         catch (Exception e)
 #pragma warning restore CA1031
         {

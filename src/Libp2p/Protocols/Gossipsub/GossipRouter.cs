@@ -2,31 +2,32 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>What becomes of a message that has just come.</summary>
+/// <summary>Classification of a received message.</summary>
 internal enum GossipArrival
 {
-    /// <summary>It is to be validated, and then to be given to <see cref="GossipRouter.OnValidated"/>.</summary>
+    /// <summary>The message must be validated and then passed to <see cref="GossipRouter.OnValidated"/>.</summary>
     New,
 
     /// <summary>It was seen before.</summary>
     Duplicate,
 
-    /// <summary>Its topic is not ours, or its sender is not listened to.</summary>
+    /// <summary>We are not subscribed to its topic, or its sender is graylisted.</summary>
     Unwanted,
 
-    /// <summary>It is new, but there is no room to validate it. It is not remembered, so a later copy is new again.</summary>
+    /// <summary>
+    /// The message is new, but a validation limit is reached. It is not marked as seen, so a later copy is processed.
+    /// </summary>
     NoRoom,
 }
 
-/// <summary>All decisions of gossipsub: who is in which mesh, who gets which message, who is not listened to. See
-/// gossipsub 1.0, 1.1 and 1.2.</summary>
+/// <summary>The gossipsub state machine: mesh membership, forwarding and graylisting. See gossipsub 1.0, 1.1 and 1.2.</summary>
 /// <remarks>
 /// <code>
-///  Arrive ──new──► validation ──► Judge ──accepted──► mesh, history
-///     │                                                   │
-///     └─ IDONTWANT to the mesh          Beat ── IHAVE to others ──► IWANT ──► message
+///  receive ──new──► validation ──► result ──accepted──► mesh, history
+///     │                                                     │
+///     └─ IDONTWANT to the mesh       heartbeat ── IHAVE to others ──► IWANT ──► message
 /// </code>
-/// Pure: no clock, no I/O, no tasks. Equal seeds and events give equal commands. One thread at a time.
+/// Deterministic: no clock, I/O or tasks, so the same seed and events produce the same commands. Not thread-safe.
 /// </remarks>
 internal sealed class GossipRouter
 {
@@ -51,7 +52,7 @@ internal sealed class GossipRouter
         _announcer = new Announcer(options, _random, _history, _commands);
     }
 
-    /// <summary>Peers known, those that are gone included.</summary>
+    /// <summary>Number of known peers, including disconnected ones.</summary>
     public int PeerCount => _peers.Count;
 
     public int SeenCount => _seen.Count;
@@ -63,14 +64,14 @@ internal sealed class GossipRouter
     /// <summary>A topic of ours; null where it is none.</summary>
     public RouterTopic? Find(string topic) => _topics.GetValueOrDefault(topic);
 
-    /// <summary>The peers that give us every message of some topic, and get ours: few, and chosen by us as well.</summary>
+    /// <summary>Peers in the mesh of any subscribed topic: a small set that we help select.</summary>
     public IEnumerable<PeerId> MeshPeers =>
         _topics.Values.Where(static t => t.IsSubscribed).SelectMany(static t => t.Mesh).Select(static p => p.Id);
 
     /// <summary>The score of a peer; zero where it is not known.</summary>
     public double ScoreOf(PeerId peer, TimeSpan now) => _peers.TryGetValue(peer, out RouterPeer? known) ? known.Score(now) : 0;
 
-    /// <summary>A peer that speaks gossipsub is there: it hears of our topics.</summary>
+    /// <summary>Adds a connected gossipsub peer and sends it our subscriptions.</summary>
     public IReadOnlyList<GossipCommand> Connect(PeerId id, GossipVersion version, bool isOutbound)
     {
         if (!_peers.TryGetValue(id, out RouterPeer? peer))
@@ -81,7 +82,7 @@ internal sealed class GossipRouter
         return _commands.Take();
     }
 
-    /// <summary>More is known of a connected peer.</summary>
+    /// <summary>Updates a connected peer's version or direction.</summary>
     public void UpdatePeer(PeerId id, GossipVersion? version = null, bool? isOutbound = null)
     {
         if (!_peers.TryGetValue(id, out RouterPeer? peer))
@@ -90,9 +91,11 @@ internal sealed class GossipRouter
         peer.IsOutbound = isOutbound ?? peer.IsOutbound;
     }
 
-    /// <summary>One of the two streams with a peer began anew. Each side has then put the other out of its meshes, and hears of
-    /// the topics again.</summary>
-    /// <param name="isInbound">It is the peer's stream: what it told on the former one is void.</param>
+    /// <summary>
+    /// Handles the restart of either stream with a peer. Both sides remove each other from their meshes and resend their
+    /// subscriptions.
+    /// </summary>
+    /// <param name="isInbound">True for the peer's stream, whose previous subscriptions are discarded.</param>
     public IReadOnlyList<GossipCommand> Restart(PeerId id, bool isInbound)
     {
         if (!_peers.TryGetValue(id, out RouterPeer? peer))
@@ -109,7 +112,7 @@ internal sealed class GossipRouter
         return _commands.Take();
     }
 
-    /// <summary>A peer is gone. What it did is remembered for a while.</summary>
+    /// <summary>Handles a disconnect. The peer's score and backoffs are retained for a while.</summary>
     public void Disconnect(PeerId id, TimeSpan now)
     {
         if (!_peers.TryGetValue(id, out RouterPeer? peer))
@@ -125,8 +128,8 @@ internal sealed class GossipRouter
             _peers.Remove(_peers.Values.Where(static p => !p.IsConnected).MinBy(static p => p.DisconnectedAt)!.Id);
     }
 
-    /// <summary>Takes part in a topic.</summary>
-    /// <exception cref="InvalidOperationException">There are <see cref="GossipsubOptions.TopicsMax"/> already.</exception>
+    /// <summary>Subscribes to a topic.</summary>
+    /// <exception cref="InvalidOperationException">There are already <see cref="GossipsubOptions.TopicsMax"/> topics.</exception>
     public IReadOnlyList<GossipCommand> Subscribe(string name, TimeSpan now)
     {
         RouterTopic topic = Open(name);
@@ -148,7 +151,7 @@ internal sealed class GossipRouter
         return _commands.Take();
     }
 
-    /// <summary>Takes everything of a frame but its messages.</summary>
+    /// <summary>Processes a frame's subscriptions and control messages.</summary>
     public IReadOnlyList<GossipCommand> Receive(PeerId from, GossipRpc rpc, TimeSpan now)
     {
         if (!_peers.TryGetValue(from, out RouterPeer? peer))
@@ -169,7 +172,7 @@ internal sealed class GossipRouter
         }
         foreach (string name in rpc.Grafts)
         {
-            // No answer to a graft for a topic that is not ours: strangers would get bytes from us by sending some.
+            // Do not respond to a GRAFT for an unknown topic, or any peer could make us send traffic.
             if (Find(name) is { IsSubscribed: true } topic && OnSubscription(peer, name, isOn: true))
                 _meshes.OnGraft(topic, peer, now);
         }
@@ -187,17 +190,18 @@ internal sealed class GossipRouter
         return _commands.Take();
     }
 
-    /// <summary>Whether a message of this topic and peer would be looked at. Asked before its id is made.</summary>
+    /// <summary>Whether a message from this peer on this topic would be processed. Checked before computing its ID.</summary>
     public bool Accepts(PeerId from, string topic, TimeSpan now) =>
         Find(topic) is { IsSubscribed: true } && _peers.TryGetValue(from, out RouterPeer? peer)
         && peer.Score(now) >= _options.Scoring.GraylistThreshold;
 
-    /// <summary>Decides on a message that has just come.</summary>
-    /// <param name="size">Bytes of its data.</param>
-    /// <param name="hasCapacity">Whether it could be validated now.</param>
-    /// <param name="commands">For a large new message, the news to the mesh that we have it.</param>
+    /// <summary>Classifies a received message.</summary>
+    /// <param name="size">Size of its data in bytes.</param>
+    /// <param name="hasCapacity">Whether there is capacity to validate it.</param>
+    /// <param name="commands">IDONTWANT commands for the mesh, if the message is new and large.</param>
     public GossipArrival OnMessage(
-        PeerId from, string topic, GossipId id, int size, bool hasCapacity, TimeSpan now, out IReadOnlyList<GossipCommand> commands)
+        PeerId from, string topic, GossipId id, int size, bool hasCapacity,
+        TimeSpan now, out IReadOnlyList<GossipCommand> commands)
     {
         commands = [];
         if (!Accepts(from, topic, now))
@@ -228,7 +232,7 @@ internal sealed class GossipRouter
         return GossipArrival.New;
     }
 
-    /// <summary>The validation of a message is over: it goes on to the mesh, or no further.</summary>
+    /// <summary>Applies a validation result, forwarding an accepted message to the mesh.</summary>
     public IReadOnlyList<GossipCommand> OnValidated(GossipFrame message, GossipVerdict verdict, TimeSpan now)
     {
         SeenMessage seen = _seen.Find(message.Id) ?? new SeenMessage();
@@ -265,7 +269,7 @@ internal sealed class GossipRouter
         if (!topic.IsSubscribed)
             topic.Mesh.RemoveWhere(p => p.Score(now) < _options.Scoring.PublishThreshold);
 
-        // A mesh that is still small would carry it to few: others get it as well.
+        // If the mesh is still small, also send to other subscribers.
         IEnumerable<RouterPeer> others = topic.Subscribers.Where(p => p.Version != GossipVersion.Floodsub
             && !topic.Mesh.Contains(p) && p.Score(now) >= _options.Scoring.PublishThreshold);
         List<RouterPeer> more = _random.Draw(others, _options.MeshSize - topic.Mesh.Count);
@@ -280,10 +284,10 @@ internal sealed class GossipRouter
         return true;
     }
 
-    /// <summary>Whether a message that waits for a peer is still to be sent.</summary>
+    /// <summary>Whether a queued message should still be sent to a peer.</summary>
     public bool Wants(PeerId peer, GossipId message) => !_peers.TryGetValue(peer, out RouterPeer? known) || known.Wants(message);
 
-    /// <summary>A peer does not take what it is sent: it leaves our meshes.</summary>
+    /// <summary>Prunes a peer that does not read its messages from all meshes.</summary>
     public IReadOnlyList<GossipCommand> Expel(PeerId id, TimeSpan now)
     {
         if (_peers.TryGetValue(id, out RouterPeer? peer))
@@ -294,7 +298,7 @@ internal sealed class GossipRouter
         return _commands.Take();
     }
 
-    /// <summary>A peer sent what no honest one sends.</summary>
+    /// <summary>Penalizes and reports a peer for a protocol violation.</summary>
     public IReadOnlyList<GossipCommand> Penalize(PeerId id, GossipFault fault, TimeSpan now)
     {
         if (_peers.TryGetValue(id, out RouterPeer? peer))
@@ -303,7 +307,7 @@ internal sealed class GossipRouter
         return _commands.Take();
     }
 
-    /// <summary>One heartbeat: repairs meshes, announces messages, forgets what is old.</summary>
+    /// <summary>Runs one heartbeat: maintains meshes, announces messages and expires old state.</summary>
     public IReadOnlyList<GossipCommand> Heartbeat(TimeSpan now)
     {
         _heartbeat++;

@@ -1,6 +1,6 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>What one frame says. What cannot concern us, such as an id that is too long, is left out.</summary>
+/// <summary>The parsed content of one frame. Items that cannot apply to us, such as overlong IDs, are omitted.</summary>
 internal sealed class GossipRpc
 {
     /// <summary>Bytes of a topic's name; longer ones are not ours.</summary>
@@ -9,7 +9,7 @@ internal sealed class GossipRpc
     /// <summary>Subscriptions in one frame.</summary>
     public const int SubscriptionsMax = 1_024;
 
-    /// <summary>Messages in one frame: an answer to IWANT may have many.</summary>
+    /// <summary>Maximum number of messages per frame; a response to IWANT may have many.</summary>
     public const int MessagesMax = 1_024;
 
     /// <summary>Announcements, grafts and prunes in one frame, each.</summary>
@@ -31,7 +31,7 @@ internal sealed class GossipRpc
 
     public List<string> Grafts { get; } = [];
 
-    /// <summary>Topics with the time to stay away; zero where none was told.</summary>
+    /// <summary>Pruned topics with their backoff; zero if none was sent.</summary>
     public List<(string Topic, TimeSpan Backoff)> Prunes { get; } = [];
 
     public List<GossipId> IDontWants { get; } = [];

@@ -19,7 +19,7 @@ internal static class GossipRpcReader
     /// <summary>Fields of one part, unknown ones included.</summary>
     private const int FieldsMax = 32 * 1024;
 
-    /// <summary>The longest backoff we keep to. Whoever asks for more may be asked again then.</summary>
+    /// <summary>Maximum backoff that we honor. A peer that requests more may be grafted again after this time.</summary>
     private const ulong BackoffSecondsMax = 3_600;
 
     /// <summary>Reads a body; what is in <paramref name="rpc"/> counts only if the verdict is

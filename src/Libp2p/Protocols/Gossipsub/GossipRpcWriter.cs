@@ -5,10 +5,13 @@ using OpSync.Libp2p.Protobuf;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Packs what a peer is told into one frame. Some readers keep only the last control part, so there is one.</summary>
+/// <summary>
+/// Encodes subscriptions and control messages into one frame. Writes a single control field, because some readers keep only the
+/// last.
+/// </summary>
 internal sealed class GossipRpcWriter
 {
-    /// <summary>Bytes from which on a frame is full: a long one would delay the messages behind it.</summary>
+    /// <summary>Size at which a frame is full, because a long frame would delay the messages after it.</summary>
     private const int FullSize = 64 * 1024;
 
     private readonly ArrayBufferWriter<byte> _subscriptions = new();

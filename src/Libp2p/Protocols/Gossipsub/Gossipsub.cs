@@ -7,19 +7,19 @@ using OpSync.Libp2p.Swarms;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>A full member of gossipsub meshes, versions 1.0 to 1.2, without signatures and without peer exchange.</summary>
+/// <summary>A gossipsub 1.0 to 1.2 node with full mesh participation, without message signatures or peer exchange.</summary>
 /// <remarks>
 /// <code>
 /// inbound stream ─► GossipReceiver ─► IGossipHandler.ValidateAsync
 ///                        │                     │ verdict
 ///                        ▼                     ▼
-///                   GossipRouter (decides, behind the lock of GossipCore)
+///                   GossipRouter (decides, under the lock of GossipCore)
 ///                        │ commands
 ///                        ▼
 ///                   OutboundQueue of each peer ─► GossipLink ─► outbound stream
 /// </code>
-/// Thread-safe. The owner of the swarm passes on what its observer hears. Start it before the swarm listens or
-/// dials, so that identify tells others of it, and dispose it before the swarm, which otherwise waits for its streams.
+/// Thread-safe. The swarm's owner forwards its observer events to this instance. Start it before the swarm listens or dials, so
+/// that identify advertises it. Dispose it before the swarm, which otherwise waits for its streams.
 /// </remarks>
 public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
 {
@@ -33,10 +33,10 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     private readonly GossipReceiver _receiver;
     private ITimer? _heartbeat;
 
-    /// <summary>Makes a member that does nothing yet.</summary>
-    /// <param name="swarm">Carries it; stays the caller's.</param>
-    /// <param name="handler">Names and judges messages.</param>
-    /// <param name="time">Clock of heartbeats and deadlines.</param>
+    /// <summary>Creates an instance without starting it.</summary>
+    /// <param name="swarm">The underlying swarm. The caller retains ownership.</param>
+    /// <param name="handler">Computes message IDs and validates messages.</param>
+    /// <param name="time">Clock for heartbeats and timeouts.</param>
     public Gossipsub(Swarm swarm, GossipsubOptions options, IGossipHandler handler, TimeProvider time, ILogger log)
     {
         (_swarm, _options, _handler, _time, _logger) = (swarm, options, handler, time, log);
@@ -57,8 +57,8 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         LimitMetrics.Register(this);
     }
 
-    /// <summary>Takes part in a topic. Messages of others are dropped. May be called before <see cref="Start"/>.</summary>
-    /// <exception cref="InvalidOperationException">There are <see cref="GossipsubOptions.TopicsMax"/> already.</exception>
+    /// <summary>Subscribes to a topic. Messages on other topics are dropped. May be called before <see cref="Start"/>.</summary>
+    /// <exception cref="InvalidOperationException">There are already <see cref="GossipsubOptions.TopicsMax"/> topics.</exception>
     public void Subscribe(string topic)
     {
         CheckTopic(topic);
@@ -67,11 +67,11 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
 
     public void Unsubscribe(string topic) => _core.Apply((router, now) => router.Unsubscribe(topic, now));
 
-    /// <summary>Sends a message of our own to the mesh or, without a subscription, to some subscribers.</summary>
+    /// <summary>Publishes a message to the mesh, or to fanout peers if we are not subscribed.</summary>
     /// <param name="data">Copied before this returns.</param>
-    /// <param name="cancellationToken">Asked once; nothing here waits for peers.</param>
-    /// <returns>False where the message was seen before, ours or another's.</returns>
-    /// <exception cref="ArgumentException">The message is too large, or the topic is none.</exception>
+    /// <param name="cancellationToken">Checked once; the call does not wait for peers.</param>
+    /// <returns>False if the message was already seen, from any source.</returns>
+    /// <exception cref="ArgumentException">The message is too large or the topic is invalid.</exception>
     public ValueTask<bool> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -88,20 +88,20 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         return ValueTask.FromResult(isNew);
     }
 
-    /// <summary>Who takes part in a topic, as far as we know. Empty where it is none of ours.</summary>
+    /// <summary>Returns a topic's known subscribers and mesh. Empty for a topic that we do not use.</summary>
     public TopicStatus StatusOf(string topic) => _core.Query((router, _) => router.Find(topic) is { } known
         ? new TopicStatus([.. known.Subscribers.Select(static p => p.Id)], [.. known.Mesh.Select(static p => p.Id)])
         : new TopicStatus([], []));
 
-    /// <summary>Nothing yet: <see cref="Identified"/> tells whether the peer speaks gossipsub.</summary>
+    /// <summary>Does nothing: <see cref="Identified"/> determines whether the peer supports gossipsub.</summary>
     public void Connected(ConnectionInfo connection)
     {
     }
 
-    /// <summary>The peer leaves all meshes with its last connection.</summary>
+    /// <summary>Removes the peer from all meshes when its last connection closes.</summary>
     public void Disconnected(ConnectionInfo connection, string reason) => _core.RemoveLink(connection.Peer);
 
-    /// <summary>A peer that speaks gossipsub gets a stream.</summary>
+    /// <summary>Opens a stream to a peer that supports gossipsub.</summary>
     public void Identified(PeerId peer, IdentifyInfo info)
     {
         if (_heartbeat is not null && GossipProtocols.BestOf(info.Protocols) is { } version)
@@ -127,7 +127,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
         {
             _core.Heartbeat();
         }
-#pragma warning disable CA1031 // an exception of a timer would end the process; the next beat tries again
+#pragma warning disable CA1031 // an exception in a timer callback would terminate the process; the next heartbeat retries
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -142,7 +142,7 @@ public sealed class Gossipsub : ISwarmObserver, IAsyncDisposable, ILimitSource
     }
 }
 
-/// <summary>Who takes part in a topic.</summary>
+/// <summary>The peers of a topic.</summary>
 /// <param name="Subscribers">Connected peers that subscribed to it.</param>
-/// <param name="Mesh">Those that get every message at once.</param>
+/// <param name="Mesh">Peers to which every message is forwarded immediately.</param>
 public sealed record TopicStatus(IReadOnlyList<PeerId> Subscribers, IReadOnlyList<PeerId> Mesh);

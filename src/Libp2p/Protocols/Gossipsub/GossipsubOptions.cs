@@ -1,6 +1,8 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Parameters and limits of gossipsub. Defaults are op-node's where it has them. A beat is one heartbeat.</summary>
+/// <summary>
+/// Gossipsub parameters and limits. Defaults match op-node where it has them. Options named <c>Beats</c> count heartbeats.
+/// </summary>
 public sealed record GossipsubOptions
 {
     /// <summary>Peers in the mesh of a topic that the router aims at (D).</summary>
@@ -12,37 +14,40 @@ public sealed record GossipsubOptions
     /// <summary>Peers in a mesh above which some are pruned (D high).</summary>
     public int MeshSizeMax { get; init; } = 12;
 
-    /// <summary>Peers in a mesh that we dialled, at least: who only connects to us cannot take all of it (D out).</summary>
+    /// <summary>Minimum number of outbound peers in a mesh, so that inbound peers cannot take it over (D out).</summary>
     public int MeshOutboundMin { get; init; } = 2;
 
-    /// <summary>Peers that stay in a pruned mesh because they were first most often; others are drawn (D score).</summary>
+    /// <summary>
+    /// Number of peers with the most first deliveries that are retained when a mesh is pruned; the rest are chosen at random (D
+    /// score).
+    /// </summary>
     public int MeshBest { get; init; } = 4;
 
-    /// <summary>Peers outside the mesh that hear of recent messages at each beat, at least (D lazy).</summary>
+    /// <summary>Minimum number of peers outside the mesh that are sent IHAVE at each heartbeat (D lazy).</summary>
     public int LazyPeersMin { get; init; } = 6;
 
-    /// <summary>The part of the peers outside the mesh that hear of recent messages, if that is more.</summary>
+    /// <summary>Fraction of the peers outside the mesh that are sent IHAVE, if that exceeds the minimum.</summary>
     public double LazyFactor { get; init; } = 0.25;
 
-    /// <summary>Time between two beats: meshes are repaired and messages announced at each.</summary>
+    /// <summary>Interval between heartbeats, which maintain meshes and announce messages.</summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Time for which the receivers of a topic that we only publish to stay the same after the last message.</summary>
+    /// <summary>How long the fanout peers of a publish-only topic are retained after the last message.</summary>
     public TimeSpan FanoutTime { get; init; } = TimeSpan.FromSeconds(24);
 
-    /// <summary>Beats for which accepted messages are kept for those who ask.</summary>
+    /// <summary>Number of heartbeats for which accepted messages are cached for IWANT.</summary>
     public int HistoryBeats { get; init; } = 12;
 
-    /// <summary>Beats for which accepted messages are announced.</summary>
+    /// <summary>Number of heartbeats for which accepted messages are announced.</summary>
     public int AnnouncedBeats { get; init; } = 3;
 
-    /// <summary>Bytes of messages kept for those who ask, over all topics. The oldest go first.</summary>
+    /// <summary>Maximum size of the message cache across all topics. The oldest messages are evicted first.</summary>
     public long HistoryBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Time for which the id of a message is known, so that no copy is looked at twice.</summary>
+    /// <summary>How long a message ID stays in the seen cache, so that duplicates are not processed.</summary>
     public TimeSpan SeenTime { get; init; } = TimeSpan.FromSeconds(65);
 
-    /// <summary>Ids known at a time; the oldest go first. 64 chains need some 4,000.</summary>
+    /// <summary>Maximum number of IDs in the seen cache; the oldest are evicted first. 64 chains need about 4,000.</summary>
     public int SeenMax { get; init; } = 65_536;
 
     /// <summary>Bytes of a message with its frame, 1 KiB to 1 GiB. op-node refuses more than 10 MiB.</summary>
@@ -54,34 +59,38 @@ public sealed record GossipsubOptions
     /// <summary>The same where we left the topic: shorter, since we may come back.</summary>
     public TimeSpan UnsubscribeBackoff { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Beats beyond a backoff before we graft: the peer's clock began later than ours.</summary>
+    /// <summary>
+    /// Extra heartbeats to wait after a backoff before grafting, because the peer's timer started later than ours.
+    /// </summary>
     public int BackoffSlackBeats { get; init; } = 2;
 
-    /// <summary>A graft so soon after the prune counts twice.</summary>
+    /// <summary>A graft within this time after a prune is penalized twice.</summary>
     public TimeSpan GraftFloodTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Beats between two looks for peers outside a mesh that serve better than those in it.</summary>
+    /// <summary>Number of heartbeats between opportunistic grafting rounds.</summary>
     public int OpportunityBeats { get; init; } = 60;
 
     /// <summary>Times one message is sent to one peer that asks for it.</summary>
     public int RetransmissionsMax { get; init; } = 3;
 
-    /// <summary>Frames of one peer with announcements that are looked at within one beat.</summary>
+    /// <summary>Maximum number of frames with IHAVE processed per peer per heartbeat.</summary>
     public int IHavesMax { get; init; } = 10;
 
-    /// <summary>Ids in one announcement of ours, and those we ask one peer for within one beat.</summary>
+    /// <summary>Maximum number of IDs per outgoing IHAVE, and of IDs requested from one peer per heartbeat.</summary>
     public int IHaveIdsMax { get; init; } = 5_000;
 
-    /// <summary>Time for a peer to send what it announced; one id of each announcement is watched.</summary>
+    /// <summary>Time for a peer to deliver an announced message. One ID per announcement is tracked.</summary>
     public TimeSpan FollowUpTime { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Bytes from which on we tell the mesh that we have a message. Below, that costs more than a copy.</summary>
+    /// <summary>
+    /// Minimum message size for sending IDONTWANT to the mesh. For smaller messages it costs more than a duplicate.
+    /// </summary>
     public int IDontWantSizeMin { get; init; } = 1_024;
 
-    /// <summary>Beats for which we remember what a peer does not want.</summary>
+    /// <summary>Number of heartbeats for which a peer's IDONTWANT is retained.</summary>
     public int IDontWantBeats { get; init; } = 3;
 
-    /// <summary>Ids that we remember one peer not to want; more are ignored, which costs a copy.</summary>
+    /// <summary>Maximum number of IDONTWANT IDs stored per peer. Further IDs are ignored, at the cost of a duplicate.</summary>
     public int IDontWantsMax { get; init; } = 1_024;
 
     /// <summary>Peers at a time. The swarm's connections bound them as well.</summary>
@@ -93,41 +102,48 @@ public sealed record GossipsubOptions
     /// <summary>Subscriptions of one peer that we remember; more are ignored.</summary>
     public int SubscriptionsMax { get; init; } = 512;
 
-    /// <summary>Peers that are gone and whose score and backoffs we still know, so that coming back wipes out nothing.</summary>
+    /// <summary>
+    /// Maximum number of disconnected peers whose scores and backoffs are retained, so that reconnecting does not clear them.
+    /// </summary>
     public int GonePeersMax { get; init; } = 1_024;
 
-    /// <summary>Time for which they are known. op-node: 100 epochs of 6 blocks.</summary>
+    /// <summary>How long a disconnected peer's state is retained. op-node: 100 epochs of 6 blocks.</summary>
     public TimeSpan GoneTime { get; init; } = TimeSpan.FromMinutes(20);
 
-    /// <summary>How peers are judged.</summary>
+    /// <summary>Peer scoring parameters.</summary>
     public GossipScoring Scoring { get; init; } = new();
 
-    /// <summary>Messages and announcements waiting for one peer; the oldest go first.</summary>
+    /// <summary>Maximum number of messages and announcements queued for one peer; the oldest are dropped first.</summary>
     public int OutboundQueueMax { get; init; } = 256;
 
     /// <summary>Bytes of messages waiting for one peer. The largest has to fit; its memory is shared by all peers.</summary>
     public int OutboundBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Grafts, prunes and subscriptions waiting for one peer. Beyond it the stream is given up.</summary>
+    /// <summary>Maximum number of grafts, prunes and subscriptions queued for one peer. Exceeding it resets the stream.</summary>
     public int OutboundUrgentMax { get; init; } = 1_024;
 
-    /// <summary>Time for which messages to a peer may be dropped before it has to leave our meshes.</summary>
+    /// <summary>How long a peer's queue may keep dropping messages before the peer is pruned from our meshes.</summary>
     public TimeSpan OutboundFullTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for one write to a peer; then the stream is given up and opened anew later.</summary>
+    /// <summary>Timeout for one write to a peer. The stream is then reset and reopened later.</summary>
     public TimeSpan GossipWriteTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Time for the rest of a frame above 4 KiB: nobody keeps our memory with half a message.</summary>
+    /// <summary>Timeout for the remainder of a frame above 4 KiB, so that a partial message cannot hold memory.</summary>
     public TimeSpan GossipReadTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Bytes of frames that are not whole yet, over all peers; the first 64 KiB of each are free. Shared as other memory
-    /// is, so one host gets a sixteenth: that has to be <see cref="GossipSizeMax"/> at least.</summary>
+    /// <summary>
+    /// Maximum bytes of incomplete frames across all peers, excluding the first 64 KiB of each. Under fair sharing one host gets
+    /// a sixteenth, which must be at least <see cref="GossipSizeMax"/>.
+    /// </summary>
     public long GossipBytesMax { get; init; } = 160 * 1024 * 1024;
 
-    /// <summary>Frames of one peer per second in the long run. Beyond it reading waits, so that others have a turn.</summary>
+    /// <summary>Sustained frames per second per peer. Above it, reading is delayed so that other peers are served.</summary>
     public int FramesPerSecond { get; init; } = 1_000;
 
-    /// <summary>Messages being validated at a time, as in op-node. More are dropped, and may come again.</summary>
+    /// <summary>
+    /// Maximum number of concurrent validations, as in op-node. Further messages are dropped, and a later copy can still be
+    /// processed.
+    /// </summary>
     public int ValidationsMax { get; init; } = 512;
 
     /// <summary>Messages of one peer being validated at a time.</summary>
@@ -139,6 +155,6 @@ public sealed record GossipsubOptions
     /// <summary>Time for one validation, as in op-node; then its token is cancelled.</summary>
     public TimeSpan ValidationTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Seed of all random choices; null takes one that nobody can guess.</summary>
+    /// <summary>Seed for all random choices; null uses an unpredictable seed.</summary>
     public int? Seed { get; init; }
 }

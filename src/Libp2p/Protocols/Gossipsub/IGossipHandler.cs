@@ -2,31 +2,33 @@ using OpSync.Libp2p.Identity;
 
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>What the application knows of messages: their names, and which are good.</summary>
-/// <remarks>All methods are called from several threads at a time.</remarks>
+/// <summary>Application callbacks that identify and validate messages.</summary>
+/// <remarks>All methods are called concurrently.</remarks>
 public interface IGossipHandler
 {
-    /// <summary>The id of a message. Called for every copy, so it has to be cheap or remembered. Never throws.</summary>
+    /// <summary>Returns a message's ID. Called for every duplicate, so it must be cheap or cached. Must not throw.</summary>
     GossipId IdOf(string topic, ReadOnlySpan<byte> data);
 
-    /// <summary>Judges a message that was not seen before. What it throws counts as <see cref="GossipVerdict.Ignore"/>: a fault
-    /// of ours must not be charged to the peer.</summary>
+    /// <summary>
+    /// Validates a new message. An exception is treated as <see cref="GossipVerdict.Ignore"/>, so that a local failure does not
+    /// penalize the peer.
+    /// </summary>
     ValueTask<GossipVerdict> ValidateAsync(GossipMessage message, CancellationToken cancellationToken);
 
-    /// <summary>A peer broke the protocol itself: for the ledger of whoever keeps one. Quick, and never throws.</summary>
+    /// <summary>Reports a gossipsub protocol violation by a peer. Must be fast and must not throw.</summary>
     void Misbehaved(PeerId peer, GossipFault fault);
 }
 
-/// <summary>What becomes of a message (gossipsub 1.1, "Extended Validators").</summary>
+/// <summary>Result of message validation (gossipsub 1.1, "Extended Validators").</summary>
 public enum GossipVerdict
 {
-    /// <summary>It is good, and goes on to the mesh.</summary>
+    /// <summary>The message is valid and is forwarded to the mesh.</summary>
     Accept,
 
-    /// <summary>It goes no further, and nobody is at fault.</summary>
+    /// <summary>The message is dropped without a penalty.</summary>
     Ignore,
 
-    /// <summary>It goes no further, and whoever sent it is charged.</summary>
+    /// <summary>The message is dropped and its senders are penalized.</summary>
     Reject,
 }
 
@@ -38,17 +40,17 @@ public enum GossipFault
     /// <summary>It sent a message with an author, a number or a signature, which this network forbids.</summary>
     SignedMessage,
 
-    /// <summary>It announced messages and did not send them when asked. Told once it is no accident any more.</summary>
+    /// <summary>The peer did not deliver messages that it announced. Reported once the allowance is exceeded.</summary>
     BrokenPromise,
 
-    /// <summary>It wants into the mesh before its time. Told once it is no accident any more.</summary>
+    /// <summary>The peer grafts during its backoff. Reported once the allowance is exceeded.</summary>
     GraftFlood,
 }
 
-/// <summary>A message as it came.</summary>
-/// <param name="Topic">One we subscribed to.</param>
-/// <param name="Data">Valid until the validation ends: the handler copies what it keeps.</param>
-/// <param name="Id">What <see cref="IGossipHandler.IdOf"/> said.</param>
+/// <summary>A received message.</summary>
+/// <param name="Topic">A topic that we subscribed to.</param>
+/// <param name="Data">Valid until validation ends; the handler must copy what it retains.</param>
+/// <param name="Id">The result of <see cref="IGossipHandler.IdOf"/>.</param>
 /// <param name="From">The first peer that sent it.</param>
-/// <param name="ReceivedAt">When its last byte was there: a timestamp of the <see cref="TimeProvider"/>.</param>
+/// <param name="ReceivedAt">The <see cref="TimeProvider"/> timestamp at which its last byte arrived.</param>
 public sealed record GossipMessage(string Topic, ReadOnlyMemory<byte> Data, GossipId Id, PeerId From, long ReceivedAt);

@@ -1,22 +1,22 @@
 namespace OpSync.Libp2p.Protocols.Gossipsub;
 
-/// <summary>Decides who is in the mesh of a topic (gossipsub 1.0, "Mesh maintenance"; 1.1, "Heartbeat Maintenance").</summary>
+/// <summary>Manages the mesh membership of a topic (gossipsub 1.0, "Mesh maintenance"; 1.1, "Heartbeat Maintenance").</summary>
 /// <remarks>
 /// <code>
-///    grafted up to MeshSize   left alone        pruned down to MeshSize
+///    grafted up to MeshSize   unchanged         pruned down to MeshSize
 /// 0 ------------------ MeshSizeMin ------ MeshSizeMax ------------------>  peers in the mesh
 /// </code>
-/// Whoever has a score below zero leaves at the next beat. Some are always peers that we dialled.
+/// Peers with a negative score are pruned at the next heartbeat. A minimum number of outbound peers is maintained.
 /// </remarks>
 internal sealed class MeshManager(GossipsubOptions options, Random random, GossipCommands commands)
 {
-    /// <summary>Peers grafted at a time because they serve better than the mesh.</summary>
+    /// <summary>Number of peers added per opportunistic grafting round.</summary>
     private const int OpportunisticGraftPeers = 2;
 
-    /// <summary>Half of the mesh was first with fewer messages of late: it does not serve us. op-node's threshold.</summary>
+    /// <summary>Median of first deliveries in the mesh below which opportunistic grafting starts. op-node's threshold.</summary>
     private const double OpportunisticGraftThreshold = 0.05;
 
-    /// <summary>Builds the mesh of a topic that we subscribed to. Who got what we published before comes first.</summary>
+    /// <summary>Builds the mesh of a newly subscribed topic, starting with its fanout peers.</summary>
     public void Join(RouterTopic topic, TimeSpan now)
     {
         RouterPeer[] known = [.. topic.Mesh];
@@ -33,7 +33,7 @@ internal sealed class MeshManager(GossipsubOptions options, Random random, Gossi
             Prune(topic, peer, options.UnsubscribeBackoff, now);
     }
 
-    /// <summary>A peer has us in its mesh.</summary>
+    /// <summary>Handles a GRAFT from a peer.</summary>
     public void OnGraft(RouterTopic topic, RouterPeer peer, TimeSpan now)
     {
         if (topic.Mesh.Contains(peer))
@@ -55,8 +55,8 @@ internal sealed class MeshManager(GossipsubOptions options, Random random, Gossi
         }
     }
 
-    /// <summary>A peer put us out of its mesh.</summary>
-    /// <param name="backoff">Time to stay away; zero where it told none.</param>
+    /// <summary>Handles a PRUNE from a peer.</summary>
+    /// <param name="backoff">The requested backoff; zero if none was sent.</param>
     public void OnPrune(RouterTopic topic, RouterPeer peer, TimeSpan backoff, TimeSpan now)
     {
         topic.Mesh.Remove(peer);
@@ -70,8 +70,8 @@ internal sealed class MeshManager(GossipsubOptions options, Random random, Gossi
             Prune(topic, peer, options.PruneBackoff, now);
     }
 
-    /// <summary>Repairs the mesh of a subscribed topic.</summary>
-    /// <param name="isOpportunistic">Look for better peers as well.</param>
+    /// <summary>Maintains the mesh of a subscribed topic.</summary>
+    /// <param name="isOpportunistic">True to also run opportunistic grafting.</param>
     public void Maintain(RouterTopic topic, bool isOpportunistic, TimeSpan now)
     {
         foreach (RouterPeer peer in topic.Mesh.Where(p => p.Score(now) < 0).ToArray())
@@ -92,7 +92,10 @@ internal sealed class MeshManager(GossipsubOptions options, Random random, Gossi
     private void Fill(RouterTopic topic, TimeSpan now) =>
         GraftSome(topic, Candidates(topic, now), options.MeshSize - topic.Mesh.Count);
 
-    /// <summary>Keeps those that were first most often and draws the others; then makes room for peers we dialled.</summary>
+    /// <summary>
+    /// Prunes an oversized mesh. Retains the peers with the most first deliveries plus random others, and ensures enough outbound
+    /// peers.
+    /// </summary>
     private void PruneExcess(RouterTopic topic, TimeSpan now)
     {
         List<RouterPeer> peers = random.Draw(topic.Mesh, topic.Mesh.Count);
@@ -122,7 +125,7 @@ internal sealed class MeshManager(GossipsubOptions options, Random random, Gossi
     private IEnumerable<RouterPeer> Candidates(RouterTopic topic, TimeSpan now) =>
         topic.Subscribers.Where(p => !topic.Mesh.Contains(p) && MayGraft(topic, p, now));
 
-    /// <summary>A backoff that is over still counts until a beat has removed it, the slack that the peer's clock needs.</summary>
+    /// <summary>An expired backoff still applies until a heartbeat removes it, which gives the peer's timer some slack.</summary>
     private static bool MayGraft(RouterTopic topic, RouterPeer peer, TimeSpan now) =>
         peer.Version != GossipVersion.Floodsub && peer.BackoffOf(topic.Name) is null && peer.Score(now) >= 0;
 

@@ -8,7 +8,7 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 /// <param name="Message">The message in it, if it is one.</param>
 internal readonly record struct OutboundFrame(ReadOnlyMemory<byte> Bytes, GossipFrame? Message);
 
-/// <summary>How much a frame matters.</summary>
+/// <summary>Priority of an outbound frame.</summary>
 internal enum OutboundLane
 {
     /// <summary>Subscriptions, grafts and prunes. None is ever dropped: the two sides would see different meshes.</summary>
@@ -21,12 +21,12 @@ internal enum OutboundLane
     Bulk,
 }
 
-/// <summary>What waits for one peer. Adding never waits. Many add, one takes.</summary>
+/// <summary>The send queue of one peer. Adding never blocks. Multiple producers, single consumer.</summary>
 /// <remarks>
 /// <code>
-/// urgent ─────────────────────►┐ first      too many end the stream
+/// urgent ─────────────────────►┐ first      overflow resets the stream
 /// prompt ── while half empty ─►┘
-/// bulk   ─────────────────────►  second     the oldest make room for new ones
+/// bulk   ─────────────────────►  second     overflow drops the oldest
 /// </code>
 /// </remarks>
 internal sealed class OutboundQueue(GossipsubOptions options)
@@ -49,7 +49,10 @@ internal sealed class OutboundQueue(GossipsubOptions options)
         }
     }
 
-    /// <summary>Adds a frame, or drops what may be dropped. False when an urgent one has no room: the stream must end.</summary>
+    /// <summary>
+    /// Enqueues a frame, dropping frames where allowed. Returns false if an urgent frame does not fit, in which case the stream
+    /// must be reset.
+    /// </summary>
     public bool TryAdd(OutboundFrame frame, OutboundLane lane, TimeSpan now)
     {
         int dropped = 0;
@@ -69,7 +72,7 @@ internal sealed class OutboundQueue(GossipsubOptions options)
         return dropped == 0 || lane != OutboundLane.Urgent;
     }
 
-    /// <summary>Whether something was dropped long ago, and the queue was never empty since.</summary>
+    /// <summary>Whether the queue overflowed longer ago than the limit and has not drained since.</summary>
     public bool IsStuck(TimeSpan now)
     {
         lock (_gate)
@@ -92,10 +95,10 @@ internal sealed class OutboundQueue(GossipsubOptions options)
         }
     }
 
-    /// <summary>Waits until something was added. It may be gone again.</summary>
+    /// <summary>Waits until a frame is added. The queue may be empty again on return.</summary>
     public async ValueTask WaitAsync(CancellationToken cancellationToken) => await _signal.Reader.ReadAsync(cancellationToken);
 
-    /// <summary>Drops everything, for a stream that begins anew.</summary>
+    /// <summary>Drops all frames when the stream restarts.</summary>
     public void Clear()
     {
         lock (_gate)

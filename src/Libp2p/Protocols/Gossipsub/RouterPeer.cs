@@ -15,7 +15,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
 
     public GossipVersion Version { get; set; }
 
-    /// <summary>We dialled it.</summary>
+    /// <summary>True if we dialed the peer.</summary>
     public bool IsOutbound { get; set; }
 
     public bool IsConnected { get; set; }
@@ -25,10 +25,10 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     /// <summary>What it subscribed to, up to <see cref="GossipsubOptions.SubscriptionsMax"/>.</summary>
     public HashSet<string> Topics { get; } = [];
 
-    /// <summary>Announcements looked at in this beat.</summary>
+    /// <summary>Number of announcements processed in this heartbeat.</summary>
     public int IHaves { get; set; }
 
-    /// <summary>Ids asked for in this beat.</summary>
+    /// <summary>Number of IDs requested in this heartbeat.</summary>
     public int RequestedIds { get; set; }
 
     /// <summary>See <see cref="GossipScoring"/>.</summary>
@@ -40,14 +40,14 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
         return -(scoring.BehaviourWeight * behaviour * behaviour) - (scoring.InvalidWeight * invalid * invalid);
     }
 
-    /// <summary>How many messages it was first with, the latest counting most.</summary>
+    /// <summary>Returns the decaying count of messages that this peer delivered first.</summary>
     public double FirstDeliveries(TimeSpan now) => _firstDeliveries.At(now, options.Scoring.FirstDecay);
 
     public void CountFirstDelivery(TimeSpan now) => _firstDeliveries.Add(1, now, options.Scoring.FirstDecay);
 
     public void CountInvalid(TimeSpan now) => _invalid.Add(1, now, options.Scoring.InvalidDecay);
 
-    /// <summary>Charges bad behaviour; true once it is more than what is free.</summary>
+    /// <summary>Adds a behavior penalty. Returns true once the allowance is exceeded.</summary>
     public bool Penalize(double amount, TimeSpan now)
     {
         _behaviour.Add(amount, now, options.Scoring.BehaviourDecay);
@@ -57,17 +57,17 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
     /// <summary>When a backoff ends; null where there is none.</summary>
     public TimeSpan? BackoffOf(string topic) => _backoffs.TryGetValue(topic, out TimeSpan until) ? until : null;
 
-    /// <summary>Nobody grafts before then. A later end stays.</summary>
+    /// <summary>Blocks grafting until the given time. Never shortens a backoff.</summary>
     public void BackOff(string topic, TimeSpan until)
     {
         if (BackoffOf(topic) is not { } known || known < until)
             _backoffs[topic] = until;
     }
 
-    /// <summary>Whether the peer wants a message: it has not said otherwise of late.</summary>
+    /// <summary>Returns true unless the peer recently sent IDONTWANT for the message.</summary>
     public bool Wants(GossipId message) => !_unwanted.ContainsKey(message);
 
-    /// <summary>Remembers that it does not want a message; false when there is no more room.</summary>
+    /// <summary>Records an IDONTWANT. Returns false at the limit.</summary>
     public bool TryMarkUnwanted(GossipId message, long untilHeartbeat)
     {
         if (_unwanted.Count >= options.IDontWantsMax && !_unwanted.ContainsKey(message))
@@ -76,7 +76,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
         return true;
     }
 
-    /// <summary>A new beat: counts start again, and what is over is forgotten.</summary>
+    /// <summary>Resets the per-heartbeat counters and removes expired entries.</summary>
     public void Heartbeat(long heartbeat, TimeSpan now)
     {
         IHaves = RequestedIds = 0;
@@ -92,7 +92,7 @@ internal sealed class RouterPeer(PeerId id, GossipsubOptions options)
         }
     }
 
-    /// <summary>Whether there is anything to remember once it is gone.</summary>
+    /// <summary>Whether the peer has backoffs or penalties to retain after it disconnects.</summary>
     public bool HasStateToRetain(TimeSpan now) => _backoffs.Count > 0
         || _behaviour.At(now, options.Scoring.BehaviourDecay) > 0
         || _invalid.At(now, options.Scoring.InvalidDecay) > 0;

@@ -17,7 +17,7 @@ internal sealed class RouterTopic(string name)
     /// <summary>When we published last without a subscription.</summary>
     public TimeSpan PublishedAt { get; set; }
 
-    /// <summary>Who gets a message: the mesh, and peers that know no mesh.</summary>
+    /// <summary>Returns the recipients of a message: the mesh and all floodsub subscribers.</summary>
     public IEnumerable<RouterPeer> Receivers() =>
         Mesh.Concat(Subscribers.Where(p => p.Version == GossipVersion.Floodsub && !Mesh.Contains(p)));
 

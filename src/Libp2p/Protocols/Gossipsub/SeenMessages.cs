@@ -3,14 +3,14 @@ namespace OpSync.Libp2p.Protocols.Gossipsub;
 /// <summary>A message that was seen, and what is known of it.</summary>
 internal sealed class SeenMessage
 {
-    /// <summary>It was rejected: whoever sends it is charged.</summary>
+    /// <summary>True if the message was rejected. Every peer that sends it is penalized.</summary>
     public bool IsInvalid { get; set; }
 
-    /// <summary>Who sent it, the first one first, until it is judged: they need no copy of it.</summary>
+    /// <summary>The peers that sent it before validation completed, in arrival order. It is not forwarded to them.</summary>
     public List<RouterPeer> Senders { get; set; } = [];
 }
 
-/// <summary>Messages seen of late.</summary>
+/// <summary>Cache of recently seen messages.</summary>
 internal sealed class SeenMessages(GossipsubOptions options)
 {
     private readonly Dictionary<GossipId, SeenMessage> _byId = [];

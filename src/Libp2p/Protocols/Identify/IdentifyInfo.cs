@@ -2,7 +2,7 @@ using OpSync.Libp2p.Multiaddrs;
 
 namespace OpSync.Libp2p.Protocols.Identify;
 
-/// <summary>What a peer tells of itself (libp2p identify spec). Nothing of it is proven but the peer's key.</summary>
+/// <summary>What a peer reports about itself (libp2p identify spec). Only its key is verified.</summary>
 public sealed record IdentifyInfo
 {
     /// <summary>Protocols of a peer that are kept: a service with 64 chains has some 400.</summary>
@@ -20,10 +20,10 @@ public sealed record IdentifyInfo
     /// <summary>Characters of a version text that are kept.</summary>
     public const int VersionLengthMax = 128;
 
-    /// <summary>Family of protocols, such as <c>ipfs/0.1.0</c>; empty where it was not told.</summary>
+    /// <summary>Protocol family, such as <c>ipfs/0.1.0</c>; empty if not reported.</summary>
     public string ProtocolVersion { get; init; } = "";
 
-    /// <summary>Software and version; printable ASCII only, empty where it was not told.</summary>
+    /// <summary>Client name and version in printable ASCII; empty if not reported.</summary>
     public string AgentVersion { get; init; } = "";
 
     /// <summary>Protocols the peer serves.</summary>

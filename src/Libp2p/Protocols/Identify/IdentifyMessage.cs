@@ -8,8 +8,12 @@ using OpSync.Libp2p.Protobuf;
 
 namespace OpSync.Libp2p.Protocols.Identify;
 
-/// <summary>The identify message: protobuf after a varint length; it may come in parts that are merged (libp2p identify spec).</summary>
-/// <remarks>rust-libp2p takes parts of <see cref="PartSizeMax"/> bytes, go-libp2p sends and takes <see cref="PartsMax"/> of 8 KiB.</remarks>
+/// <summary>
+/// The identify message: protobuf after a varint length; it may come in parts that are merged (libp2p identify spec).
+/// </summary>
+/// <remarks>
+/// rust-libp2p takes parts of <see cref="PartSizeMax"/> bytes, go-libp2p sends and takes <see cref="PartsMax"/> of 8 KiB.
+/// </remarks>
 public static class IdentifyMessage
 {
     /// <summary>Parts of one exchange.</summary>
@@ -28,8 +32,10 @@ public static class IdentifyMessage
     private const int ProtocolVersionField = 5;
     private const int AgentVersionField = 6;
 
-    /// <summary>Encodes what is told, in as many parts as it takes. Some readers take the first one alone, so single fields come before lists.
-    /// What is empty is left out, and what does not fit into all parts.</summary>
+    /// <summary>
+    /// Encodes an identify message in as many parts as needed. Some readers use only the first part, so scalar fields precede
+    /// lists. Empty fields are omitted, as are fields beyond the part limit.
+    /// </summary>
     public static byte[] Encode(IdentifyInfo info, PublicKey key)
     {
         const int lengthSize = 2;   // of a part below 16 KiB
@@ -74,12 +80,13 @@ public static class IdentifyMessage
             yield return (ProtocolField, Encoding.UTF8.GetBytes(protocol));
     }
 
-    /// <summary>Decodes everything that came on an identify stream. A last part that is not whole is ignored.</summary>
+    /// <summary>Decodes the content of an identify stream. An incomplete last part is ignored.</summary>
     /// <param name="source">All parts with their lengths.</param>
-    /// <param name="peer">Whom the connection proved; a key in the message has to be this peer's.</param>
-    /// <param name="info">What is known when the verdict is <see cref="IdentifyVerdict.Ok"/>.</param>
-    /// <param name="known">What was known before. A push changes what it names; the rest stays.</param>
-    public static IdentifyVerdict Decode(ReadOnlySpan<byte> source, PeerId peer, out IdentifyInfo info, IdentifyInfo? known = null)
+    /// <param name="peer">The authenticated peer; a key in the message must match it.</param>
+    /// <param name="info">The result, valid for <see cref="IdentifyVerdict.Ok"/>.</param>
+    /// <param name="known">The previous information. A push replaces only the fields that it contains.</param>
+    public static IdentifyVerdict Decode(
+        ReadOnlySpan<byte> source, PeerId peer, out IdentifyInfo info, IdentifyInfo? known = null)
     {
         info = known ?? new IdentifyInfo();
         List<string>? protocols = null;
@@ -102,7 +109,8 @@ public static class IdentifyMessage
     private static bool TryTakePart(ref ReadOnlySpan<byte> source, out ReadOnlySpan<byte> part)
     {
         part = default;
-        if (Uvarint.Read(source, out ulong length, out int size) != OperationStatus.Done || length > (ulong)(source.Length - size))
+        if (Uvarint.Read(source, out ulong length, out int size) != OperationStatus.Done
+            || length > (ulong)(source.Length - size))
             return false;
         part = source.Slice(size, (int)length);
         source = source[(size + (int)length)..];
@@ -120,14 +128,16 @@ public static class IdentifyMessage
                 continue;
             switch (reader.Field)
             {
-                case PublicKeyField when !PublicKey.TryRead(reader.Bytes, out PublicKey? key) || PeerId.FromPublicKey(key) != peer:
+                case PublicKeyField when !PublicKey.TryRead(reader.Bytes, out PublicKey? key)
+                    || PeerId.FromPublicKey(key) != peer:
                     return IdentifyVerdict.WrongKey;
                 case ListenAddressField when (addresses ??= []).Count < IdentifyInfo.AddressesMax:
                     if (Multiaddr.TryRead(reader.Bytes, out Multiaddr? address))
                         addresses.Add(address);
                     break;
                 case ProtocolField when (protocols ??= []).Count < IdentifyInfo.ProtocolsMax:
-                    if (reader.Bytes.Length is > 0 and <= IdentifyInfo.ProtocolLengthMax && reader.Bytes.Length <= lengthLeft && Ascii.IsValid(reader.Bytes))
+                    if (reader.Bytes.Length is > 0 and <= IdentifyInfo.ProtocolLengthMax
+                        && reader.Bytes.Length <= lengthLeft && Ascii.IsValid(reader.Bytes))
                     {
                         protocols.Add(Encoding.ASCII.GetString(reader.Bytes));
                         lengthLeft -= reader.Bytes.Length;
@@ -137,7 +147,8 @@ public static class IdentifyMessage
                     info = info with { ObservedAddress = observed };
                     break;
                 case ProtocolVersionField:
-                    info = info with { ProtocolVersion = PlainText.ToPrintableAscii(reader.Bytes, IdentifyInfo.VersionLengthMax) };
+                    info =
+                        info with { ProtocolVersion = PlainText.ToPrintableAscii(reader.Bytes, IdentifyInfo.VersionLengthMax) };
                     break;
                 case AgentVersionField:
                     info = info with { AgentVersion = PlainText.ToPrintableAscii(reader.Bytes, IdentifyInfo.VersionLengthMax) };

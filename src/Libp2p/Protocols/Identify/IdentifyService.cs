@@ -6,7 +6,7 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.Identify;
 
-/// <summary>Tells others who we are, and asks each new connection who is there (libp2p identify spec). The swarm runs it.</summary>
+/// <summary>Serves identify requests and identifies each new connection (libp2p identify spec). Run by the swarm.</summary>
 internal sealed class IdentifyService(
     Swarm swarm, SwarmOptions options, PublicKey key, SwarmEvents events, TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class IdentifyService(
 
     private static readonly string[] s_protocols = [ProtocolId];
 
-    /// <summary>Answers with all we are; who asks too often is reset.</summary>
+    /// <summary>Sends our identify message. Resets the stream if the peer exceeds the rate limit.</summary>
     public async ValueTask ServeAsync(InboundStream request, CancellationToken cancellationToken)
     {
         if (swarm.Find(request.Peer, request.Connection) is not { } connection || !connection.MayRequestIdentify())
@@ -37,7 +37,7 @@ internal sealed class IdentifyService(
         await request.Stream.WriteAsync(message, deadline.Token);
     }
 
-    /// <summary>Reads news of a peer; too many are reset unread.</summary>
+    /// <summary>Reads an identify push. Resets the stream unread if the peer exceeds the rate limit.</summary>
     public async ValueTask ReceivePushAsync(InboundStream request, CancellationToken cancellationToken)
     {
         if (swarm.Find(request.Peer, request.Connection) is not { } connection || !connection.MayPush())
@@ -48,7 +48,7 @@ internal sealed class IdentifyService(
         await ReadAsync(connection, request.Stream, isPush: true, cancellationToken);
     }
 
-    /// <summary>Asks a new connection. What goes wrong is the peer's choice: nothing is known of it then.</summary>
+    /// <summary>Requests identify on a new connection. On failure the peer remains unidentified.</summary>
     public async Task RequestAsync(Connection connection)
     {
         try
@@ -72,7 +72,8 @@ internal sealed class IdentifyService(
         }
     }
 
-    private async ValueTask ReadAsync(Connection connection, Libp2pStream stream, bool isPush, CancellationToken cancellationToken)
+    private async ValueTask ReadAsync(
+        Connection connection, Libp2pStream stream, bool isPush, CancellationToken cancellationToken)
     {
         using Deadline deadline = new(options.IdentifyTimeout, time, cancellationToken);
         byte[] buffer = ArrayPool<byte>.Shared.Rent(IdentifyMessage.SizeMax + 1);
@@ -90,7 +91,7 @@ internal sealed class IdentifyService(
         }
     }
 
-    /// <summary>Reads to the end. A peer that sends its message and keeps the stream open is taken at its word at the deadline.</summary>
+    /// <summary>Reads to the end of the stream. If the peer leaves it open, returns what has arrived by the deadline.</summary>
     private static async ValueTask<int> ReadUpToAsync(Libp2pStream stream, Memory<byte> buffer, Deadline deadline)
     {
         int length = 0;

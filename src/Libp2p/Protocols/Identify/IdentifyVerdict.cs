@@ -4,7 +4,7 @@ public enum IdentifyVerdict
 {
     Ok,
 
-    /// <summary>Nothing whole was sent.</summary>
+    /// <summary>No complete part was received.</summary>
     Empty,
 
     /// <summary>More than <see cref="IdentifyMessage.SizeMax"/> bytes or <see cref="IdentifyMessage.PartsMax"/> parts.</summary>
@@ -13,6 +13,6 @@ public enum IdentifyVerdict
     /// <summary>No valid protobuf.</summary>
     Malformed,
 
-    /// <summary>The key in it is not the one the connection proved.</summary>
+    /// <summary>The key does not match the authenticated peer.</summary>
     WrongKey,
 }

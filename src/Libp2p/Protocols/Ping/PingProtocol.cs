@@ -5,7 +5,7 @@ using OpSync.Libp2p.Yamux;
 
 namespace OpSync.Libp2p.Protocols.Ping;
 
-/// <summary>The libp2p ping protocol: 32 bytes go there and come back (libp2p ping spec).</summary>
+/// <summary>The libp2p ping protocol: echoes 32 bytes (libp2p ping spec).</summary>
 public sealed class PingProtocol
 {
     public const string ProtocolId = "/ipfs/ping/1.0.0";
@@ -16,13 +16,17 @@ public sealed class PingProtocol
     /// <summary>Time an inbound ping stream may stay silent before it is reset.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Pings of one inbound stream that are echoed at once; more reset it. Others ask one every few seconds.</summary>
+    /// <summary>
+    /// Ping burst size per inbound stream; exceeding it resets the stream. Other clients send one every few seconds.
+    /// </summary>
     public const int Burst = 32;
 
-    /// <summary>Pings of one inbound stream that are echoed per second in the long run.</summary>
+    /// <summary>Sustained pings per second per inbound stream.</summary>
     public const int PerSecond = 4;
 
-    /// <summary>Inbound ping streams of one peer at a time: it may open a new one before it ends the old one (libp2p ping spec).</summary>
+    /// <summary>
+    /// Inbound ping streams of one peer at a time: it may open a new one before it ends the old one (libp2p ping spec).
+    /// </summary>
     public const int StreamsMax = 2;
 
     private readonly TimeProvider _time;
@@ -30,7 +34,9 @@ public sealed class PingProtocol
 
     internal PingProtocol(TimeProvider time) => _time = time;
 
-    /// <summary>Echoes until the remote half-closes. A stream beyond <see cref="StreamsMax"/>, and one with too many pings, is reset.</summary>
+    /// <summary>
+    /// Echoes until the remote half-closes. A stream beyond <see cref="StreamsMax"/>, and one with too many pings, is reset.
+    /// </summary>
     internal async ValueTask ServeAsync(InboundStream request, CancellationToken cancellationToken)
     {
         lock (_served)

@@ -6,15 +6,17 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
-/// <summary>One request and its answer on a stream of its own: write, half-close, read to the end.</summary>
+/// <summary>One request and its response on a dedicated stream: write, half-close, read to the end.</summary>
 public static class Exchange
 {
-    /// <summary>Sends a request to a connected peer and reads the whole answer.</summary>
-    /// <remarks>Once the peer is known to speak a protocol, a request is one round trip. Whatever ends an exchange early resets its
-    /// stream. Nothing is thrown for what the peer, the network or the token does.</remarks>
+    /// <summary>Sends a request to a connected peer and reads the whole response.</summary>
+    /// <remarks>
+    /// Takes one round trip once the peer is known to support the protocol. An exchange that ends early resets its stream. Peer
+    /// failures, network failures and cancellation are returned as outcomes, not thrown.
+    /// </remarks>
     /// <param name="protocols">In order of preference.</param>
-    /// <param name="request">Kept unchanged until the exchange is over.</param>
-    /// <param name="cancellationToken">Gives the request up.</param>
+    /// <param name="request">Must not be modified until the exchange completes.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
     public static async ValueTask<ExchangeResult> RequestAsync(
         Swarm swarm, PeerId peer, IReadOnlyList<string> protocols, ReadOnlyMemory<byte> request, ExchangeLimits limits,
         CancellationToken cancellationToken)
@@ -33,7 +35,7 @@ public static class Exchange
             }
             catch (ProtocolRefusedException e) when (optimistic && e.Verdict == MultistreamVerdict.Refused)
             {
-                // The peer no longer speaks what it once did, and has dropped the request.
+                // The peer no longer supports the protocol and dropped the request. Retry with negotiation.
                 deadline.Restart(limits.OpenTimeout);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)

@@ -3,10 +3,10 @@ namespace OpSync.Libp2p.Protocols.RequestResponse;
 /// <summary>Limits of one request. The times are op-node's (p2p/sync.go).</summary>
 public sealed record ExchangeLimits
 {
-    /// <summary>Longest answer in bytes, 1 or more. op-node: 10 MiB.</summary>
+    /// <summary>Maximum response size in bytes, at least 1. op-node: 10 MiB.</summary>
     public int ResponseSizeMax { get; init; } = 10 * 1024 * 1024;
 
-    /// <summary>Bytes the answer is expected to have; the first buffer is that large. The caller has accounted them.</summary>
+    /// <summary>Expected response size in bytes, which sizes the first buffer. The caller has already reserved it.</summary>
     public int ExpectedSize { get; init; } = 64 * 1024;
 
     /// <summary>Time to open the stream and agree on the protocol.</summary>
@@ -15,9 +15,12 @@ public sealed record ExchangeLimits
     /// <summary>Time to send the request.</summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for the whole answer, from the end of the request on.</summary>
+    /// <summary>Timeout for the whole response, measured from the end of the request.</summary>
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Asked for more room while the answer grows; null takes it for granted up to <see cref="ResponseSizeMax"/>.</summary>
+    /// <summary>
+    /// Budget from which more memory is reserved as the response grows; null allows up to <see cref="ResponseSizeMax"/> without
+    /// reserving.
+    /// </summary>
     public IReadBudget? Budget { get; init; }
 }

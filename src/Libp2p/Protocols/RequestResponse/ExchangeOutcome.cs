@@ -2,13 +2,13 @@ namespace OpSync.Libp2p.Protocols.RequestResponse;
 
 public enum ExchangeOutcome
 {
-    /// <summary>The whole answer is here.</summary>
+    /// <summary>The whole response was received.</summary>
     Ok,
 
     /// <summary>There was no connection to the peer, or it was lost before the request was sent.</summary>
     NotConnected,
 
-    /// <summary>The peer speaks none of the protocols.</summary>
+    /// <summary>The peer supports none of the protocols.</summary>
     Unsupported,
 
     /// <summary>One of the time limits passed; waiting for our own byte budget does not count.</summary>
@@ -17,7 +17,7 @@ public enum ExchangeOutcome
     /// <summary>The peer reset the stream, or the connection was lost meanwhile.</summary>
     Reset,
 
-    /// <summary>The answer is longer than <see cref="ExchangeLimits.ResponseSizeMax"/>.</summary>
+    /// <summary>The response exceeds <see cref="ExchangeLimits.ResponseSizeMax"/>.</summary>
     TooLarge,
 
     Cancelled,

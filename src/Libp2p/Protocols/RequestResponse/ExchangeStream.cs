@@ -6,13 +6,17 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
-/// <summary>One request whose answer is read in parts while it arrives, on a stream of its own.</summary>
-/// <remarks>The read time runs only while the peer is waited for: what its reader does between two parts, and waits for its own room,
-/// are not the peer's slowness. Nothing is thrown for what the peer, the network or the token does. For one caller at a time.</remarks>
-/// <param name="protocol">Spoken by the peer as far as known; if it is refused, that is forgotten.</param>
-/// <param name="limits">Times, and the budget. Sizes are the caller's.</param>
-/// <param name="cancellationToken">Gives the request up.</param>
-public sealed class ExchangeStream(Swarm swarm, PeerId peer, string protocol, ExchangeLimits limits, CancellationToken cancellationToken) : IAsyncDisposable
+/// <summary>One request on a dedicated stream, whose response is read in parts as it arrives.</summary>
+/// <remarks>
+/// The read timeout runs only while waiting for the peer, not while the caller processes a part or waits for the memory budget.
+/// Peer failures, network failures and cancellation are returned as outcomes, not thrown. Not thread-safe.
+/// </remarks>
+/// <param name="protocol">A protocol that the peer is expected to support; marked unsupported if the peer rejects it.</param>
+/// <param name="limits">Timeouts and budget. The caller enforces sizes.</param>
+/// <param name="cancellationToken">Cancels the request.</param>
+public sealed class ExchangeStream(
+    Swarm swarm, PeerId peer, string protocol, ExchangeLimits limits, CancellationToken cancellationToken)
+    : IAsyncDisposable
 {
     private readonly Deadline _deadline = new(limits.OpenTimeout, swarm.Time, cancellationToken);
     private readonly ResponseReader _reader = new(limits, swarm.Time);
@@ -20,7 +24,7 @@ public sealed class ExchangeStream(Swarm swarm, PeerId peer, string protocol, Ex
     private TimeSpan _opening;
     private TimeSpan _reading;
 
-    /// <summary>Time that the peer and the way to it have taken so far, since the request was begun.</summary>
+    /// <summary>Time attributable to the peer and the network since the request started.</summary>
     public TimeSpan Spent => _opening + _reading;
 
     /// <summary>Opens the stream, writes the request and half-closes. Called once, before anything else.</summary>
@@ -49,7 +53,7 @@ public sealed class ExchangeStream(Swarm swarm, PeerId peer, string protocol, Ex
         }
     }
 
-    /// <summary>Fills a small buffer; an answer that ends before counts as reset.</summary>
+    /// <summary>Fills a small buffer. A response that ends early is reported as a reset.</summary>
     public async ValueTask<ExchangeOutcome> ReadAsync(Memory<byte> target)
     {
         long started = Begin();
@@ -68,10 +72,10 @@ public sealed class ExchangeStream(Swarm swarm, PeerId peer, string protocol, Ex
         }
     }
 
-    /// <summary>Reads a part of known length, for which the budget is asked as far as it is not accounted for.</summary>
-    /// <param name="length">Bytes, 1 or more.</param>
-    /// <param name="accounted">Bytes that were taken from the budget for it, 0 or more.</param>
-    /// <returns>The part, with <see cref="ExchangeOutcome.Ok"/>; its receiver disposes it.</returns>
+    /// <summary>Reads a part of known length, reserving any bytes beyond those already reserved.</summary>
+    /// <param name="length">Bytes, at least 1.</param>
+    /// <param name="accounted">Bytes already reserved from the budget, 0 or more.</param>
+    /// <returns>The part, for <see cref="ExchangeOutcome.Ok"/>; the receiver disposes it.</returns>
     public async ValueTask<(ExchangeOutcome Outcome, PooledResponse? Part)> ReadPartAsync(int length, int accounted)
     {
         TimeSpan waitedBefore = _reader.BudgetWait, limit = limits.ReadTimeout - _reading;
@@ -90,7 +94,7 @@ public sealed class ExchangeStream(Swarm swarm, PeerId peer, string protocol, Ex
         }
     }
 
-    /// <summary>Reads what is left, a few bytes as the caller knows: so that the peer sees an end and no reset.</summary>
+    /// <summary>Drains the few remaining bytes, so that the peer sees a clean close instead of a reset.</summary>
     public async ValueTask FinishAsync()
     {
         Begin();

@@ -1,9 +1,11 @@
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
-/// <summary>Where an exchange gets room for an answer that turns out larger than <see cref="ExchangeLimits.ExpectedSize"/>.</summary>
+/// <summary>Memory budget for responses that exceed <see cref="ExchangeLimits.ExpectedSize"/>.</summary>
 public interface IReadBudget
 {
-    /// <summary>Takes room for <paramref name="moreBytes"/>; while it waits, the stream is not read and its read time stands
-    /// still. What was taken stays taken: the caller of the exchange gives it back when it is done with the answer.</summary>
+    /// <summary>
+    /// Reserves <paramref name="moreBytes"/>. While this waits, the stream is not read and its read timeout is paused. The caller
+    /// of the exchange releases the reservation when it is done with the response.
+    /// </summary>
     ValueTask ExtendAsync(int moreBytes, CancellationToken cancellationToken);
 }

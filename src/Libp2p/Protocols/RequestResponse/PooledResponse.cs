@@ -2,29 +2,34 @@ using System.Buffers;
 
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
-/// <summary>An answer, in a pooled buffer if it is small. Its owner disposes it once; the memory must not be used afterwards, but
-/// for that of <see cref="Exact"/>. An answer that is never disposed is lost to the pool, and to nobody else.</summary>
+/// <summary>
+/// A response, in a pooled buffer if it is small. The owner disposes it once; afterward only <see cref="Exact"/> memory remains
+/// usable. If it is never disposed, its buffer is simply not reused.
+/// </summary>
 public sealed class PooledResponse : IMemoryOwner<byte>
 {
     private readonly int _length;
     private readonly bool _isPooled;
     private byte[]? _buffer;
 
-    /// <summary>An answer that did not come over libp2p, in an array of its own.</summary>
+    /// <summary>Wraps an array as a response that did not come from libp2p.</summary>
     public PooledResponse(byte[] exact)
         : this(exact, exact.Length, isPooled: false)
     {
     }
 
-    internal PooledResponse(byte[] buffer, int length, bool isPooled) => (_buffer, _length, _isPooled) = (buffer, length, isPooled);
+    internal PooledResponse(byte[] buffer, int length, bool isPooled) =>
+        (_buffer, _length, _isPooled) = (buffer, length, isPooled);
 
-    /// <summary>An answer that did not come over libp2p, to be filled through <see cref="IMemoryOwner{T}.Memory"/>.</summary>
+    /// <summary>
+    /// Rents a response for data that did not come from libp2p, to be filled through <see cref="IMemoryOwner{T}.Memory"/>.
+    /// </summary>
     public static PooledResponse Rent(int length) =>
         new(ResponseBufferPool.Rent(length), length, isPooled: length <= ResponseBufferPool.SizeMax);
 
     public ReadOnlyMemory<byte> Memory => Writable;
 
-    /// <summary>The answer as an array of its own, of exact size, that may be kept after all; null where it is in a pooled buffer.</summary>
+    /// <summary>The response as an exactly sized array that may be retained; null if it is in a pooled buffer.</summary>
     public byte[]? Exact => _isPooled ? null : _buffer;
 
     Memory<byte> IMemoryOwner<byte>.Memory => Writable;

@@ -2,13 +2,17 @@ using System.Collections.Concurrent;
 
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
-/// <summary>Buffers of answers, used again. They live from the socket to the disk, hundreds at a time, and come back from other
-/// threads: more than the shared pool keeps.</summary>
-/// <remarks>Sizes go up in steps, so that a buffer is at most a step longer than what was asked for. Whoever forgets to give one
-/// back loses nothing but its reuse.</remarks>
+/// <summary>
+/// Pool of response buffers. Hundreds are in use between socket and disk and are returned on other threads, which is more than
+/// the shared pool retains.
+/// </summary>
+/// <remarks>
+/// Sizes increase in fixed steps, so a buffer exceeds the requested size by at most one step. A buffer that is not returned is
+/// simply garbage-collected.
+/// </remarks>
 internal static class ResponseBufferPool
 {
-    /// <summary>Longer buffers are not kept: they are seldom needed, and each would hold much.</summary>
+    /// <summary>Larger buffers are not pooled, because they are rare and would retain a lot of memory.</summary>
     public const int SizeMax = 64 * 1024;
 
     private const int Step = 2_048;
@@ -18,7 +22,7 @@ internal static class ResponseBufferPool
         [.. Enumerable.Range(0, SizeMax / Step).Select(static _ => new ConcurrentQueue<byte[]>())];
     private static long s_pooledBytes;
 
-    /// <summary>A buffer of at least that many bytes, with whatever is in it.</summary>
+    /// <summary>Rents an uninitialized buffer of at least the given size.</summary>
     public static byte[] Rent(int size)
     {
         if (size > SizeMax) return GC.AllocateUninitializedArray<byte>(size);
@@ -28,11 +32,12 @@ internal static class ResponseBufferPool
         return buffer;
     }
 
-    /// <summary>Takes a buffer back that nobody reads or writes any more.</summary>
+    /// <summary>Returns a buffer that is no longer in use to the pool.</summary>
     public static void Return(byte[] buffer)
     {
         if (buffer.Length is 0 or > SizeMax || buffer.Length % Step != 0) return;
-        if (Interlocked.Add(ref s_pooledBytes, buffer.Length) > PooledBytesMax) Interlocked.Add(ref s_pooledBytes, -buffer.Length);
+        if (Interlocked.Add(ref s_pooledBytes, buffer.Length) > PooledBytesMax)
+            Interlocked.Add(ref s_pooledBytes, -buffer.Length);
         else s_idle[(buffer.Length / Step) - 1].Enqueue(buffer);
     }
 }

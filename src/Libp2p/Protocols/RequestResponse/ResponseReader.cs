@@ -3,15 +3,17 @@ using OpSync.Libp2p.Transport;
 
 namespace OpSync.Libp2p.Protocols.RequestResponse;
 
-/// <summary>Reads one answer to its end, in pieces, with room that grows with the budget.</summary>
-/// <remarks>Pieces are small enough that what the pool keeps of them is little, and an answer of many is put together once, in an
-/// array of its exact size: doubled buffers of megabytes would stay in the pool beside all that is accounted for.</remarks>
+/// <summary>Reads one response in segments, reserving memory from the budget as it grows.</summary>
+/// <remarks>
+/// Segments are small, so the pool retains little. A multi-segment response is copied once into an exactly sized array; doubling
+/// would leave multi-megabyte buffers in the pool, outside the budget.
+/// </remarks>
 internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) : IDisposable
 {
     private const int PieceMin = 256;
     private const int PieceMax = ResponseBufferPool.SizeMax;
 
-    /// <summary>Room grows by this part of what there is.</summary>
+    /// <summary>Capacity grows by its current size divided by this value.</summary>
     private const int GrowthPart = 4;
 
     private readonly List<byte[]> _pieces = new(1);
@@ -23,14 +25,14 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
     private long _started;
     private TimeSpan _limit;
     private TimeSpan _waitedBefore;
-    private byte[]? _probe;   // with all room used, one byte tells the end from more
+    private byte[]? _probe;   // when full, a one-byte read distinguishes the end from more data
 
     /// <summary>Timestamp of the first byte, 0 before.</summary>
     public long FirstByteAt { get; private set; }
 
     public TimeSpan BudgetWait { get; private set; }
 
-    /// <summary>True when all is read, false when the answer is too long.</summary>
+    /// <summary>Returns true when the response is complete, or false if it is too large.</summary>
     public async ValueTask<bool> ReadAsync(Libp2pStream stream, Deadline deadline)
     {
         Dispose();
@@ -61,12 +63,13 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
         }
     }
 
-    /// <summary>Reads a part of known length. What is not accounted for is only taken as its bytes arrive.</summary>
-    /// <param name="length">Bytes of the part, 1 or more.</param>
-    /// <param name="accounted">Bytes that the caller has accounted for it.</param>
-    /// <param name="limit">Time it may take, as the deadline runs.</param>
+    /// <summary>Reads a part of known length. Unreserved bytes are reserved only as they arrive.</summary>
+    /// <param name="length">Size of the part, at least 1.</param>
+    /// <param name="accounted">Bytes that the caller has already reserved.</param>
+    /// <param name="limit">Time remaining on the deadline.</param>
     /// <exception cref="EndOfStreamException">The stream ends within the part.</exception>
-    public async ValueTask<PooledResponse> ReadPartAsync(Libp2pStream stream, int length, int accounted, TimeSpan limit, Deadline deadline)
+    public async ValueTask<PooledResponse> ReadPartAsync(
+        Libp2pStream stream, int length, int accounted, TimeSpan limit, Deadline deadline)
     {
         Begin(limit);
         if (length <= accounted)
@@ -92,7 +95,7 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
         return Take();
     }
 
-    /// <summary>Hands the answer over.</summary>
+    /// <summary>Transfers ownership of the response to the caller.</summary>
     public PooledResponse Take()
     {
         if (_pieces.Count == 1)
@@ -134,7 +137,8 @@ internal sealed class ResponseReader(ExchangeLimits limits, TimeProvider time) :
             long waiting = time.GetTimestamp();
             ValueTask extension = limits.Budget.ExtendAsync(more, deadline.Token);
             bool mustWait = !extension.IsCompletedSuccessfully;
-            if (mustWait) deadline.Restart(Timeout.InfiniteTimeSpan);   // our own shortage must not look like the peer's slowness
+            // Waiting for our own budget must not count against the peer.
+            if (mustWait) deadline.Restart(Timeout.InfiniteTimeSpan);
             await extension;
             BudgetWait += time.GetElapsedTime(waiting);
             TimeSpan left = _limit - (time.GetElapsedTime(_started) - (BudgetWait - _waitedBefore));

@@ -39,14 +39,18 @@ internal static class FinalityRule
         }
 
         // It never goes back, and never leaves its branch. Where the blocks between both are kept, they have to prove that.
-        if (before is { } b && (final.Number <= b.Number || !(ancestry.AreOnSameBranch(final, b) ?? b.Number < from))) return before;
+        if (before is { } b && (final.Number <= b.Number || !(ancestry.AreOnSameBranch(final, b) ?? b.Number < from)))
+            return before;
         if (divergence.IsDispute || final == chain.Genesis) return final;
         if (divergence.IsDiverged || (lead is { } l && ancestry.AreOnSameBranch(l, final) == false)) return before;
 
         bool isAwaited = following is not { Signer: null, L1: null };
         bool sourcesOnly = isGossipUnavailable
-            || now - inputs.LastSignedAt >= (inputs.HasSeenSignature ? SequencerTimeout : isAwaited ? FirstSignatureTimeout : TimeSpan.Zero);
-        if (!sourcesOnly && (lead is not { } signed || now.TimeOfDay(inputs.ClockAdjustment) - chain.TimeOf(signed.Number) > Fresh))
+            || now - inputs.LastSignedAt >= (inputs.HasSeenSignature ? SequencerTimeout
+                : isAwaited ? FirstSignatureTimeout
+                : TimeSpan.Zero);
+        if (!sourcesOnly
+            && (lead is not { } signed || now.TimeOfDay(inputs.ClockAdjustment) - chain.TimeOf(signed.Number) > Fresh))
             return before;
         BlockId? descendant = sourcesOnly ? safe : lead;
         if (descendant is not { } confirming || confirming.Number < final.Number + (sourcesOnly ? 1UL : 0)) return before;

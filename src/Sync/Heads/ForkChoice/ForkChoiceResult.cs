@@ -11,8 +11,8 @@ namespace OpSync.Sync.Heads.ForkChoice;
 ///   final           \                               Wrong are blocks that clients call invalid, and blocks that the sources
 ///                    \==W==|====|====|====|         have replaced (W): nothing above them counts, however high it is.
 /// </code>
-/// <see cref="Compute"/> takes the steps in this order: safe, wrong, the sequencer's word, where it and the sources part, replaced
-/// blocks, final, head.
+/// <see cref="Compute"/> takes the steps in this order: safe, wrong, the sequencer's word, where it and the sources part,
+/// replaced blocks, final, head.
 /// </remarks>
 public sealed record ForkChoiceResult
 {
@@ -54,7 +54,8 @@ public sealed record ForkChoiceResult
     /// <param name="isGossipUnavailable">True if nobody passes on what the sequencer signs.</param>
     /// <param name="from">Blocks below this height are not kept.</param>
     public static ForkChoiceResult Compute(
-        ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain, FollowOptions following, Instant now, BlockId? canonicalHead,
+        ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain,
+        FollowOptions following, Instant now, BlockId? canonicalHead,
         bool isGossipUnavailable, ulong from)
     {
         // What the sources call safe counts, unless it contradicts what clients were told as final.
@@ -75,10 +76,12 @@ public sealed record ForkChoiceResult
             : SourceDivergence.Find(inputs, ancestry, chain, source, signed);
 
         // After hours of silence it counts for nothing. But silence ends no dispute: the sources' fork would become final.
-        if (hasCeased && !divergence.IsDispute) (signed, divergence) = ([], new SourceDivergence { Disputed = divergence.Disputed });
+        if (hasCeased && !divergence.IsDispute)
+            (signed, divergence) = ([], new SourceDivergence { Disputed = divergence.Disputed });
         BlockId? lead = signed is [var highest, ..] ? highest : null;
 
-        if (divergence.IsDispute) safe = divergence.CommonAncestor is { } shared && !(shared.Number <= final?.Number) ? shared : final;
+        if (divergence.IsDispute)
+            safe = divergence.CommonAncestor is { } shared && !(shared.Number <= final?.Number) ? shared : final;
 
         List<BlockId> replaced = divergence.IsDispute ? [] : FindReplaced(inputs, ancestry, source, from);
         rejected.AddRange(replaced);

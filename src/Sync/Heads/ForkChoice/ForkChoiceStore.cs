@@ -52,7 +52,8 @@ public sealed record ForkChoiceStore
     public ImmutableList<L2BlockRef> SourceBlocks { get; init; } = [];
 
     /// <summary>By their names.</summary>
-    public ImmutableDictionary<string, ClientObservation> Clients { get; init; } = ImmutableDictionary<string, ClientObservation>.Empty;
+    public ImmutableDictionary<string, ClientObservation> Clients { get; init; } =
+        ImmutableDictionary<string, ClientObservation>.Empty;
 
     /// <summary>Signed blocks in whose place the sources have others.</summary>
     public ImmutableList<BlockId> Replaced { get; init; } = [];
@@ -75,7 +76,10 @@ public sealed record ForkChoiceStore
 
     /// <summary>All blocks that are named here with their parents.</summary>
     public IEnumerable<L2BlockRef> Blocks => Signed.Select(static s => s.Tip).Concat(SourceBlocks).Concat(
-        new[] { Unsafe, Safe, AdminTarget, Finalized, Quorum.Unsafe, Quorum.Safe, Quorum.Finalized, Quorum.At }.OfType<L2BlockRef>());
+        new[]
+        {
+            Unsafe, Safe, AdminTarget, Finalized, Quorum.Unsafe, Quorum.Safe, Quorum.Finalized, Quorum.At
+        }.OfType<L2BlockRef>());
 
     /// <summary>A process begins with what a former one wrote. The clock may have been set back in between.</summary>
     public ForkChoiceStore Restore(Instant now) => this with
@@ -153,7 +157,16 @@ public sealed record ForkChoiceStore
 
     /// <summary>There is no trusted source any more.</summary>
     public ForkChoiceStore ClearSources() => (Quorum.IsEmpty, Unsafe, Safe, Replaced.Count) is (true, null, null, 0) ? this
-        : this with { Quorum = default, Unsafe = null, Safe = null, SourceBlocks = [], Replaced = [], DivergedAt = null, Disputed = null };
+        : this with
+        {
+            Quorum = default,
+            Unsafe = null,
+            Safe = null,
+            SourceBlocks = [],
+            Replaced = [],
+            DivergedAt = null,
+            Disputed = null
+        };
 
     /// <summary>Keeps what a choice has found, and drops what it has settled.</summary>
     public ForkChoiceStore Apply(ForkChoiceResult choice, AncestryIndex ancestry, Instant now)
@@ -177,7 +190,8 @@ public sealed record ForkChoiceStore
                 })
                 : Clients,
             SourceBlocks = Near(
-                SourceBlocks.RemoveAll(n => n.Id.Number < settled || (Safe is { } safe && ancestry.AreOnSameBranch(safe.Id, n.Id) == false)),
+                SourceBlocks.RemoveAll(
+                    n => n.Id.Number < settled || (Safe is { } safe && ancestry.AreOnSameBranch(safe.Id, n.Id) == false)),
                 choice.Divergence.FirstDivergent),
         };
     }

@@ -24,7 +24,8 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
     /// <param name="lowest">The first block above genesis.</param>
     /// <returns>The record with the open ranges.</returns>
     public async ValueTask<PersistedHeadState> RunAsync(
-        PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice, HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
+        PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice,
+        HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
         ulong lowest)
     {
         // By id: the order of a dictionary is another one in each process.
@@ -69,7 +70,8 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
 
     /// <summary>What is missing below the head and no range fetches yet.</summary>
     private static Gap? FindGap(
-        PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice, HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
+        PersistedHeadState record, AncestryIndex ancestry, ForkChoiceResult choice,
+        HeadBranchStatus branch, BlockId? contiguous, IReadOnlyList<BlockRun> runs,
         ulong lowest, List<Gap> open)
     {
         if (branch.Missing is not { } missing) return null;
@@ -90,8 +92,10 @@ internal sealed class HeadBackfill(IBackfillRanges ranges)
         }
 
         foreach (Gap other in filling.Where(g => g.Range.Last < missing.Number)) first = Math.Max(first, other.Range.Last + 1);
-        bool isAttached = contiguous is { } top && top.Number + 1 == first && ancestry.AreOnSameBranch(choice.Head!.Value, top) != false;
-        GapPurpose purpose = Array.Exists(filling, static g => g.Purpose == GapPurpose.Chain) ? GapPurpose.Beside : GapPurpose.Chain;
+        bool isAttached = contiguous is { } top && top.Number + 1 == first
+            && ancestry.AreOnSameBranch(choice.Head!.Value, top) != false;
+        GapPurpose purpose =
+            Array.Exists(filling, static g => g.Purpose == GapPurpose.Chain) ? GapPurpose.Beside : GapPurpose.Chain;
         BlockRange heights = new(Math.Min(first, missing.Number), missing.Number);
         return new Gap(heights, missing.Hash, isAttached ? contiguous : null, Purpose: purpose);
     }

@@ -6,7 +6,8 @@ namespace OpSync.Sync.Heads.ForkChoice;
 /// <param name="safe">The head hangs on this block.</param>
 /// <param name="rejected">It hangs on none of these.</param>
 /// <param name="requiresAncestryCheck">True if a block has to wait until it is known where it belongs.</param>
-internal sealed class HeadCandidates(AncestryIndex ancestry, BlockId? safe, IReadOnlyList<BlockId> rejected, bool requiresAncestryCheck)
+internal sealed class HeadCandidates(
+    AncestryIndex ancestry, BlockId? safe, IReadOnlyList<BlockId> rejected, bool requiresAncestryCheck)
 {
     private readonly List<BlockId> _blocks = [];
 
@@ -17,8 +18,10 @@ internal sealed class HeadCandidates(AncestryIndex ancestry, BlockId? safe, IRea
     }
 
     /// <summary>Takes the highest that fits. If one hangs on a wrong block, what lies below that comes into question.</summary>
-    /// <param name="canonicalHead">The top of what readers have. Of one height it is the best, but for the parent of a wrong block:
-    /// only a client that stands there can show that the block is right.</param>
+    /// <param name="canonicalHead">
+    /// The top of what readers have. Of one height it is the best, but for the parent of a wrong block:
+    /// only a client that stands there can show that the block is right.
+    /// </param>
     public (BlockId? Head, List<BlockId> Unsure) Choose(BlockId? canonicalHead)
     {
         List<BlockId> unresolved = [], parents = [];

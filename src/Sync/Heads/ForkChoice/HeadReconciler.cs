@@ -65,7 +65,8 @@ public sealed class HeadReconciler(
     public TimeSpan ClockAdjustment
     {
         get => Record.Inputs.ClockAdjustment;
-        set => Record = value == ClockAdjustment ? Record : Record with { Inputs = Record.Inputs with { ClockAdjustment = value } };
+        set =>
+            Record = value == ClockAdjustment ? Record : Record with { Inputs = Record.Inputs with { ClockAdjustment = value } };
     }
 
     /// <summary>The block of a height that the sequencer signed, or built on; null if that is not known.</summary>
@@ -179,7 +180,8 @@ public sealed class HeadReconciler(
         if (_stored.IsBudgetExhausted)
         {
             // It has not all that it asks for yet. Until then nobody is sent for blocks that others have taken from readers.
-            if (Heads.ContiguousHead is { } was && !await IsContiguousAsync(was)) Heads = Heads with { ContiguousHead = null, IsUnconfirmed = true };
+            if (Heads.ContiguousHead is { } was && !await IsContiguousAsync(was))
+                Heads = Heads with { ContiguousHead = null, IsUnconfirmed = true };
             return;
         }
 
@@ -232,7 +234,8 @@ public sealed class HeadReconciler(
             IsUnconfirmed = contiguous is null && (run is not null || choice.RequiresAncestryCheck),
         };
 
-        PersistedHeadState fetching = await _fetch.RunAsync(Record, Ancestors, choice, branch, contiguous, runs, chain.Genesis.Number + 1);
+        PersistedHeadState fetching = await _fetch.RunAsync(
+            Record, Ancestors, choice, branch, contiguous, runs, chain.Genesis.Number + 1);
         if (!ReferenceEquals(fetching, Record) || choice.Finalized != final)
         {
             Record = fetching;
@@ -260,7 +263,8 @@ public sealed class HeadReconciler(
         }
 
         // Behind one address there may be several nodes, and two of them may have a part in one answer.
-        bool counts = update is not { Safe: { } top, Finalized: { } final } || await _stored.AreOnSameBranchAsync(top.Id, final.Id) != false;
+        bool counts = update is not { Safe: { } top, Finalized: { } final }
+            || await _stored.AreOnSameBranchAsync(top.Id, final.Id) != false;
         if (counts && update.Safe?.Id is { } safe && Record.Inputs.HighestSigned is { } signed)
             counts = _flaps.Accept(safe, await _stored.AreOnSameBranchAsync(signed, safe), now);
 
@@ -278,7 +282,8 @@ public sealed class HeadReconciler(
         HashSet<(BlockId, ulong)> queried = [];
         while (true)
         {
-            ForkChoiceResult choice = ForkChoiceResult.Compute(Record.Inputs, Ancestors, chain, following, now, canonicalHead, IsGossipUnavailable, Record.From ?? 0);
+            ForkChoiceResult choice = ForkChoiceResult.Compute(
+                Record.Inputs, Ancestors, chain, following, now, canonicalHead, IsGossipUnavailable, Record.From ?? 0);
             if (!await _stored.ResolveAncestryAsync(queried)) return choice;
         }
     }
@@ -308,7 +313,8 @@ public sealed class HeadReconciler(
     {
         if (TopOf(run) is not { } contiguous || choice.Safe is not { } safe) return TopOf(run);
         bool? isSameBranch = await _stored.AreOnSameBranchAsync(contiguous, safe);
-        if (isSameBranch ?? (!choice.RequiresAncestryCheck || !(now - _headMissingSince > BackfillGracePeriod))) return contiguous;
+        if (isSameBranch ?? (!choice.RequiresAncestryCheck || !(now - _headMissingSince > BackfillGracePeriod)))
+            return contiguous;
         foreach (BlockId named in Record.Inputs.SourceBlocks.Select(static n => n.Id).Append(choice.Finalized ?? safe)
             .Where(n => run!.Value.Range.Contains(n.Number)).OrderByDescending(static n => n.Number))
         {

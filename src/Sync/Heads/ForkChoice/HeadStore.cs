@@ -5,8 +5,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>The blocks of one chain as a <see cref="HeadReconciler"/> sees them. Ranks are given and taken by whoever keeps the anchors
-/// of the chain, too.</summary>
+/// <summary>
+/// The blocks of one chain as a <see cref="HeadReconciler"/> sees them. Ranks are given and taken by whoever keeps the anchors
+/// of the chain, too.
+/// </summary>
 public abstract class HeadStore(IBlockStore store, ChainSpec chain) : IHeadStore
 {
     /// <summary>Blocks of one commit. Nearly always there are far fewer.</summary>

@@ -35,7 +35,8 @@ internal static class InvalidBlockQuorum
             bool isAgreed = HasTwoVotes(against, static c => c.Client, now)
                 || (!isPassed && HasTwoVotes(against, static c => c.Machine, now));
             bool isNew = now - against.Min(static c => c.Since) < VoteTimeout;
-            if (isAgreed && !IsKnownValid(block) && !clients.Any(c => IsVotePending(c, block, isNew, ancestry, now))) invalidBlocks.Add(block);
+            if (isAgreed && !IsKnownValid(block) && !clients.Any(c => IsVotePending(c, block, isNew, ancestry, now)))
+                invalidBlocks.Add(block);
         }
 
         return invalidBlocks;

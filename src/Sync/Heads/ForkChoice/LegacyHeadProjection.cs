@@ -2,8 +2,10 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Heads.ForkChoice;
 
-/// <summary>What a <see cref="HeadReconciler"/> knows, in the words of the versions before it: reports, and documents that these can
-/// read.</summary>
+/// <summary>
+/// What a <see cref="HeadReconciler"/> knows, in the words of the versions before it: reports, and documents that these can
+/// read.
+/// </summary>
 public static class LegacyHeadProjection
 {
     /// <summary>The same with what people are told besides.</summary>
@@ -39,13 +41,15 @@ public static class LegacyHeadProjection
         view.Reorgs.AddRange(record.Reorgs);
         if (heads.ForkChoice is not { } choice) return view;
 
-        (view.ContiguousHead, view.Unsafe, view.Safe, view.Finalized) = (heads.ContiguousHead, heads.Unsafe, heads.Safe, heads.Finalized);
+        (view.ContiguousHead, view.Unsafe, view.Safe, view.Finalized) =
+            (heads.ContiguousHead, heads.Unsafe, heads.Safe, heads.Finalized);
         view.Signed = choice.Signed;
         view.Refused = choice.Rejected;
         if (choice.Divergence is { IsDispute: true } divergence)
         {
             ulong common = divergence.CommonAncestor?.Number ?? 0;
-            view.Dispute = new SourceDispute(divergence.FirstDivergent?.Number ?? common + 1, common, heads.Unsafe?.Since ?? default);
+            view.Dispute = new SourceDispute(
+                divergence.FirstDivergent?.Number ?? common + 1, common, heads.Unsafe?.Since ?? default);
         }
 
         return view;

@@ -18,7 +18,7 @@ public sealed record PersistedHeadState
     /// <summary>The depth by which <see cref="From"/> was chosen.</summary>
     public ulong Depth { get; init; }
 
-    /// <summary>Up to here the chain was whole and right at the last look.</summary>
+    /// <summary>Block up to which the chain was contiguous and correct in the last reconcile pass.</summary>
     public BlockId? ContiguousHead { get; init; }
 
     /// <summary>The lowest block that readers had below <see cref="ContiguousHead"/> without a gap.</summary>
@@ -46,7 +46,9 @@ public sealed record PersistedHeadState
     /// ones were pruned, and nobody wants them back.</summary>
     /// <param name="first">The lowest block that readers have; what is whole begins there.</param>
     public PersistedHeadState Prune(ulong first) =>
-        ContiguousHead is not null && ContiguousFrom <= From && first > From ? this with { From = first, ContiguousFrom = first } : this;
+        ContiguousHead is not null && ContiguousFrom <= From && first > From
+            ? this with { From = first, ContiguousFrom = first }
+            : this;
 
     /// <summary>Remembers a reorganisation, whoever made it. What was whole ends below it. The two oldest become one: who has
     /// heard of neither needs to know how far down to look. After a crash the same changes are heard of again, and count as far
@@ -67,7 +69,9 @@ public sealed record PersistedHeadState
         {
             ChangesSeen = change.Sequence,
             Reorgs = all.Add(reorg),
-            ContiguousHead = !(ContiguousHead?.Number >= change.First) ? ContiguousHead : change.First > ContiguousFrom ? change.Below : null,
+            ContiguousHead = !(ContiguousHead?.Number >= change.First) ? ContiguousHead
+                : change.First > ContiguousFrom ? change.Below
+                : null,
         };
     }
 }

@@ -44,7 +44,8 @@ public readonly record struct SourceDivergence(
 
     /// <param name="source">The sources' safe block, or null.</param>
     /// <param name="signed">The newest block of each branch that the sequencer signed, the highest first.</param>
-    internal static SourceDivergence Find(ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain, BlockId? source, BlockId[] signed)
+    internal static SourceDivergence Find(
+        ForkChoiceStore inputs, AncestryIndex ancestry, ChainSpec chain, BlockId? source, BlockId[] signed)
     {
         BlockId? shared = null, differs = null;
         if (signed is not [var lead, ..]) return default;
@@ -60,7 +61,9 @@ public readonly record struct SourceDivergence(
         // Sources that say nothing are where they were.
         if (source is null) return new SourceDivergence(inputs.DivergedAt, false, shared, differs) { Disputed = inputs.Disputed };
 
-        bool? areOnSameBranch = signed.Any(b => ancestry.Descends(b, source.Value)) ? true : ancestry.AreOnSameBranch(lead, source.Value);
+        bool? areOnSameBranch = signed.Any(b => ancestry.Descends(b, source.Value))
+            ? true
+            : ancestry.AreOnSameBranch(lead, source.Value);
         BlockId? agreed = areOnSameBranch == true ? source : shared;
         bool isOver = agreed?.Number >= inputs.Disputed;   // both have one block where they differed
 
@@ -79,7 +82,8 @@ public readonly record struct SourceDivergence(
         BlockId? toFetch = null;
         bool mayReplace = chain.ForkAt(chain.TimestampOf(theirs.Number)) >= Fork.Lagoon
             && chain.TimeOf(lead.Number) - chain.TimeOf(theirs.Number) < ReplacedGracePeriod;
-        if (mayReplace && IsReplacement(ancestry, theirs, lead, out toFetch)) (gracePeriod, disputed) = (ReplacedGracePeriod, null);
+        if (mayReplace && IsReplacement(ancestry, theirs, lead, out toFetch))
+            (gracePeriod, disputed) = (ReplacedGracePeriod, null);
         bool isDispute = chain.TimeOf(lead.Number) - chain.TimeOf(since) >= gracePeriod;
         if (isDispute) disputed = Math.Min(disputed ?? lead.Number, theirs.Number);
         return new SourceDivergence(since, isDispute, shared, differs, toFetch) { Disputed = disputed };

@@ -199,4 +199,5 @@ internal sealed class StoredBranches(IHeadStore store, ChainSpec chain)
 /// <param name="Missing">The highest block that is not stored; null if none is missing.</param>
 /// <param name="IsHeadCanonical">True if readers have the head itself.</param>
 /// <param name="IsDone">False if the way down is so long that the next look goes on.</param>
-internal sealed record HeadBranchStatus(IReadOnlyList<BlockId> NonCanonical, BlockId? Missing, bool IsHeadCanonical, bool IsDone = true);
+internal sealed record HeadBranchStatus(
+    IReadOnlyList<BlockId> NonCanonical, BlockId? Missing, bool IsHeadCanonical, bool IsDone = true);

@@ -212,7 +212,8 @@ public sealed class HeadReconcilerTests
         BlockId invalid = _tree.Ancestor(tip, 95).Id;
         HeadReconciler look = Make(TimeOf(tip));
         foreach (string client in (string[])["reth", "geth"])
-            look.OnClientStatus(new ClientHeadStatus(client, client, client, null, invalid, IsKept: true), TimeOf(tip) - TimeSpan.FromMinutes(1));
+            look.OnClientStatus(
+                new ClientHeadStatus(client, client, client, null, invalid, IsKept: true), TimeOf(tip) - TimeSpan.FromMinutes(1));
         for (int i = 0; i < 30; i++)
         {
             tip = Grow(tip.Id, 1);

@@ -1,8 +1,6 @@
-using OpSync.GrainSimulationKit;
-
 namespace OpSync.Simulation;
 
-public sealed class DisplayFormatTests
+public sealed class EfficiencyTests
 {
     [Fact]
     public void Figures_reach_their_goals()

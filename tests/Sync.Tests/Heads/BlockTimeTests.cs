@@ -6,7 +6,7 @@ using OpSync.Sync.Tests.Ranges;
 namespace OpSync.Sync.Tests.Heads;
 
 /// <summary>What a limit means in time must not depend on how fast the blocks of a chain come.</summary>
-public sealed class ExecutionTimeAverageTests
+public sealed class BlockTimeTests
 {
     private const ulong Genesis = 1_800_000_000;
 
@@ -19,7 +19,8 @@ public sealed class ExecutionTimeAverageTests
         ChainSpec chain = Chain(blockTime);
         BlockId head = new(7, TestChain.Hash(7));
         L2BlockRef block = new(head, TestChain.Hash(6), chain.TimestampOf(7), null, 0);
-        FollowSnapshot facts = new(new LegacyFollowState { Unsafe = new Head(block, HeadSource.Signature, default), ContiguousHead = head });
+        FollowSnapshot facts = new(
+            new LegacyFollowState { Unsafe = new Head(block, HeadSource.Signature, default), ContiguousHead = head });
 
         Assert.Equal(FollowState.Live, Judge(age));
         Assert.NotEqual(FollowState.Live, Judge(age + 1));
