@@ -38,7 +38,7 @@ internal static class CatchUpEstimator
         return late.Length > 0
             ? $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet."
             : pending.FirstOrDefault(
-                static f => f.Level > Severity.Notice && f.Code != ChainHealthRules.RangeStalled) is { } delay
+                static f => f.Level > Severity.Notice && f.Condition != Conditions.RangeStalled) is { } delay
                 ? $"Not all is well yet: {FirstSentence(delay.Text)}"
             : null;
     }

@@ -40,11 +40,11 @@ internal sealed class CertificateExpiryRules
         return
         [
             new HealthFinding(
-                "certificateEnds", expiring[0].ExpiresAt - now < Urgent ? Severity.Critical : Severity.Warning,
+                Conditions.CertificateEnds,
                 expiring.Length == 1 ? $"A certificate runs out: that of {list}."
                     : $"{expiring.Length} certificates run out: {list}.")
             {
-                Advice = "Renew it in time: nobody connects with an old one.",
+                IsUrgent = expiring[0].ExpiresAt - now < Urgent,
                 GracePeriod = TimeSpan.Zero,
             },
         ];

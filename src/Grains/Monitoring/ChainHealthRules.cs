@@ -1,5 +1,6 @@
 using System.Globalization;
 using OpSync.Contracts.Heads;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Ranges;
 using OpSync.Contracts.StateSync;
 using OpSync.Contracts.Storing;
@@ -23,25 +24,21 @@ internal static class ChainHealthRules
 
     private const double DaysLeftMin = 7;
 
-    public const string RangeStalled = "rangeStalled";
-
-    private const string ChainSilent = "chainSilent";
-
     public static IEnumerable<HealthFinding> Evaluate(ChainSnapshot snapshot, DateTimeOffset now)
     {
         if (snapshot is not { Chain: { } chain, Heads: { } heads })
         {
             string reason = snapshot.Store?.Problem ?? "The log says why.";
-            return [new HealthFinding("unreadable", Severity.Critical, $"It cannot be asked how it stands. {reason}")];
+            return [new HealthFinding(Conditions.Unreadable, $"It cannot be asked how it stands. {reason}")];
         }
 
         // Clock skew makes new blocks appear late, and an unresponsive trusted source hides them.
         bool hasClockSkew = heads.ClockProblem is not null;
         HealthFinding? tip = hasClockSkew ? null : CheckTip(snapshot, chain, heads);
         bool needsPeers = snapshot.Ranges.Any(static r => r.State == RangeState.Running);
-        HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Code != ChainSilent
+        HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
-                "noPeers", Severity.Critical, $"Blocks are wanted, and nobody can be asked. {ExplainNoPeers(chain)}")
+                Conditions.NoPeers, $"Blocks are wanted, and nobody can be asked. {ExplainNoPeers(chain)}")
             : null;
 
         // Skip internal ranges: their problems are reported by the tip check.
@@ -49,16 +46,16 @@ internal static class ChainHealthRules
         HealthFinding?[] all =
         [
             CheckStore(snapshot.Store),
-            heads.ClockProblem is { } clock ? new HealthFinding("clockOff", Severity.Critical, clock) : null,
+            heads.ClockProblem is { } clock ? new HealthFinding(Conditions.ClockOff, clock) { Advice = null } : null,
             heads.Dispute is { } dispute
-                ? new HealthFinding("sourcesDiffer", Severity.Warning, dispute) { GracePeriod = TimeSpan.Zero } : null,
-            .. CheckSources(heads, isReported: tip?.Code == ChainSilent && heads.Signer is null),
+                ? new HealthFinding(Conditions.SourcesDiffer, dispute) { Advice = null, GracePeriod = TimeSpan.Zero } : null,
+            .. CheckSources(heads, isReported: tip?.Condition == Conditions.ChainSilent && heads.Signer is null),
             tip,
             peers,
             CheckStalledRanges(userRanges, isExplained: peers is not null),
             .. userRanges.Select(r => CheckFailedRange(r, now)),
             .. snapshot.States.Select(s => CheckStateSync(s, now)),
-            .. CheckPeers(chain, isReported: peers is not null || tip?.Code == ChainSilent),
+            .. CheckPeers(chain, isReported: peers is not null || tip?.Condition == Conditions.ChainSilent),
         ];
         return all.OfType<HealthFinding>();
     }
@@ -69,29 +66,31 @@ internal static class ChainHealthRules
         {
             case FollowState.Off when snapshot.Nodes.Count > 0:
             case FollowState.Waiting:
-                return new HealthFinding("tipUnknown", Severity.Warning, heads.Text)
+                return new HealthFinding(Conditions.TipUnknown, heads.Text)
                 {
                     GracePeriod = StallGracePeriod,
-                    IsDelay = true
+                    IsDelay = true,
+                    Advice = null,
                 };
             case FollowState.Behind when heads.Missing > 0:
                 RangeReport? filling = snapshot.Ranges.FirstOrDefault(
                     static r => r is { State: RangeState.Running, BlocksPerSecond: > 0 });
                 return filling is null
-                    ? new HealthFinding("chainBehind", Severity.Critical, heads.Text)
+                    ? new HealthFinding(Conditions.ChainBehind, heads.Text)
                     {
                         GracePeriod = StallGracePeriod,
                         IsDelay = true
                     }
-                    : new HealthFinding("chainCatchingUp", Severity.Notice, string.Create(
+                    : new HealthFinding(Conditions.ChainCatchingUp, string.Create(
                         CultureInfo.InvariantCulture,
-                        $"It catches up: {heads.Missing:N0} blocks to go, {filling.BlocksPerSecond:N0} a second."));
+                        $"It catches up: {heads.Missing:N0} blocks to go, {filling.BlocksPerSecond:N0} a second."))
+                    { Advice = null };
             case FollowState.Behind or FollowState.CaughtUp:
                 string cause = chain.UsablePeerIds.Length == 0 ? " " + ExplainNoPeers(chain) : "";
-                return new HealthFinding(ChainSilent, Severity.Critical, heads.Text + cause);
+                return new HealthFinding(Conditions.ChainSilent, heads.Text + cause) { Advice = null };
             case FollowState.Live when heads.Unsafe is { } newest
                 && newest.Since - snapshot.Spec.TimeOf(newest.Id.Number) is var late && late > PropagationDelayMax:
-                return new HealthFinding("blocksLate", Severity.Notice, string.Create(
+                return new HealthFinding(Conditions.BlocksLate, string.Create(
                     CultureInfo.InvariantCulture,
                     $"New blocks come {late.TotalSeconds:0} s late. The sequencer or the way from it is slow, not the nodes."))
                 {
@@ -110,12 +109,13 @@ internal static class ChainHealthRules
     {
         if (isReported && heads.Source?.Problem is not null) return [];
         if (heads.Sources is []) return heads.Source?.Problem is { } silent   // older silos report only the combined status
-            ? [new HealthFinding("sourceSilent", Severity.Warning, Sentence(silent))] : [];
+            ? [new HealthFinding(Conditions.SourceSilent, Sentence(silent))] : [];
         bool areAllUnresponsive = heads.Sources.All(static s => s.Trouble == "sourceSilent");
         return heads.Sources.Where(static s => s.Trouble is not null).GroupBy(static s => s.Trouble!).Select(g =>
         {
             HealthFinding found = new(
-                g.Key, Severity.Warning, string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
+                Conditions.Find(g.Key) ?? Conditions.SourceStopped,   // a newer silo may report a code that is unknown here
+                string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
             {
                 Advice = g.Key != "sourceSilent" ? null
                     : !areAllUnresponsive ? "The other sources decide alone what is safe and final. Start it, or take it out."
@@ -131,13 +131,14 @@ internal static class ChainHealthRules
 
     private static HealthFinding? CheckStore(StoreReport? store) => store switch
     {
-        { Problem: { } problem } => new HealthFinding("storeFull", Severity.Critical, problem) { GracePeriod = TimeSpan.Zero },
+        { Problem: { } problem } =>
+            new HealthFinding(Conditions.StoreFull, problem) { Advice = null, GracePeriod = TimeSpan.Zero },
         { DaysLeft: < DaysLeftMin and var days } => new HealthFinding(
-            "diskFills", days < 1 ? Severity.Critical : Severity.Warning,
+            Conditions.DiskFills,
             $"The disk is full in {(days < 1 ? "less than a day" : days < 2 ? "a day" : $"{(int)days} days")}, at the chain's "
                 + "pace.")
         {
-            Advice = "Let old blocks go with --keep, free space with 'opsync blocks prune', or give it a larger disk.",
+            IsUrgent = days < 1,
         },
         _ => null,
     };
@@ -152,7 +153,7 @@ internal static class ChainHealthRules
         RangeReport one = stalled.GroupBy(static r => r.Stall).MaxBy(static g => g.Count())!.First();
         string what = stalled.Length == 1
             ? $"The range of {FormatBlocks(one)} gets none." : $"{stalled.Length} ranges get no blocks.";
-        return new HealthFinding(RangeStalled, Severity.Warning, $"{what} {one.StallText}")
+        return new HealthFinding(Conditions.RangeStalled, $"{what} {one.StallText}")
         {
             Range = one.Id,
             GracePeriod = StallGracePeriod,
@@ -165,7 +166,7 @@ internal static class ChainHealthRules
         bool hasFailed = range.State is RangeState.AnchorMismatch or RangeState.DoesNotAttach or RangeState.DeadlinePassed;
         return hasFailed && range.Ended > now - FailureShown
             ? new HealthFinding(
-                "rangeFailed", Severity.Warning, $"The range of {FormatBlocks(range)} has failed. {range.StallText}")
+                Conditions.RangeFailed, $"The range of {FormatBlocks(range)} has failed. {range.StallText}")
             {
                 Range = range.Id,
                 Since = range.Ended,
@@ -182,14 +183,14 @@ internal static class ChainHealthRules
         string which = $"The state of block {state.Number}";
         if (state is { State: StateSyncState.Running, ItemsPerSecond: 0, Note: { } reason })
         {
-            return new HealthFinding("stateStalled", Severity.Warning, $"{which} does not come. {reason}")
+            return new HealthFinding(Conditions.StateStalled, $"{which} does not come. {reason}")
             {
                 GracePeriod = StallGracePeriod,
             };
         }
 
         return state.State == StateSyncState.Failed && state.Ended > now - FailureShown
-            ? new HealthFinding("stateFailed", Severity.Warning, $"{which} could not be fetched. {state.Note}")
+            ? new HealthFinding(Conditions.StateFailed, $"{which} could not be fetched. {state.Note}")
             {
                 Since = state.Ended,
                 GracePeriod = TimeSpan.Zero,
@@ -200,7 +201,7 @@ internal static class ChainHealthRules
     /// <summary>Reports unusable peers that the operator configured. Public peers are expected to come and go.</summary>
     private static IEnumerable<HealthFinding> CheckPeers(ChainReport chain, bool isReported) => isReported ? []
         : (chain.PeerProblems ?? []).Where(static t => t.IsOperators).Select(static t =>
-            new HealthFinding("peerUnreachable", Severity.Warning, $"Peer {t.PeerId} {t.Problem}.")
+            new HealthFinding(Conditions.PeerUnreachable, $"Peer {t.PeerId} {t.Problem}.")
             {
                 Peer = t.PeerId,
                 GracePeriod = StallGracePeriod,

@@ -26,7 +26,7 @@ internal sealed class ConfigReloadRules
         if (Join(all, static n => n.Error) is { } error)
         {
             yield return new HealthFinding(
-                "configurationMistake", Severity.Warning,
+                Conditions.ConfigurationMistake,
                 $"The configuration was changed and has a mistake, so the former one stays in use. {error}")
             {
                 Advice = "Mend the file: it counts as soon as it is saved. 'opsync config check' says what is wrong.",
@@ -36,7 +36,7 @@ internal sealed class ConfigReloadRules
 
         if (Join(all, static n => n.Missing is [] ? null : string.Join(' ', n.Missing)) is { } files)
         {
-            yield return new HealthFinding("configurationFileMissing", Severity.Warning, files)
+            yield return new HealthFinding(Conditions.ConfigurationFileMissing, files)
             {
                 Advice = "Put it there again, or mount its disk.",
                 GracePeriod = TimeSpan.Zero,
@@ -46,7 +46,7 @@ internal sealed class ConfigReloadRules
         if (Join(all, static n => n.Restart is [] ? null : string.Join(", ", n.Restart)) is { } settings)
         {
             yield return new HealthFinding(
-                "restartNeeded", Severity.Notice, $"These settings were changed and count after a restart: {settings}.")
+                Conditions.RestartNeeded, $"These settings were changed and count after a restart: {settings}.")
             {
                 Advice = "Restart the service when it suits you.",
                 GracePeriod = TimeSpan.Zero,

@@ -27,13 +27,14 @@ internal static class HardforkReadinessRules
         if (notReady.Length > 0)
         {
             yield return new HealthFinding(
-                "forkUnknown", remaining < Urgent ? Severity.Critical : Severity.Warning, string.Create(
+                Conditions.ForkUnknown, string.Create(
                     CultureInfo.InvariantCulture,
                     $"{begins} {reporting.Length - notReady.Length} of {reporting.Length} nodes know it; "
                         + $"{Incidents.FormatNames(notReady)} "
                         + $"{(notReady.Length == 1 ? "does" : "do")} not: upgrade {(notReady.Length == 1 ? "it" : "them")}."))
             {
                 ChainId = chain.ChainId,
+                IsUrgent = remaining < Urgent,
             };
             yield break;
         }
@@ -47,14 +48,14 @@ internal static class HardforkReadinessRules
                 $"{Incidents.FormatNames(unknown.Select(static n => n.Name))} {(unknown.Count() == 1 ? "knows" : "know")} it";
             yield return unknown.Key
                 ? new HealthFinding(
-                    "forkUntold", Severity.Notice,
+                    Conditions.ForkUntold,
                     $"{begins} Whether {subject}, the RPC does not say: "
                         + $"it gives no eth_config, or one with the upgrades of L1 only.")
                 {
                     Advice = "Compare the version with the release notes.",
                     ChainId = chain.ChainId,
                 }
-                : new HealthFinding("forkUnasked", Severity.Notice, $"{begins} Whether {subject}, only the ordinary RPC tells.")
+                : new HealthFinding(Conditions.ForkUnasked, $"{begins} Whether {subject}, only the ordinary RPC tells.")
                 {
                     Advice = "Name it as nodes[].rpc.",
                     ChainId = chain.ChainId,

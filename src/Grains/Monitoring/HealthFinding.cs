@@ -1,12 +1,21 @@
+using OpSync.Contracts.Monitoring;
+
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>A problem found by one health evaluation. It becomes an incident once it outlasts its grace period.</summary>
-/// <param name="Code">Stable code of the problem.</param>
+/// <param name="Condition">The kind of problem, from <see cref="Conditions"/>.</param>
 /// <param name="Text">Human-readable description of the problem and its cause.</param>
-internal sealed record HealthFinding(string Code, Severity Level, string Text)
+internal sealed record HealthFinding(Condition Condition, string Text)
 {
-    /// <summary>Suggested action, if the text does not include it.</summary>
-    public string? Advice { get; init; }
+    public string Code => Condition.Code;
+
+    /// <summary>True if the condition's <see cref="Condition.CriticalWhen"/> applies.</summary>
+    public bool IsUrgent { get; init; }
+
+    public Severity Level => IsUrgent && Condition.CriticalWhen is not null ? Severity.Critical : Condition.Severity;
+
+    /// <summary>Suggested action, by default the condition's. Set it to null if the text includes the action.</summary>
+    public string? Advice { get; init; } = Condition.Advice;
 
     public ulong? ChainId { get; init; }
 
@@ -49,7 +58,7 @@ internal sealed record HealthFinding(string Code, Severity Level, string Text)
 internal readonly record struct IncidentKey
 {
     public IncidentKey(string code, ulong? chainId, string? node, string? range, string? peer) =>
-        Parts = (code, chainId, node, code == ChainHealthRules.RangeStalled ? null : range, peer);
+        Parts = (code, chainId, node, code == Conditions.RangeStalled.Code ? null : range, peer);
 
     private (string Code, ulong? ChainId, string? Node, string? Range, string? Peer) Parts { get; }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
@@ -20,7 +21,7 @@ internal static class NodeHealthRules
 
     /// <summary>The finding for when the node registry cannot be read.</summary>
     public static HealthFinding AllStatusUnavailable { get; } =
-        new("nodeUnknown", Severity.Critical, "No node can be asked how it stands. They may get no blocks.")
+        new(Conditions.NodeUnknown, "No node can be asked how it stands. They may get no blocks.")
         {
             Advice = "Look at the log, and at the database or the data directory.",
         };
@@ -33,37 +34,38 @@ internal static class NodeHealthRules
         string note = node.Note ?? "";
         HealthFinding? found = node.State switch
         {
-            NodeState.Unreachable => Down("nodeUnreachable", note),
-            NodeState.Refusing => Down("nodeRefusing", note),
-            NodeState.Stopped => Down("nodeStopped", note) with { GracePeriod = TimeSpan.Zero },
+            NodeState.Unreachable => Down(Conditions.NodeUnreachable, note),
+            NodeState.Refusing => Down(Conditions.NodeRefusing, note),
+            NodeState.Stopped => Down(Conditions.NodeStopped, note) with { GracePeriod = TimeSpan.Zero },
             NodeState.Paused => new HealthFinding(
-                "nodePaused", Severity.Notice, $"It gets no blocks, since somebody has paused it. {note}".TrimEnd())
+                Conditions.NodePaused, $"It gets no blocks, since somebody has paused it. {note}".TrimEnd())
             {
                 Advice = $"'opsync nodes resume {node.Name}' goes on.",
                 GracePeriod = TimeSpan.Zero,
             },
             NodeState.Syncing or NodeState.Standby
                 when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => new HealthFinding(
-                "nodeCatchingUp", Severity.Notice, string.Create(
+                Conditions.NodeCatchingUp, string.Create(
                     CultureInfo.InvariantCulture,
-                    $"It catches up: {node.Missing:N0} blocks to go, {node.BlocksPerSecond:N0} a second.")),
+                    $"It catches up: {node.Missing:N0} blocks to go, {node.BlocksPerSecond:N0} a second."))
+                { Advice = null },
             NodeState.Syncing when node.LateSeconds > LateSecondsMin =>
                 Behind(node, note) with { GracePeriod = SlowCallGracePeriod },
             NodeState.Waiting or NodeState.Starting when node.LateSeconds > LateSecondsMin && !isChainLate => Behind(node, note),
             NodeState.Waiting or NodeState.Starting when node.Head is null && !isChainLate => new HealthFinding(
-                "nodeBehind", Severity.Warning, $"It gets no blocks. {note}".TrimEnd())
+                Conditions.NodeBehind, $"It gets no blocks. {note}".TrimEnd())
             { GracePeriod = UnknownHeadGracePeriod },
             _ => null,
         };
         return found is null ? null : found with { ChainId = node.ChainId, Node = node.Name };
 
-        HealthFinding Down(string code, string reason) =>
-            new(code, Severity.Critical, reason) { Since = node.Since, GracePeriod = RestartGracePeriod };
+        HealthFinding Down(Condition condition, string reason) =>
+            new(condition, reason) { Advice = null, Since = node.Since, GracePeriod = RestartGracePeriod };
     }
 
     /// <summary>Returns the finding for a node whose status is unavailable.</summary>
     public static HealthFinding StatusUnavailable(string node) =>
-        new("nodeUnknown", Severity.Critical, "It cannot be asked how it stands. The log says why.")
+        new(Conditions.NodeUnknown, "It cannot be asked how it stands. The log says why.")
         {
             Advice = $"If its settings are gone, add it again, or take it out: 'opsync nodes remove {node}'.",
             Node = node,
@@ -71,8 +73,9 @@ internal static class NodeHealthRules
 
     /// <summary>Returns the finding for a node in a rolling restart.</summary>
     public static HealthFinding InRollingRestart(NodeReport node) =>
-        new("nodeInTurn", Severity.Notice, "It is restarted in turn.")
+        new(Conditions.NodeInTurn, "It is restarted in turn.")
         {
+            Advice = null,
             ChainId = node.ChainId,
             Node = node.Name,
             GracePeriod = TimeSpan.Zero,
@@ -88,7 +91,7 @@ internal static class NodeHealthRules
         where duplicate is { Server: not null, State: NodeState.Standby }
         let first = nodes.FirstOrDefault(n => n.Server == duplicate.Server && n.Name != duplicate.Name)
         where first is not null
-        select new HealthFinding("nodeTwice", Severity.Warning, $"It is the same client as '{first.Name}'.")
+        select new HealthFinding(Conditions.NodeTwice, $"It is the same client as '{first.Name}'.")
         {
             Advice = "Correct the URL of one of them, or take it out.",
             ChainId = duplicate.ChainId,
@@ -96,7 +99,7 @@ internal static class NodeHealthRules
         };
 
     private static HealthFinding Behind(NodeReport node, string note) => new(
-        "nodeBehind", Severity.Warning,
+        Conditions.NodeBehind,
         string.Create(
             CultureInfo.InvariantCulture, $"It is {node.Missing:N0} blocks behind, and its head does not move. {note}").TrimEnd())
     {

@@ -21,9 +21,6 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
     /// <summary>The primary evaluates health every 5 s, and its grace period may end slightly later.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(15);
 
-    private static readonly string[] SharedChainCodes =
-        ["chainSilent", "blocksLate", "sourceSilent", "sourceStopped", "sourceLate", "sourceElsewhere", "sourcesDiffer"];
-
     private readonly Dictionary<long, (Incident Incident, TimeSpan Since, TimeSpan? ToldAt)> _suppressed =
         suppressed.ToDictionary(static i => i.Id, i => (i, start, (TimeSpan?)null));
 
@@ -64,7 +61,8 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
         return toSend;
     }
 
-    private static bool IsShared(Incident incident) => incident.Node is not null || SharedChainCodes.Contains(incident.Code);
+    private static bool IsShared(Incident incident) =>
+        incident.Node is not null || Conditions.Find(incident.Code)?.IsShared == true;
 
     /// <summary>Both instances use the same node names and chain ids, so the keys match.</summary>
     private static string KeyOf(Incident incident) => $"{incident.Code} {incident.ChainId} {incident.Node}";

@@ -1,3 +1,4 @@
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
@@ -9,7 +10,7 @@ internal static class PairHealthRules
         :
         [
             new HealthFinding(
-                "pairSilent", Severity.Warning,
+                Conditions.PairSilent,
                 $"The second service at {other.Address} cannot be told anything: {problem}. Each looks after the nodes alone, "
                     + "and pauses, turns and new nodes hold at one of them only.")
             {

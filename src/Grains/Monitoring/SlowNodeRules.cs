@@ -1,5 +1,6 @@
 using System.Globalization;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
 
 namespace OpSync.Grains.Monitoring;
@@ -37,9 +38,7 @@ internal static class SlowNodeRules
                     + $"look at its disk and its processor."
                 : null;
             if (text is not null)
-                yield return new HealthFinding(
-                    executionTime > blockTime ? "nodeTooSlow" : "nodeSlow",
-                    executionTime > blockTime ? Severity.Warning : Severity.Notice, text)
+                yield return new HealthFinding(executionTime > blockTime ? Conditions.NodeTooSlow : Conditions.NodeSlow, text)
                 {
                     ChainId = chain.ChainId,
                     Node = node.Name,

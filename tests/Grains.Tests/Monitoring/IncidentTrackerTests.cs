@@ -182,7 +182,8 @@ public sealed class IncidentTrackerTests
         Assert.Equal("late", Assert.Single(book.List(s_start.AddSeconds(190))).Code);
     }
 
-    private static HealthFinding Symptom(string code, Severity level = Severity.Warning) => new(code, level, "It is late.");
+    private static HealthFinding Symptom(string code, Severity level = Severity.Warning) =>
+        new(new Condition(code, level, "Late.", "Wait."), "It is late.");
 
     private static List<Incident> Take(IncidentTracker book, int second, HealthFinding[] findings) =>
         book.Update(findings, s_start.AddSeconds(second), TimeSpan.FromSeconds(second));

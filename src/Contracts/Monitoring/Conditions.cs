@@ -1,0 +1,213 @@
+using static OpSync.Model.Severity;
+
+namespace OpSync.Contracts.Monitoring;
+
+#pragma warning disable CS1591 // Each entry documents itself.
+
+/// <summary>
+/// The list of all conditions. The incident tables in docs/troubleshooting.md and the Prometheus rules for incidents are
+/// generated from it: <c>OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/Conventions --filter ConditionTests</c>.
+/// </summary>
+public static class Conditions
+{
+    // Must come first: the initializers below add to it.
+    private static readonly OrderedDictionary<string, Condition> s_all = [];
+
+    // Nodes
+
+    public static readonly Condition NodeUnreachable = Add(new(
+        "nodeUnreachable", Critical, "A node is not responding.",
+        "Check that the node is running and that its URL is correct.")
+    { Alert = "OpSyncNodeDown" });
+
+    public static readonly Condition NodeRefusing = Add(new(
+        "nodeRefusing", Critical, "A node rejects OpSync's requests or blocks.",
+        "Run 'opsync nodes list' for the reason. Check the JWT secret, the chain and the client version.")
+    { Alert = "OpSyncNodeDown" });
+
+    public static readonly Condition NodeStopped = Add(new(
+        "nodeStopped", Critical, "OpSync stopped sending blocks to a node because continuing is unsafe.",
+        "Run 'opsync nodes list' for the reason and the fix.")
+    { Alert = "OpSyncNodeDown" });
+
+    public static readonly Condition NodeUnknown = Add(new(
+        "nodeUnknown", Critical, "The status of a node is unavailable.",
+        "Check OpSync's log, and the database or data directory."));
+
+    public static readonly Condition NodeBehind = Add(new(
+        "nodeBehind", Warning, "A node is behind the tip and its head is not advancing.",
+        "Run 'opsync nodes list' to see what the node is waiting for, and check the node's log.")
+    { Alert = "OpSyncNodeLags" });
+
+    public static readonly Condition NodeTooSlow = Add(new(
+        "nodeTooSlow", Warning, "An execution client takes longer than the block time to execute a block.",
+        "Check the client's disk and CPU."));
+
+    public static readonly Condition NodeTwice = Add(new(
+        "nodeTwice", Warning, "Two configured nodes are the same execution client.",
+        "Correct the URL of one node, or remove it."));
+
+    public static readonly Condition NodeSlow = Add(new(
+        "nodeSlow", Notice, "An execution client is much slower than the others on its chain.",
+        "Check the client's disk, CPU and version."));
+
+    public static readonly Condition NodeCatchingUp = Add(new(
+        "nodeCatchingUp", Notice, "A node is catching up.",
+        "No action is needed."));
+
+    public static readonly Condition NodePaused = Add(new(
+        "nodePaused", Notice, "A node is paused and receives no blocks.",
+        "Resume the node with 'opsync nodes resume NAME'."));
+
+    public static readonly Condition NodeInTurn = Add(new(
+        "nodeInTurn", Notice, "A node is being restarted by a rolling restart.",
+        "No action is needed."));
+
+    // Hardforks
+
+    public static readonly Condition ForkUnknown = Add(new(
+        "forkUnknown", Warning, "Nodes are not configured for the next hardfork.",
+        "Upgrade the nodes before the hardfork activates.")
+    { CriticalWhen = "the hardfork is less than 2 days away" });
+
+    public static readonly Condition ForkUntold = Add(new(
+        "forkUntold", Notice, "A client does not report whether it is ready for the next hardfork.",
+        "Compare the client's version with its release notes."));
+
+    public static readonly Condition ForkUnasked = Add(new(
+        "forkUnasked", Notice, "OpSync cannot check whether a client is ready for the next hardfork.",
+        "Set nodes[].rpc to the client's JSON-RPC URL."));
+
+    // Chains
+
+    public static readonly Condition ChainSilent = Add(new(
+        "chainSilent", Critical, "No new blocks are arriving.",
+        "If a block explorer shows newer blocks, check the peers, the trusted source and the network. Otherwise the "
+            + "sequencer has stopped.")
+    { Alert = "OpSyncChainStandsStill", IsShared = true });
+
+    public static readonly Condition ChainBehind = Add(new(
+        "chainBehind", Critical, "Blocks below the tip are missing, and the backfill is not progressing.",
+        "Run 'opsync status' to see what the backfill is waiting for, usually peers or disk space."));
+
+    public static readonly Condition Unreadable = Add(new(
+        "unreadable", Critical, "The status of a chain is unavailable.",
+        "Check OpSync's log, and the database or data directory."));
+
+    public static readonly Condition TipUnknown = Add(new(
+        "tipUnknown", Warning, "The tip of a chain is unknown.",
+        "Configure a trusted source, or the sequencer's signer address and gossip peers."));
+
+    public static readonly Condition BlocksLate = Add(new(
+        "blocksLate", Notice, "New blocks arrive late.",
+        "Check the sequencer and the network path from it.")
+    { IsShared = true });
+
+    public static readonly Condition ChainCatchingUp = Add(new(
+        "chainCatchingUp", Notice, "Missing blocks are being backfilled.",
+        "No action is needed."));
+
+    // Trusted sources
+
+    public static readonly Condition SourceSilent = Add(new(
+        "sourceSilent", Warning, "A trusted source is not responding.",
+        "Start the source, or correct chains[].source.")
+    { IsShared = true });
+
+    public static readonly Condition SourceStopped = Add(new(
+        "sourceStopped", Warning, "A trusted source responds, but its heads are not advancing.",
+        "Check the source's L1 endpoint and its log.")
+    { IsShared = true });
+
+    public static readonly Condition SourceLate = Add(new(
+        "sourceLate", Warning, "A trusted source is minutes behind the others.",
+        "Check the source's L1 endpoint and its load.")
+    { IsShared = true });
+
+    public static readonly Condition SourceElsewhere = Add(new(
+        "sourceElsewhere", Warning, "A trusted source is on a different branch than the majority.",
+        "Check whether the source missed a hardfork, and upgrade it.")
+    { IsShared = true });
+
+    public static readonly Condition SourcesDiffer = Add(new(
+        "sourcesDiffer", Warning, "The trusted sources diverge from each other or from the sequencer.",
+        "Run 'opsync status' for the block at which they diverge. Check whether a source missed a hardfork.")
+    { IsShared = true });
+
+    // Downloads and peers
+
+    public static readonly Condition NoPeers = Add(new(
+        "noPeers", Critical, "Blocks are needed, but no peer or RPC endpoint is usable.",
+        "Run 'opsync peers list' to see why each peer is unusable."));
+
+    public static readonly Condition PeerUnreachable = Add(new(
+        "peerUnreachable", Warning, "A configured peer or RPC endpoint is unusable.",
+        "Run 'opsync peers show ID' for details."));
+
+    public static readonly Condition RangeStalled = Add(new(
+        "rangeStalled", Warning, "A requested range is receiving no blocks.",
+        "Run 'opsync ranges' to see what each range is waiting for.")
+    { Alert = "OpSyncStalled" });
+
+    public static readonly Condition RangeFailed = Add(new(
+        "rangeFailed", Warning, "A requested range failed.",
+        "Run 'opsync ranges' for the reason, then request the range again."));
+
+    public static readonly Condition StateStalled = Add(new(
+        "stateStalled", Warning, "A state sync is not progressing.",
+        "Add a peer or execution client that serves the state of that block."));
+
+    public static readonly Condition StateFailed = Add(new(
+        "stateFailed", Warning, "A state sync failed.",
+        "Start the state sync again at a more recent block."));
+
+    // Configuration
+
+    public static readonly Condition ConfigurationMistake = Add(new(
+        "configurationMistake", Warning, "A configuration reload failed. The previous configuration stays in use.",
+        "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."));
+
+    public static readonly Condition ConfigurationFileMissing = Add(new(
+        "configurationFileMissing", Warning, "A file that the configuration refers to is missing.",
+        "Restore the file, or mount its volume."));
+
+    public static readonly Condition RestartNeeded = Add(new(
+        "restartNeeded", Notice, "Changed settings require a restart.",
+        "Restart OpSync when convenient."));
+
+    // The instance
+
+    public static readonly Condition StoreFull = Add(new(
+        "storeFull", Critical, "The block store cannot accept blocks.",
+        "Free space with 'opsync blocks prune', or enlarge the disk. OpSync resumes automatically."));
+
+    public static readonly Condition ClockOff = Add(new(
+        "clockOff", Critical, "The system clock is skewed.",
+        "Run a time service such as chrony. Block validation and Engine API tokens depend on the clock."));
+
+    public static readonly Condition DiskFills = Add(new(
+        "diskFills", Warning, "The disk will be full within 7 days.",
+        "Set a retention limit with --keep, free space with 'opsync blocks prune', or enlarge the disk.")
+    { CriticalWhen = "less than a day is left" });
+
+    public static readonly Condition CertificateEnds = Add(new(
+        "certificateEnds", Warning, "A TLS certificate has expired or expires soon.",
+        "Renew the certificate. Connections fail once it has expired.")
+    { CriticalWhen = "less than 2 days are left" });
+
+    public static readonly Condition PairSilent = Add(new(
+        "pairSilent", Warning, "The other instance of the HA pair is unreachable.",
+        "Check the other instance and the network. The instances resynchronize when they reconnect."));
+
+    /// <summary>All conditions, in the order of this file.</summary>
+    public static IReadOnlyList<Condition> All => s_all.Values;
+
+    /// <summary>Returns the condition with a code; null for a code of another version.</summary>
+    public static Condition? Find(string code) => s_all.GetValueOrDefault(code);
+
+    private static Condition Add(Condition condition)
+    {
+        s_all.Add(condition.Code, condition);
+        return condition;
+    }
+}
