@@ -2,7 +2,6 @@ using System.Net;
 using OpSync.Contracts.Nodes;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Tests.Kit;
-using OpSync.Gateway.Views;
 using OpSync.TestKit;
 using Xunit;
 
@@ -78,24 +77,5 @@ public sealed class NodeHealthTests
             LateSeconds = late,
         };
         Assert.Equal(isFresh, NodeHealthEndpoint.Evaluate(node, lagMax, behindMax).IsFresh);
-    }
-
-    [Fact]
-    public async Task Answer_that_is_late_is_replaced_by_the_one_before()
-    {
-        FakeTime time = new();
-        TaskCompletionSource<int> second = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        int asked = 0;
-        StaleTolerantCache<int> known = new(() => ++asked == 1 ? Task.FromResult(1) : second.Task, time);
-        Assert.Equal((1, 1, 1), (await known.GetAsync(), await known.GetAsync(), asked));
-
-        time.Advance(TimeSpan.FromSeconds(1));
-        Task<int> late = known.GetAsync();
-        await time.WhenArmedAsync(1, Token);
-        time.AdvanceToNext();
-        Assert.Equal((1, 2), (await late, asked));
-
-        second.SetResult(2);
-        Assert.Equal(2, await known.GetAsync());
     }
 }

@@ -28,7 +28,7 @@ internal sealed class Bootstrap
         {
             if (entry.NextRequestAt > now || !canRequest(entry.Node.Key.Id)) continue;
             entry.NextRequestAt = now + entry.Backoff;
-            entry.Backoff = Min(2 * entry.Backoff, BackoffMax);
+            entry.Backoff = new Backoff(BackoffMin, BackoffMax).Next(entry.Backoff);
             yield return entry.Node;
         }
     }
@@ -39,8 +39,6 @@ internal sealed class Bootstrap
         if (_nodes.Find(n => n.Node.Key.Id == node) is not { } entry) return;
         (entry.IsLive, entry.Backoff, entry.NextRequestAt) = (true, BackoffMin, now + BackoffMax);
     }
-
-    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
     private sealed class Entry(NodeContact node)
     {

@@ -34,10 +34,7 @@ public sealed class DialBackoff
     {
         int failures = wasPeer ? 0 : 1 + (Find(node)?.Failures ?? 0);
         (TimeSpan first, TimeSpan max) = BackoffRangeOf(end);
-
-        // Doubles with each failure after the first. Every backoff reaches its cap within 20 doublings.
-        TimeSpan backoff = first * (1 << Math.Clamp(failures - 1, 0, 20));
-        if (backoff > max) backoff = max;
+        TimeSpan backoff = new Backoff(first, max).After(failures - 1);
         if (!_records.ContainsKey(node) && _records.Count >= CountMax)
             _records.Remove(_records.Values.MinBy(static record => record.DialAfter)!.Node);
         _records[node] = new DialRecord(node, end, failures, now + backoff);

@@ -41,7 +41,7 @@ internal static class HealthEndpoints
         HealthProbes probes, GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time,
         IHostApplicationLifetime lifetime) =>
         ToResult(Stopping(lifetime) is { Length: > 0 } stopping ? stopping   // a component may have failed
-            : await probes.Alive.RunAsync(() => ProbeAliveAsync(settings, chains, grains, time)));
+            : await probes.Alive.GetAsync(() => ProbeAliveAsync(settings, chains, grains, time)));
 
     private static async Task<string[]> ProbeAliveAsync(
         GatewaySettings settings, GatewayChains chains, IGrainFactory grains, TimeProvider time) =>
@@ -58,7 +58,7 @@ internal static class HealthEndpoints
         TimeProvider time, IHostApplicationLifetime lifetime, Outages outages) =>
         ToResult(outages.Current is { } outage
             ? [outage.Text]
-            : await probes.Ready.RunAsync(() => ProbeReadyAsync(chains, grains, time, lifetime)));
+            : await probes.Ready.GetAsync(() => ProbeReadyAsync(chains, grains, time, lifetime)));
 
     private static async Task<string[]> ProbeReadyAsync(
         GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
@@ -72,7 +72,7 @@ internal static class HealthEndpoints
         HealthProbes probes, GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime,
         Outages outages) =>
         ToResult(outages.Current is { What: UnavailableComponent.Silos, IsConfirmed: true } outage
-            ? [outage.Text] : await probes.Reads.RunAsync(() => ProbeReadsAsync(chains, grains, time, lifetime)));
+            ? [outage.Text] : await probes.Reads.GetAsync(() => ProbeReadsAsync(chains, grains, time, lifetime)));
 
     private static async Task<string[]> ProbeReadsAsync(
         GatewayChains chains, IGrainFactory grains, TimeProvider time, IHostApplicationLifetime lifetime)
@@ -143,24 +143,11 @@ internal static class HealthEndpoints
 }
 
 /// <summary>Runs at most one probe of each kind at a time. Concurrent callers share its result.</summary>
-internal sealed class HealthProbes
+internal sealed class HealthProbes(TimeProvider time)
 {
-    public Probe Alive { get; } = new();
+    public AsyncCache<string[]> Alive { get; } = new(time) { AgeMax = TimeSpan.Zero };
 
-    public Probe Ready { get; } = new();
+    public AsyncCache<string[]> Ready { get; } = new(time) { AgeMax = TimeSpan.Zero };
 
-    public Probe Reads { get; } = new();
-
-    /// <remarks>Thread-safe.</remarks>
-    internal sealed class Probe
-    {
-        private readonly Lock _lock = new();
-        private Task<string[]> _last = Task.FromResult<string[]>([]);
-
-        /// <summary>Returns the problems found by the in-flight probe, or starts a new probe.</summary>
-        public Task<string[]> RunAsync(Func<Task<string[]>> probe)
-        {
-            lock (_lock) return _last.IsCompleted ? _last = probe() : _last;
-        }
-    }
+    public AsyncCache<string[]> Reads { get; } = new(time) { AgeMax = TimeSpan.Zero };
 }

@@ -10,16 +10,18 @@ namespace OpSync.Gateway.Views;
 /// </summary>
 internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
 {
-    private readonly StaleTolerantCache<string[]> _names = new(() => grains.GetNodeRegistry().List(), time);
-    private readonly StaleTolerantCache<RollingRestartReport> _rollingRestart = new(() => grains.GetFleet().GetReport(), time);
-    private readonly ConcurrentDictionary<string, StaleTolerantCache<NodeReport?>> _nodes = new(StringComparer.Ordinal);
+    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(1);
+
+    private readonly AsyncCache<string[]> _names = new(time) { StaleAfter = StaleAfter };
+    private readonly AsyncCache<RollingRestartReport> _rollingRestart = new(time) { StaleAfter = StaleAfter };
+    private readonly ConcurrentDictionary<string, AsyncCache<NodeReport?>> _nodes = new(StringComparer.Ordinal);
 
     /// <summary>True while a node is out of service for a rolling restart. False if the status is unavailable.</summary>
     public async Task<bool> IsRestartingAsync(string name)
     {
         try
         {
-            return (await _rollingRestart.GetAsync()).IsOut(name);
+            return (await _rollingRestart.GetAsync(() => grains.GetFleet().GetReport())).IsOut(name);
         }
         catch (Exception e) when (UnavailableErrors.Is(e))
         {
@@ -43,10 +45,9 @@ internal sealed class NodeStatusCache(IGrainFactory grains, TimeProvider time)
     public async Task<NodeReport?> FindAsync(string name)
     {
         // Query only registered names, to avoid activating grains for arbitrary input.
-        if (!(await _names.GetAsync()).Contains(name)) return null;
+        if (!(await _names.GetAsync(() => grains.GetNodeRegistry().List())).Contains(name)) return null;
         if (_nodes.Count > INodeRegistryGrain.NodesMax) _nodes.Clear();   // evict removed nodes
-        return await _nodes.GetOrAdd(
-            name, static (n, all) => new(() => all.Grains.GetNode(n).GetReport(), all.Time), (Grains: grains, Time: time))
-            .GetAsync();
+        return await _nodes.GetOrAdd(name, static (_, clock) => new(clock) { StaleAfter = StaleAfter }, time)
+            .GetAsync(() => grains.GetNode(name).GetReport());
     }
 }

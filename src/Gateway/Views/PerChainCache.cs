@@ -1,23 +1,14 @@
+using System.Collections.Concurrent;
+
 namespace OpSync.Gateway.Views;
 
-/// <summary>Caches a value aggregated from grains per chain, refreshing it at most once per second.</summary>
+/// <summary>One <see cref="AsyncCache{T}"/> per configured chain, for a value that is aggregated from grains.</summary>
 internal sealed class PerChainCache<T>(Func<ulong, Task<T>> read, TimeProvider time)
 {
-    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
+    private readonly ConcurrentDictionary<ulong, AsyncCache<T>> _chains = new();
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, (long At, Task<T> Value)> _last = [];   // the configured chains only
-
-    /// <summary>Returns a chain's cached value. Failures are cached too.</summary>
-    public Task<T> GetAsync(ulong chainId)
-    {
-        lock (_gate)
-        {
-            if (_last.TryGetValue(chainId, out (long At, Task<T> Value) last) && time.GetElapsedTime(last.At) < AgeMax)
-                return last.Value;
-            Task<T> value = read(chainId);
-            _last[chainId] = (time.GetTimestamp(), value);
-            return value;
-        }
-    }
+    /// <summary>Returns a chain's value. A call that hangs on a lost silo does not delay later callers.</summary>
+    public Task<T> GetAsync(ulong chainId) =>
+        _chains.GetOrAdd(chainId, static (_, clock) => new(clock) { ReplacesSlowLoads = true }, time)
+            .GetAsync(() => read(chainId));
 }

@@ -87,9 +87,8 @@ internal sealed partial class PeerGrain
     private async Task ResolvePenaltiesAsync()
     {
         PendingPenalty last = _policy.PendingPenalties[^1];
-        _resolveInterval = last == _resolvedLast && _resolveInterval * 2 < ResolveIntervalMax ? _resolveInterval * 2
-            : last == _resolvedLast ? ResolveIntervalMax
-            : ResolveInterval;
+        _resolveInterval = new Backoff(ResolveInterval, ResolveIntervalMax)
+            .Next(last == _resolvedLast ? _resolveInterval : TimeSpan.Zero);
         _resolvedLast = last;
         _resolveAt = Now + _resolveInterval;
         PeerSanction worst = PeerSanction.None;

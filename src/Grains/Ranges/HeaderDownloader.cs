@@ -68,7 +68,7 @@ internal sealed class HeaderDownloader(
             if (isTooSmall) break;
         }
 
-        if (found is null || isTooSmall) await Task.Delay(InitialBackoff * (1 << Math.Min(_failures++, DoublingsMax)), time);
+        if (found is null || isTooSmall) await Task.Delay(new Backoff(InitialBackoff, DoublingsMax).After(_failures++), time);
         else _failures = 0;
         _isRequesting = false;
         if (found is null) return;   // the range's next step retries

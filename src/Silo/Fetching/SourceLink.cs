@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Fetching;
 using OpSync.Contracts.Peers;
 
@@ -224,7 +225,7 @@ internal abstract class SourceLink : IFetchSource
             double part = jitter.NextDouble();
             TimeSpan wait = minDelay > backoff ? minDelay.Value * (1 + (part / 4)) : backoff * (0.75 + (part / 2));
             if (await WokenAsync(wake, wait).ConfigureAwait(false)) backoff = Options.RedialFirst;
-            else backoff = backoff * 2 > RetryMax ? RetryMax : backoff * 2;
+            else backoff = new Backoff(Options.RedialFirst, RetryMax).Next(backoff);
         }
     }
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Monitoring;
@@ -64,7 +65,7 @@ internal sealed class WebhookReceiver(
     private TimeSpan NextBackoff(Refusal failure)
     {
         if (_backoff == default) Log.WebhookFailed(log, Name, kind.Name, failure.Problem);
-        _backoff = _backoff == default ? BackoffFirst : Shorter(_backoff * 2, BackoffMax);
+        _backoff = new Backoff(BackoffFirst, BackoffMax).Next(_backoff);
         return failure.Wait > _backoff ? Shorter(failure.Wait, BackoffMax) : _backoff;
     }
 

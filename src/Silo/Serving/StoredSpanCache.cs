@@ -14,38 +14,18 @@ internal sealed class StoredSpanCache(IBlockStore store, TimeSpan age, TimeProvi
     /// <summary>A result is cached for at least this multiple of the scan's duration.</summary>
     private const int CostShare = 50;
 
-    private readonly Lock _lock = new();
-    private Task<AvailableSpan[]>? _walk;
-    private long _takenAt;
-    private TimeSpan _validFor;
+    private readonly AsyncCache<AvailableSpan[]> _cache =
+        new(time) { AgeMax = age, DurationFactor = CostShare, CachesFailures = false };
 
     /// <summary>Returns the stored runs, which may be slightly stale.</summary>
     /// <exception cref="IOException">The store failed; the next call retries.</exception>
-    public Task<AvailableSpan[]> GetAsync(CancellationToken cancellationToken)
-    {
-        lock (_lock)
-        {
-            bool isUsable = _walk is { } walk
-                && (!walk.IsCompleted || (walk.IsCompletedSuccessfully && time.GetElapsedTime(_takenAt) < _validFor));
-            if (!isUsable) _walk = WalkAsync();   // returns immediately: stores read on their own threads
-            return _walk!.WaitAsync(cancellationToken);
-        }
-    }
+    public Task<AvailableSpan[]> GetAsync(CancellationToken cancellationToken) =>
+        _cache.GetAsync(ScanAsync).WaitAsync(cancellationToken);
 
-    private async Task<AvailableSpan[]> WalkAsync()
+    private async Task<AvailableSpan[]> ScanAsync()
     {
-        long started = time.GetTimestamp();
-        IReadOnlyList<BlockRun> islands =
+        IReadOnlyList<BlockRun> runs =
             await store.GetIslandsAsync(new BlockRange(0, long.MaxValue), TrustRank.Signed, stopping).ConfigureAwait(false);
-        AvailableSpan[] spans =
-            [.. islands.TakeLast(StatusReply.SpansMax).Select(i => new AvailableSpan(i.Range.First, i.Range.Last))];
-        lock (_lock)
-        {
-            _takenAt = time.GetTimestamp();
-            TimeSpan cost = time.GetElapsedTime(started) * CostShare;
-            _validFor = cost > age ? cost : age;
-        }
-
-        return spans;
+        return [.. runs.TakeLast(StatusReply.SpansMax).Select(i => new AvailableSpan(i.Range.First, i.Range.Last))];
     }
 }

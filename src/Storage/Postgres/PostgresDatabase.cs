@@ -171,7 +171,7 @@ public sealed class PostgresDatabase : IAsyncDisposable
         try
         {
             long started = _time.GetTimestamp();
-            for (TimeSpan delay = FirstDelay; ; delay = delay * 2 < DelayMax ? delay * 2 : DelayMax)
+            for (TimeSpan delay = FirstDelay; ; delay = new Backoff(FirstDelay, DelayMax).Next(delay))
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 try

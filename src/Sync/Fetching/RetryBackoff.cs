@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Fetching;
 
 /// <summary>Backoff delays after failures, shared by block and state requests.</summary>
@@ -37,10 +39,10 @@ internal static class RetryBackoff
     /// without exponential backoff, the same blocks would be downloaded repeatedly.
     /// </summary>
     /// <param name="before">Number of previous faults.</param>
-    public static TimeSpan AfterLocalFault(int before) => LocalFault * (1 << Math.Min(before, LocalDoublingsMax));
+    public static TimeSpan AfterLocalFault(int before) => new Backoff(LocalFault, LocalDoublingsMax).After(before);
 
     /// <summary>Returns the backoff before the next retry round.</summary>
     /// <param name="first">Backoff after the first round.</param>
     /// <param name="rounds">Number of previous rounds, at most <see cref="DoublingsMax"/>.</param>
-    public static TimeSpan BeforeRound(TimeSpan first, int rounds) => first * (1 << rounds);
+    public static TimeSpan BeforeRound(TimeSpan first, int rounds) => new Backoff(first, DoublingsMax).After(rounds);
 }

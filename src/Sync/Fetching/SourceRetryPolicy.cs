@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Fetching;
 
 /// <summary>Timeouts and retry limits for requesting one item from several data sources.</summary>
@@ -39,7 +41,7 @@ public sealed class SourceRetryPolicy(SourceRetryOptions rules)
 
     /// <summary>Returns the timeout for the next source, or null if no more sources may be tried in this round.</summary>
     public TimeSpan? Next(TimeSpan now) => _attempts == rules.SourcesMax ? null
-        : Within(rules.FirstTimeout * (1 << Math.Min(_round + _attempts, rules.DoublingsMax)), now);
+        : Within(new Backoff(rules.FirstTimeout, rules.DoublingsMax).After(_round + _attempts), now);
 
     /// <summary>Records an unsuccessful outcome.</summary>
     public void OnFailure(FetchOutcome outcome)
@@ -57,7 +59,7 @@ public sealed class SourceRetryPolicy(SourceRetryOptions rules)
     {
         if (!_mayRetry || _round == rules.RetryRoundsMax) return null;
         (_attempts, _mayRetry) = (0, false);
-        return Within(InitialBackoff * (1 << _round++), now);
+        return Within(new Backoff(InitialBackoff, rules.RetryRoundsMax).After(_round++), now);
     }
 
     /// <summary>Limits a duration to the time left before the deadline. Returns null if the deadline has passed.</summary>

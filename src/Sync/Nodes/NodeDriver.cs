@@ -119,7 +119,7 @@ public abstract class NodeDriver(Instant now)
     {
         SetStatus(state, text, now);
         if (delay is null)
-            _backoff = _backoff == default ? InitialBackoff : _backoff * 2 > BackoffMax ? BackoffMax : _backoff * 2;
+            _backoff = new Backoff(InitialBackoff, BackoffMax).Next(_backoff);
         _backoffUntil = now + (delay ?? _backoff);
     }
 

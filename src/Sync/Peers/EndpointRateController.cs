@@ -1,3 +1,5 @@
+using OpSync.Codec.Primitives;
+
 namespace OpSync.Sync.Peers;
 
 /// <summary>Adapts the call rate and the batch size for one RPC endpoint to its rate limit.</summary>
@@ -151,8 +153,7 @@ public sealed class EndpointRateController
             // The batch may exceed the provider's burst size, or the daily quota may be exhausted.
             _wasTooMany = true;
             _callsMax = Math.Max(1, Math.Min(_callsMax, calls / 4));
-            TimeSpan backoff = InitialBackoff * (1 << Math.Min(_emptyInRow++, 10));
-            TimeSpan until = now + (backoff < BackoffMax ? backoff : BackoffMax);
+            TimeSpan until = now + new Backoff(InitialBackoff, BackoffMax).After(_emptyInRow++);
             if (until > _backoffUntil) _backoffUntil = until;
             return;
         }

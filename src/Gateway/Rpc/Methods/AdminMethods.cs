@@ -70,7 +70,7 @@ internal sealed class AdminMethods(
         long start = time.GetTimestamp();
         IBlockReaderGrain reader = grains.GetReader(call.Chain.ChainId);
         BlockPostOutcome last = default;
-        for (TimeSpan delay = PollFirst; ; delay = delay * 2 < PollMax ? delay * 2 : PollMax)
+        for (TimeSpan delay = PollFirst; ; delay = new Backoff(PollFirst, PollMax).Next(delay))
         {
             // Once the block is queued, poll only its rank, which is cheap. If the writer's queue was full, post again.
             BlockPostResult result = last != BlockPostOutcome.Queued

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Gateway.Endpoints;
@@ -94,7 +95,7 @@ internal sealed class PeerAdminMethods(IGrainFactory grains, GatewaySettings set
         PeerReport report = await grains.GetChain(call.Chain.ChainId)
             .AddPeer(id, [PeerAddress.Clean(address)], configured: false);
         long start = time.GetTimestamp();
-        for (TimeSpan delay = PollFirst; !report.Connected; delay = delay * 2 < PollMax ? delay * 2 : PollMax)
+        for (TimeSpan delay = PollFirst; !report.Connected; delay = new Backoff(PollFirst, PollMax).Next(delay))
         {
             if (time.GetElapsedTime(start) >= settings.RpcLimits.ConnectTimeout)
                 throw RpcException.Server(

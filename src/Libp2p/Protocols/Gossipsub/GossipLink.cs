@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Codec.Primitives;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multistream;
 using OpSync.Libp2p.Streams;
@@ -72,7 +73,7 @@ internal sealed class GossipLink(
         bool isFirst = true;
         for (TimeSpan backoff = default;
             ;
-            backoff = TimeSpan.FromTicks(Math.Clamp(2 * backoff.Ticks, BackoffMin.Ticks, BackoffMax.Ticks)))
+            backoff = new Backoff(BackoffMin, BackoffMax).Next(backoff))
         {
             OpenResult open = await swarm.OpenStreamAsync(peer, GossipProtocols.All, _stop.Token);
             if (open.IsOpened)
