@@ -13,7 +13,8 @@ internal static class AlertsCommand
         Option<string?> config = Flag.Of<string?>(
             "--config", "FILE", "Configuration that names the receivers; without it opsync.json of this directory");
         Option<bool> json = new("--json") { Description = "Print JSON" };
-        Command attempt = new("try", "Post a trial message to each receiver of alerts.webhook.") { config, json };
+        Command attempt = new("test", "Send a test notification to each receiver in alerts.webhook.") { config, json };
+        attempt.Aliases.Add("try");
         attempt.SetAction(async (parsed, cancellationToken) =>
         {
             SettingValues values = AmbientConfig.Read(parsed.GetValue(config));

@@ -28,7 +28,7 @@ internal static class Examples
         ["gateway"] = ["opsync gateway --config opsync.json --postgres 'Host=10.0.0.5;Database=opsync'"],
         ["status"] = ["opsync status", "opsync status --watch", "opsync status --exit-code"],
         ["incidents"] = ["opsync incidents", "opsync incidents --chain op-mainnet"],
-        ["alerts"] = ["opsync alerts try", "opsync alerts try --config opsync.json"],
+        ["alerts"] = ["opsync alerts test", "opsync alerts test --config opsync.json"],
         ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],
         ["health"] = ["opsync health --config opsync.json"],
         ["demo"] = ["opsync demo", "opsync demo --tour"],
@@ -44,13 +44,13 @@ internal static class Examples
         ["peers add"] = ["opsync peers add /ip4/10.0.0.7/tcp/9222/p2p/16Uiu2HAm26wEWvZ2veJ1wz7PqcWs4HhAfBXKsj7YQCuLsYvVcsSR"],
         ["nodes"] =
         [
-            "opsync nodes", "opsync nodes pause replica-1", "opsync nodes pause --all --for 1h --why 'The switch is replaced.'",
-            "opsync nodes turn --all -- ./upgrade.sh",
+            "opsync nodes", "opsync nodes pause replica-1", "opsync nodes pause --all --for 1h --reason 'Switch upgrade'",
+            "opsync nodes rolling-restart --all -- ./upgrade.sh",
         ],
-        ["nodes turn"] =
+        ["nodes rolling-restart"] =
         [
-            "opsync nodes turn --all -- ./upgrade.sh",
-            "opsync nodes turn replica-1 replica-2 --at-once 2 --settle 5m -- ssh admin@10.0.0.5 restart-client",
+            "opsync nodes rolling-restart --all -- ./upgrade.sh",
+            "opsync nodes rolling-restart replica-1 replica-2 --max-unavailable 2 --min-ready 5m -- ./restart.sh",
         ],
         ["nodes add"] =
         [

@@ -36,12 +36,12 @@ internal static class NodesCommand
     private static Command Pause(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
     {
         Option<TimeSpan?> length = Durations.Option("--for", "It ends by itself after this time");
-        Option<string?> reason = new("--why") { Description = "Why, for everybody to see; with --for", HelpName = "TEXT" };
+        Option<string?> reason = Flag.Of<string?>("--reason", "TEXT", "Reason to show in the status; requires --for", "--why");
         return Switch(
             remote, nodes, new Command("pause", "Hand a node no more blocks until it is resumed.") { length, reason }, parsed =>
             {
                 if (parsed.GetValue(length) is not { } time)
-                    return parsed.GetValue(reason) is null ? "" : throw new UsageException("--why goes with --for TIME.");
+                    return parsed.GetValue(reason) is null ? "" : throw new UsageException("--reason requires --for TIME.");
                 return string.Create(CultureInfo.InvariantCulture, $"?seconds={time.TotalSeconds:F0}")
                     + (parsed.GetValue(reason) is { } text ? "&why=" + Uri.EscapeDataString(text) : "");
             }, length);

@@ -8,37 +8,42 @@ using OpSync.Hosting;
 
 namespace OpSync.Cli.Nodes;
 
-/// <c>opsync nodes turn</c>: performs a rolling restart, running a script for each node while enough other nodes are at the tip.
+/// <summary><c>opsync nodes rolling-restart</c>: runs a script for each node while enough other nodes are at the tip.</summary>
 internal static class RollingRestartCommand
 {
     public static Command Create(RemoteOptions remote, Argument<string[]> names)
     {
-        Option<bool> all = new("--all") { Description = "All nodes that nobody has paused" };
-        Option<int?> maxUnavailable =
-            new("--at-once") { Description = "Nodes that may be away at a time; 1 without it", HelpName = "N" };
+        Option<bool> all = new("--all") { Description = "All nodes that are not paused" };
+        Option<int?> maxUnavailable = Flag.Of<int?>(
+            "--max-unavailable", "N", "Maximum number of nodes that restart at the same time (default: 1)", "--at-once");
         Option<int?> minAvailable = Flag.Of<int?>(
-            "--least-at-tip", "N", "So many other nodes of the chain stay at the tip; without it all but a tenth");
+            "--min-available", "N", "Minimum number of other nodes of the chain at the tip (default: all but a tenth)",
+            "--least-at-tip");
         Option<TimeSpan?> minReady = Durations.Option(
-            "--settle", "A node has to be at the tip for so long before the next one goes; 60s without it");
+            "--min-ready", "Time that a node must stay at the tip before the next one restarts (default: 60s)", "--settle");
         Option<TimeSpan?> drain = Durations.Option(
-            "--drain", "Time that load balancers have to leave a node before its script begins; 10s without it");
+            "--drain", "Time for load balancers to drain a node before its script starts (default: 10s)");
         Option<TimeSpan?> progressTimeout = Durations.Option(
-            "--patience", "Stop the turn if a node gets no nearer to the tip for this long; 10m without it");
-        Option<bool> fromStart = new("--anew") { Description = "Begin with the first node, however far an earlier turn came" };
+            "--progress-timeout", "Stop if a restarted node makes no progress for this time (default: 10m)", "--patience");
+        Option<bool> fromStart = new("--from-start", "--anew")
+        {
+            Description = "Start with the first node instead of resuming an interrupted rolling restart",
+        };
         Command command = new(
-            "turn", "Run a script for one node after the other, to restart or upgrade it. What follows -- is the script.")
+            "rolling-restart", "Restart or upgrade nodes by running a script for each in sequence. Put the script after '--'.")
         {
             names, all, maxUnavailable, minAvailable, minReady, drain, progressTimeout, fromStart,
         };
+        command.Aliases.Add("turn");
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string[] script = ScriptOf(parsed), given = parsed.GetValue(names) ?? [];
             string[] nodes = given[..^script.Length];
             if (script.Length == 0)
-                throw new UsageException("Give the script after two dashes: opsync nodes turn --all -- ./upgrade.sh");
-            if (nodes.Length == 0 != parsed.GetValue(all)) throw new UsageException("Give the names of nodes, or --all.");
+                throw new UsageException("Missing script. Example: opsync nodes rolling-restart --all -- ./upgrade.sh");
+            if (nodes.Length == 0 != parsed.GetValue(all)) throw new UsageException("Specify either node names or --all.");
             if (script[0].Contains('/', StringComparison.Ordinal) && !File.Exists(script[0]))
-                throw new UsageException($"There is no script '{script[0]}'.");
+                throw new UsageException($"Script '{script[0]}' not found.");
             RollingRestartPost post = new()
             {
                 Command = Guid.NewGuid().ToString("N"),
