@@ -90,7 +90,7 @@ internal static class NodesCommand
     {
         SyncModeOptions mode = new();
         Option<string?> driver = Flag.Of<string?>(
-            "--driver", "op-supernode", "If an op-supernode drives that client: it bears no second driver, and OpSync looks on");
+            "--driver", "opsync|op-supernode", "The client's only driver. With op-supernode, OpSync only monitors the client");
         Argument<string> name = new("name") { Description = "A name for it: letters, digits, dots, dashes and underscores" };
         Option<string?> chain = RemoteChain.Option("its chain");
         Option<string?> engine = Flag.Of<string?>(

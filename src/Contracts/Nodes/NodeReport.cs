@@ -133,6 +133,39 @@ public sealed record NodeReport
     /// True if the node is reachable but one call has been pending for so long that only a restart will end it.
     /// </summary>
     [Id(20), JsonIgnore] public bool IsStuck { get; init; }
+
+    /// <summary>
+    /// The latest failover from another driver to OpSync; null if there was none since this silo took the node.
+    /// </summary>
+    [Id(32), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public FailoverReport? Failover { get; init; }
+
+    /// <summary>
+    /// Number of times in the last 10 minutes that the node came back after being unreachable. Several indicate a crash loop.
+    /// </summary>
+    [Id(33), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public int RecentRestarts { get; init; }
+}
+
+/// <summary>A failover: the client's own driver stopped, and OpSync took over.</summary>
+[GenerateSerializer, Immutable, Alias("opsync.failover-report")]
+public sealed record FailoverReport
+{
+    /// <summary>Number of failovers since this silo took the node, including this one.</summary>
+    [Id(0), JsonRequired] public int Count { get; init; }
+
+    /// <summary>When OpSync took over.</summary>
+    [Id(1), JsonRequired] public DateTimeOffset At { get; init; }
+
+    /// <summary>Height at which the client's head had stalled.</summary>
+    [Id(2), JsonRequired] public ulong Block { get; init; }
+
+    /// <summary>Name of the configured op-node on the client's host; null if the driver that stopped is unknown.</summary>
+    [Id(3), JsonRequired] public string? Driver { get; init; }
+
+    /// <summary>When the other driver was back and OpSync returned to standby; null while OpSync still drives.</summary>
+    [Id(4), JsonRequired] public DateTimeOffset? FailbackAt { get; init; }
+
+    /// <summary>Height of the client's head at the failback; null while OpSync still drives.</summary>
+    [Id(5), JsonRequired] public ulong? FailbackBlock { get; init; }
 }
 
 /// <summary>A hardfork announced on L1.</summary>

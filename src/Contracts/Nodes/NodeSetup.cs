@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 
 namespace OpSync.Contracts.Nodes;
 
@@ -8,6 +9,9 @@ public sealed record NodeSetup
 {
     /// <summary>Value of the <c>driver</c> setting for an op-supernode.</summary>
     public const string Supernode = "op-supernode";
+
+    /// <summary>Value of the <c>driver</c> setting for a client that has no driver other than OpSync.</summary>
+    public const string SoleDriver = "opsync";
 
     /// <summary>The node's chain id.</summary>
     [Id(0)] public required ulong ChainId { get; init; }
@@ -48,6 +52,9 @@ public sealed record NodeSetup
     /// True if the node is driven by an op-supernode, which must be its only driver. OpSync then only monitors it.
     /// </summary>
     [Id(10)] public bool HasSupernode { get; init; }
+
+    /// <summary>True if the client has no other driver. OpSync then drives it immediately and never goes on standby.</summary>
+    [Id(11), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] public bool IsSoleDriver { get; init; }
 
     /// <summary>Parses a node URL with scheme http, https, ws or wss. An Engine API accepts all of them on one port.</summary>
     public static bool TryReadUrl(string? text, [NotNullWhen(true)] out Uri? url) =>

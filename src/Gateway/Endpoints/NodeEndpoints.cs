@@ -64,8 +64,9 @@ internal static class NodeEndpoints
         if (head is not null && (body.Engine is null || !NodeFollowDistance.TryParse(head, out _)))
             return Problem.Bad(
                 "bad-head", "head, only with engine, is newest, safe, finalized, or a time up to 30 days such as 1h.");
-        if (body.Driver is not (null or NodeSetup.Supernode) || body is { Driver: not null, Engine: null })
-            return Problem.Bad("bad-driver", $"driver, only with engine, is {NodeSetup.Supernode} or left out.");
+        if (body.Driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver)
+            || body is { Driver: not null, Engine: null })
+            return Problem.Bad("bad-driver", $"driver requires engine, and is {NodeSetup.SoleDriver} or {NodeSetup.Supernode}.");
         JwtSecret? secret = null;
         if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out secret))
             return Problem.Bad("bad-secret", "jwtSecret needs what the secret file of the client holds: 64 hex digits.");
@@ -88,7 +89,8 @@ internal static class NodeEndpoints
             SkipsStartCheck = body.SkipSyncStartCheck,
             Rpc = body.Rpc,
             Head = head,
-            HasSupernode = body.Driver is not null,
+            HasSupernode = body.Driver == NodeSetup.Supernode,
+            IsSoleDriver = body.Driver == NodeSetup.SoleDriver,
         });
         return TypedResults.Created($"/v1/nodes/{body.Name}", report);
     }

@@ -87,8 +87,11 @@ internal sealed record NodePostJson
     /// </summary>
     public string? Head { get; init; }
 
-    /// <summary>An external driver that must be the client's only driver. If set, OpSync only monitors the client.</summary>
-    [AllowedValues(null, NodeSetup.Supernode)]
+    /// <summary>
+    /// The client's only driver: <c>opsync</c>, or <c>op-supernode</c>, in which case OpSync only monitors the client. By
+    /// default, OpSync stays on standby while another driver advances the client.
+    /// </summary>
+    [AllowedValues(null, NodeSetup.Supernode, NodeSetup.SoleDriver)]
     public string? Driver { get; init; }
 
     /// <summary>Whether OpSync or the execution client itself fetches blocks when the client is far behind.</summary>

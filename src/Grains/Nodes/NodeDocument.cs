@@ -129,6 +129,11 @@ internal sealed record NodeDocument : IDocument
     /// <summary>True if the node is driven by an op-supernode, which must be its only driver.</summary>
     public bool HasSupernode { get; set; }
 
+    /// <summary>
+    /// True if the configuration declares OpSync the only driver. <see cref="IsAlone"/> is only an observation.
+    /// </summary>
+    public bool IsSoleDriver { get; set; }
+
     /// <summary>Fencing epoch: increases with each activation that drives the node.</summary>
     public long Epoch { get; set; }
 

@@ -20,7 +20,7 @@ namespace OpSync.Grains.Nodes;
 /// The sync position is not grain state: the node reports which blocks it has. After a crash, another silo resumes from there.
 /// </remarks>
 [GrainType("node")]
-internal sealed class NodeGrain(
+internal sealed partial class NodeGrain(
     [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
     SecretBox box, INodeLinks links, SyncTargetWatcher targets,
     INodePlacement placement, IHeadSourcePoller poller, TimeProvider time,
@@ -101,6 +101,7 @@ internal sealed class NodeGrain(
                 Rpc = setup.Rpc,
                 Lacks = setup.Lacks,
                 HasSupernode = setup.HasSupernode,
+                IsSoleDriver = setup.IsSoleDriver,
                 KeptAt = setup.Head,
                 Head = isSameNode ? previous.Head : null,
                 Refused = isSameNode ? previous.Refused : null,
@@ -160,6 +161,7 @@ internal sealed class NodeGrain(
             Rpc = Document.Rpc,
             Head = Document.KeptAt,
             HasSupernode = Document.HasSupernode,
+            IsSoleDriver = Document.IsSoleDriver,
         },
         IsPaused = Document.IsPaused,
         At = Document.PausedAt,
@@ -416,15 +418,6 @@ internal sealed class NodeGrain(
         Since = time.GetUtcNow(),
     };
 
-    /// <summary>Returns the node's status, with its start time converted to wall-clock time.</summary>
-    private NodeStatusView StatusOf(NodeDriver driver)
-    {
-        NodeStatus status = _pendingCall is { } pending
-            ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, Now)
-            : driver.Status;
-        return new NodeStatusView(status.State, status.Text, _steady.TimeOfDay(status.Since));
-    }
-
     /// <summary>
     /// Returns the status of a paused node. The node is still polled, so the text also shows whether it is unreachable.
     /// </summary>
@@ -434,65 +427,5 @@ internal sealed class NodeGrain(
         return new NodeStatusView(
             NodeState.Paused, (Document.PauseText + unreachableText).Trim(),
             Document.IsPaused ? Document.PausedAt : Document.PausedWithAll!.Begun);
-    }
-
-    private NodeReport BuildReport()
-    {
-        DateTimeOffset now = time.GetUtcNow();
-        ChainSpec? spec = poller.Find(Document.ChainId)?.Spec;
-        NodeStatusView? seen = _driver is { } driver ? StatusOf(driver) : null;
-        NodeStatusView status = Document.IsHalted ? PausedStatus(seen)
-            : spec is null ? new NodeStatusView(NodeState.Stopped, $"Chain {Document.ChainId} is not served here.", now)
-            : _fault is { } fault ? new NodeStatusView(NodeState.Waiting, fault, now)
-            : seen ?? new NodeStatusView(NodeState.Starting, "", now);
-        if (Document.Lacks is { } lacks && status.State == NodeState.Refusing) status = status with { Text = lacks };
-        BlockId? head = _driver?.Head ?? Document.Head, top = _heads?.Stored ?? _tip?.Top;
-        (FollowState chain, ulong? newest) = (_heads?.State ?? FollowState.Off, _heads?.Unsafe?.Id.Number);
-        ulong? due = newest ?? top?.Number;   // the block the node is expected to have
-        if (FollowDistance is { } distance)
-        {
-            newest ??= top?.Number;
-            (top, chain, due) = (_tip?.Top, FollowState.Off, _tip?.Top.Number);   // newer blocks are not sent to this node
-            if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"It is kept {distance}." };
-        }
-
-        DateTimeOffset? headAt = head is { } own ? spec?.TimeOf(own.Number) : null;
-        if (spec is not null && top is { } last)
-            status = PendingCallStatus.WithChainState(status, chain, spec.TimeOf(last.Number + 1));
-        return new NodeReport
-        {
-            Name = Name,
-            ChainId = Document.ChainId,
-            Kind = Document.Kind,
-            Address = new Uri(Document.Url).GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped),
-            SyncMode = Document.SyncMode,
-            IsConfigured = Document.IsConfigured,
-            State = status.State,
-            Text = status.Text,
-            Since = status.Since,
-            Head = head,
-            Safe = _driver?.SafeAndFinalized.Safe,
-            Finalized = _driver?.SafeAndFinalized.Finalized,
-            Top = top,
-            Newest = newest,
-            HeadAt = headAt,
-            KeptAt = Document.KeptAt,
-            LagSeconds = headAt is { } at ? Math.Round(PendingCallStatus.AgeOf(at, now).TotalSeconds, 1) : null,
-            LateSeconds = headAt is { } from
-                ? PendingCallStatus.LateBy(from, spec!.TimeOf(due ?? head!.Value.Number), chain, now).TotalSeconds : null,
-            IsSilent = seen?.State == NodeState.Unreachable,
-            BlocksPerSecond = _driver?.SpeedAt(Now) ?? 0,
-            ChecksHeads = ChecksHeads,
-            FailedCalls = _failedCalls,
-            Server = _driver?.Server is { } server ? $"{server.Address}:{server.Port}" : null,
-            Version = _driver?.Software is { } program && $"{program.Client} {program.Version}".Trim() is { Length: > 0 } version
-                ? version : null,
-            ForkTimes = _driver?.Software?.ForkTimes,
-            Announced = [.. (_driver?.Software?.Announced ?? []).Select(static f => new AnnouncedUpgrade(f.Name, f.Time))],
-            HasRpc = Document.Rpc is not null,
-            BlockSeconds = _executionTime.Seconds,
-            Facts = _driver is { } known ? NodeFactsMapper.Map(known.Facts, _steady.ClockAdjustment) : null,
-            IsStuck = _pendingCall is { } call && PendingCallStatus.IsStuck(call.Step, Now - call.Since),
-        };
     }
 }

@@ -88,8 +88,9 @@ internal sealed class NodeConfigParser(SettingValues values)
         else if (head is not null && engine is null)
             values.AddError($"{at}.head", "Only an execution client (engine) can be kept behind: an op-node reads L1 itself.");
         string? driver = values.Text($"{at}.driver");
-        if (driver is not (null or NodeSetup.Supernode))
-            values.AddError($"{at}.driver", $"'{driver}' is not {NodeSetup.Supernode}. Beside any other driver, leave it out.");
+        if (driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver))
+            values.AddError($"{at}.driver", $"'{driver}' is not {NodeSetup.Supernode} or {NodeSetup.SoleDriver}. "
+                + "Omit the setting for a client that has its own op-node.");
         else if (driver is not null && engine is null)
             values.AddError($"{at}.driver", "Only an execution client (engine) has a driver.");
         JwtSecret? secret = null;
@@ -114,7 +115,8 @@ internal sealed class NodeConfigParser(SettingValues values)
             IsConfigured = true,
             Rpc = rpc,
             Head = head,
-            HasSupernode = driver is not null,
+            HasSupernode = driver == NodeSetup.Supernode,
+            IsSoleDriver = driver == NodeSetup.SoleDriver,
         };
     }
 }

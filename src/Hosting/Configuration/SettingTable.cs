@@ -57,7 +57,7 @@ internal static class SettingTable
         new("nodes[].head", SettingKind.Text, "newest",
             "Where the client is kept: newest, safe, finalized, or a time behind the newest block, such as 1h"),
         new("nodes[].driver", SettingKind.Text, "anybody",
-            "op-supernode for a client of one: it bears no second driver, so OpSync only looks on"),
+            "opsync if the client has no other driver; op-supernode if one drives it and OpSync must only monitor"),
         new("nodes[].syncMode", SettingKind.Text, "consensus-layer",
             "Who fetches the blocks of a client that is far behind: consensus-layer (OpSync) or execution-layer (the client)"),
         new("nodes[].skipSyncStartCheck", SettingKind.Switch, "false",
