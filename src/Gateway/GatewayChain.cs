@@ -7,29 +7,20 @@ namespace OpSync.Gateway;
 /// <param name="Name">Display name, also usable in paths instead of the chain ID: letters, digits and dashes.</param>
 public sealed record GatewayChain(string Name, ChainSpec Spec)
 {
-    private volatile GatewayChain? _current;   // the latest hot-reloaded settings
-
     /// <summary>
     /// The JSON object returned by <c>optimism_rollupConfig</c>. If null, the known network's config is used, or one is generated
     /// from the chain spec, without the keys that do not affect blocks.
     /// </summary>
-    public ReadOnlyMemory<byte>? RollupConfigJson { get => _current is { } current ? current.RollupConfigJson : field; init; }
+    public ReadOnlyMemory<byte>? RollupConfigJson { get; init; }
 
     /// <summary>Trusted sources of safe, finalized and L1 references. If empty, requests for those references fail.</summary>
-    public IReadOnlyList<TrustedSourceSettings> Sources { get => _current?.Sources ?? field; init; } = [];
+    public IReadOnlyList<TrustedSourceSettings> Sources { get; init; } = [];
 
     /// <summary>
     /// Whether blocks posted by an administrator are trusted and stored with rank "configured". Otherwise a block is stored only
     /// if an anchor or a stored block references it, and is quarantined until then.
     /// </summary>
-    public bool TrustPostedBlocks { get => _current?.TrustPostedBlocks ?? field; init; }
+    public bool TrustPostedBlocks { get; init; }
 
     public ulong ChainId => Spec.ChainId;
-
-    /// <summary>Applies reloaded hardfork times, trusted sources and the trust setting for posted blocks.</summary>
-    internal void Update(GatewayChain current)
-    {
-        Spec.AdoptForkTimes(current.Spec);
-        _current = current;
-    }
 }

@@ -1,27 +1,17 @@
 using System.Globalization;
+using Microsoft.Extensions.Options;
 
 namespace OpSync.Gateway;
 
-/// <summary>The chains of the gateway, found by id or name.</summary>
-public sealed class GatewayChains
+/// <summary>Finds the current snapshot of a chain by ID or name. The set of chains changes only on restart.</summary>
+public sealed class GatewayChains(IOptionsMonitor<GatewaySettings> settings)
 {
-    private readonly Dictionary<ulong, GatewayChain> _byId;
-    private readonly Dictionary<string, GatewayChain> _byName;
-
-    /// <exception cref="ArgumentException">An ID or name is duplicated.</exception>
-    public GatewayChains(GatewaySettings settings)
-    {
-        All = settings.Chains;
-        _byId = All.ToDictionary(c => c.ChainId);
-        _byName = All.ToDictionary(c => c.Name, StringComparer.OrdinalIgnoreCase);
-    }
-
-    public IReadOnlyList<GatewayChain> All { get; }
+    public IReadOnlyList<GatewayChain> All => settings.CurrentValue.Chains;
 
     /// <summary>The chain with this decimal id or name, or null.</summary>
     public GatewayChain? Find(string text) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id)
         ? Find(id)
-        : _byName.GetValueOrDefault(text);
+        : All.FirstOrDefault(c => c.Name.Equals(text, StringComparison.OrdinalIgnoreCase));
 
-    public GatewayChain? Find(ulong chainId) => _byId.GetValueOrDefault(chainId);
+    public GatewayChain? Find(ulong chainId) => All.FirstOrDefault(c => c.ChainId == chainId);
 }

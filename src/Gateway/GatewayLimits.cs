@@ -77,4 +77,10 @@ public sealed record GatewayLimits
 
     /// <summary>How long an idempotency key is cached.</summary>
     public TimeSpan IdempotencyAge { get; init; } = TimeSpan.FromHours(24);
+
+    internal (long Total, long PerCaller) Streams => (StreamsMax, CallerStreamsMax);
+
+    internal (long Total, long PerCaller) Subscribers => (SubscribersMax, CallerSubscribersMax);
+
+    internal (long Total, long PerCaller) BlockBytes => (BlockBytesMax, CallerBlockBytesMax);
 }

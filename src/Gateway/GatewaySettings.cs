@@ -11,8 +11,6 @@ namespace OpSync.Gateway;
 /// </summary>
 public sealed record GatewaySettings
 {
-    private volatile GatewaySettings? _current;   // the latest hot-reloaded settings
-
     public required IReadOnlyList<GatewayChain> Chains { get; init; }
 
     /// <summary>The cluster to connect to, or null if a silo runs in the same host.</summary>
@@ -25,18 +23,18 @@ public sealed record GatewaySettings
     public const int DefaultPort = 8645;
 
     /// <summary>Access tokens. With no tokens and no <see cref="JwtSecret"/>, local callers have full access.</summary>
-    public IReadOnlyList<GatewayToken> Tokens { get => _current?.Tokens ?? field; init; } = [];
+    public IReadOnlyList<GatewayToken> Tokens { get; init; } = [];
 
     /// <summary>32-byte secret for HS256 JWTs as used by the Engine API, or null. Such JWTs grant every scope.</summary>
-    public JwtSecret? JwtSecret { get => _current is { } current ? current.JwtSecret : field; init; }
+    public JwtSecret? JwtSecret { get; init; }
 
     /// <summary>Reads need no token.</summary>
-    public bool OpenRead { get => _current?.OpenRead ?? field; init; }
+    public bool OpenRead { get; init; }
 
     /// <summary>
     /// Allowed host names, in addition to IP addresses and localhost. Empty allows any name. Protects against DNS rebinding.
     /// </summary>
-    public IReadOnlyList<string> Hosts { get => _current?.Hosts ?? field; init; } = [];
+    public IReadOnlyList<string> Hosts { get; init; } = [];
 
     /// <summary>Wildcard for <see cref="CorsOrigins"/>.</summary>
     public const string EveryOrigin = "*";
@@ -47,9 +45,9 @@ public sealed record GatewaySettings
     /// </summary>
     public IReadOnlyList<string> CorsOrigins { get; init; } = [];
 
-    public GatewayLimits Limits { get => _current?.Limits ?? field; init; } = new();
+    public GatewayLimits Limits { get; init; } = new();
 
-    public RpcLimits RpcLimits { get => _current?.RpcLimits ?? field; init; } = new();
+    public RpcLimits RpcLimits { get; init; } = new();
 
     /// <summary>OTLP endpoint for metrics and traces, or null to disable export.</summary>
     public Uri? OtlpEndpoint { get; init; }
@@ -63,16 +61,23 @@ public sealed record GatewaySettings
     public bool HasCredentials => Tokens.Count > 0 || JwtSecret is not null;
 
     /// <summary>
-    /// Applies the settings that support hot reload: credentials, limits, and the chains' trusted sources and hardfork times.
+    /// Returns a copy with the settings that support hot reload taken from another snapshot. Each chain keeps its name and its
+    /// shared <see cref="GatewayChain.Spec"/>.
     /// </summary>
-    public void Update(GatewaySettings current)
+    public GatewaySettings WithReloaded(GatewaySettings updated) => this with
     {
-        _current = current;
-        foreach (GatewayChain chain in Chains)
-        {
-            if (current.Chains.FirstOrDefault(c => c.ChainId == chain.ChainId) is { } newer) chain.Update(newer);
-        }
-    }
+        Tokens = updated.Tokens,
+        JwtSecret = updated.JwtSecret,
+        OpenRead = updated.OpenRead,
+        Hosts = updated.Hosts,
+        Limits = updated.Limits,
+        RpcLimits = updated.RpcLimits,
+        Chains =
+        [
+            .. Chains.Select(chain => (updated.Chains.FirstOrDefault(c => c.ChainId == chain.ChainId) ?? chain)
+                with { Name = chain.Name, Spec = chain.Spec }),
+        ],
+    };
 }
 
 /// <summary>A configured access token. Holds only the hash, never the token itself.</summary>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Gateway.Hosting;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
@@ -150,6 +151,7 @@ internal static class ServerHost
         bool isStopping = false;
         console.AddLogging(
             builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
+        new ReloadableOptions<ServiceConfig>(plan).AddTo(builder.Services);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);
         if (stores is not null)
@@ -177,7 +179,6 @@ internal static class ServerHost
 
         if (stores is not null)
         {
-            builder.Services.AddSingleton(plan);
             builder.Services.AddSingleton<ConfigApplier>();
             builder.Services.AddHostedService<StartupConfigService>();
             builder.Services.AddSingleton<NodeFinders>();

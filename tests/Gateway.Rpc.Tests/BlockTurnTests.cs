@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.Json;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Serving;
 using OpSync.Demo.Samples;
 using OpSync.Gateway.Rpc.Tests.Kit;
@@ -111,7 +112,8 @@ public sealed class BlockTurnTests
             IGrainFactory grains = DispatchProxy.Create<IGrainFactory, Reader>();
             Reader = (Reader)grains;
             Blocks = new BlockResolver(
-                grains, null!, new GenesisBlocks(grains, TimeProvider.System), null!, _settings, TimeProvider.System, _metrics);
+                grains, null!, new GenesisBlocks(grains, TimeProvider.System), null!,
+                new ReloadableOptions<GatewaySettings>(_settings), TimeProvider.System, _metrics);
         }
 
         public BlockResolver Blocks { get; }

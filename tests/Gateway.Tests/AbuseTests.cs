@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Tests.Kit;
@@ -95,19 +96,19 @@ public sealed class AbuseTests
     {
         await using TestGateway door = await TestGateway.OpenAsync(
             new GatewayLimits { BodyBytesMax = 1_024, BlockBytesMax = 16 << 20 });
-        GatewaySettings settings = door.Services.GetRequiredService<GatewaySettings>();
+        ReloadableOptions<GatewaySettings> settings = door.Services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
         CallerBudget blocks = door.Services.GetRequiredService<CallerBudget>();
         CallerBudget answers = door.Services.GetRequiredService<RpcBudgets>().Responses;
         string body = new(' ', 2_000);
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.RequestEntityTooLarge);
         Assert.Equal((1, 5), (CallersWithRoom(blocks), CallersWithRoom(answers)));
 
-        GatewaySettings first = settings with { };
-        settings.Update(first with { Limits = new GatewayLimits(), RpcLimits = new RpcLimits { AnswersBytesMax = 48 << 20 } });
+        GatewaySettings first = settings.CurrentValue;
+        settings.Publish(first with { Limits = new GatewayLimits(), RpcLimits = new RpcLimits { AnswersBytesMax = 48 << 20 } });
         await door.PostAsync("/v1/ranges", body, HttpStatusCode.BadRequest);
         Assert.Equal((3, 2), (CallersWithRoom(blocks), CallersWithRoom(answers)));
 
-        settings.Update(first with { Limits = new GatewayLimits { ConnectionsMax = 0 } });
+        settings.Publish(first with { Limits = new GatewayLimits { ConnectionsMax = 0 } });
         using HttpClient late = door.NewClient();
         await Assert.ThrowsAnyAsync<Exception>(() => late.GetAsync("/healthz", Token));
 

@@ -99,9 +99,9 @@ public sealed class JsonWebTokenTests
     public void A_secret_opens_nothing_as_a_plain_token_and_a_jwt_nothing_without_a_secret()
     {
         FakeTime time = new();
-        TokenRegistry book = new(static () => [], static () => TestGateway.JwtSecret, time);
+        TokenRegistry book = new([], TestGateway.JwtSecret, time);
         TokenRegistry plain = new(
-            static () => [new GatewayToken("reader", TestGateway.Reader.Hash, GatewayScopes.Read)], static () => null, time);
+            [new GatewayToken("reader", TestGateway.Reader.Hash, GatewayScopes.Read)], null, time);
         string jwt = JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow());
 
         Assert.Equal(GatewayScopes.All, book.Find(jwt)!.Scopes);
@@ -123,11 +123,10 @@ public sealed class JsonWebTokenTests
     {
         FakeTime time = new();
         JwtSecret next = new(Enumerable.Repeat((byte)9, 32).ToArray());
-        JwtSecret file = TestGateway.JwtSecret;
-        TokenRegistry book = new(static () => [], () => file, time);
+        TokenRegistry book = new([], TestGateway.JwtSecret, time);
         Assert.NotNull(book.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
 
-        file = next;
+        book = new TokenRegistry([], next, time);
         Assert.NotNull(book.Find(JsonWebToken.Create(next, time.GetUtcNow())));
         Assert.Null(book.Find(JsonWebToken.Create(TestGateway.JwtSecret, time.GetUtcNow())));
     }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Grains.Documents;
@@ -239,8 +240,8 @@ public sealed class World
         silo.Add(new WindowShares(Plan.Budget - ByteBudget.Reserve, WindowShares.BlocksDefault));
         silo.Add(new SourceFailoverClient(silo.Grains, Time, NullLogger<SourceFailoverClient>.Instance));
         silo.Add(Options.Create(Plan.RangeOptions));
-        silo.Add(Options.Create(Plan.PeerOptions));
-        silo.Add(Options.Create(new RpcEndpointLimits()));
+        silo.Add<IOptionsMonitor<PeerPolicyOptions>>(new ReloadableOptions<PeerPolicyOptions>(Plan.PeerOptions));
+        silo.Add<IOptionsMonitor<RpcEndpointLimits>>(new ReloadableOptions<RpcEndpointLimits>(new RpcEndpointLimits()));
         silo.Add(Options.Create(Plan.Access));
         silo.Add(StubProxy.Of<IHostApplicationLifetime>(static (_, _) => CancellationToken.None));
         silo.Add(new SecretBox([]));

@@ -91,16 +91,16 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Equal(
             ["alerts.webhook", "chains[op-mainnet]", "fetch.headers", "http.tokens[reader]"], changes.Names);
         Assert.Empty(changes.Restart);
-        Assert.Equal("k2", Assert.Single(One<ConfigChange.Keys>().Current.For(new Uri("https://rpc.example/v1"))).Value);
+        Assert.Equal("k2", Assert.Single(One<ConfigChange.Silo>().Current.Keys.For(new Uri("https://rpc.example/v1"))).Value);
         Assert.Equal("Bearer b", One<ConfigChange.Chain>().Current.Following.Sources[0].Headers[0].Value);
         Assert.Equal(Hash("two"), One<ConfigChange.Access>().Current.Tokens[0].Hash);
-        Assert.Equal("https://hooks.example/1", One<ConfigChange.Alerts>().Current.Urls[0].ToString());
+        Assert.Equal("https://hooks.example/1", One<ConfigChange.Silo>().Current.Webhooks.Urls[0].ToString());
         Assert.True(running.Chains[0].Following.IsEquivalentTo(One<ConfigChange.Chain>().Current.Following));
 
         // The gateway looks at its settings for each request.
-        GatewaySettings served = running.Gateway!;
-        served.Update(One<ConfigChange.Access>().Current);
+        GatewaySettings served = running.Gateway!.WithReloaded(One<ConfigChange.Access>().Current);
         Assert.Equal(Hash("two"), served.Tokens[0].Hash);
+        Assert.Equal(Hash("one"), running.Gateway.Tokens[0].Hash);
 
         T One<T>() => Assert.Single(changes.Steps.OfType<T>());
     }
@@ -306,7 +306,7 @@ public sealed class ConfigDiffTests : IDisposable
 
         ConfigDiff early = At(Time - 1, late.Plan);
         Assert.Empty(early.Restart);
-        started.Gateway!.Update(Assert.Single(early.Steps.OfType<ConfigChange.Access>()).Current);
+        served.AdoptForkTimes(Assert.Single(early.Steps.OfType<ConfigChange.Chain>()).Current.Spec);
         Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
 
         // Once it has passed, nobody takes it back; and another change leaves it as it is.
@@ -314,7 +314,7 @@ public sealed class ConfigDiffTests : IDisposable
         Write("opsync.json", """{ "chains": [ { "rollup": "rollup.json", "name": "mine", "keep": "30d" } ] }""");
         ConfigDiff back = At(Time, early.Plan);
         Assert.Equal(["chains[mine].rollup"], back.Restart);
-        started.Gateway.Update(Assert.Single(back.Steps.OfType<ConfigChange.Access>()).Current);
+        served.AdoptForkTimes(Assert.Single(back.Steps.OfType<ConfigChange.Chain>()).Current.Spec);
         Assert.Equal(Fork.Lagoon, served.ForkAt(Time));
         Assert.Equal(Fork.Lagoon, Assert.Single(back.Steps.OfType<ConfigChange.Chain>()).Current.Spec.ForkAt(Time));
 
@@ -335,13 +335,13 @@ public sealed class ConfigDiffTests : IDisposable
         Assert.Empty(changes.Restart);
         Assert.True(Assert.Single(changes.Steps.OfType<ConfigChange.Chain>()).HasOtherRate);
         SiloSettings silo = started.Silo;
-        silo.Reload(Assert.Single(changes.Steps.OfType<ConfigChange.Others>()).Current);
+        silo = silo.WithReloaded(Assert.Single(changes.Steps.OfType<ConfigChange.Silo>()).Current);
         Assert.Equal((7, 8, 9, "two"), (silo.Peers.Rate, silo.Endpoints.Rate, silo.Serve.PeerRate, silo.Pair!.Token));
 
         Write("opsync.json", Config());
         changes = ConfigDiff.Find(started, changes.Plan, source.Read(out _)!);
         Assert.Equal(["pair.token", "pair.url"], changes.Restart.Order());
-        silo.Reload(Assert.Single(changes.Steps.OfType<ConfigChange.Others>()).Current);
+        silo = silo.WithReloaded(Assert.Single(changes.Steps.OfType<ConfigChange.Silo>()).Current);
         Assert.Equal((20, "two"), (silo.Serve.PeerRate, silo.Pair!.Token));
     }
 

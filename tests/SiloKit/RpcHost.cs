@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts;
 using OpSync.Gateway;
 using OpSync.Gateway.Rpc;
 using OpSync.Libp2p.Identity;
@@ -94,7 +95,7 @@ internal sealed class RpcHost : IAsyncDisposable
                         : throw new ArgumentException(listen, nameof(listen))
                 ],
         });
-        builder.Services.AddSingleton(settings);
+        new ReloadableOptions<GatewaySettings>(settings).AddTo(builder.Services);
         if (over is not null)
             builder.Services.AddSingleton<IGrainFactory>(s => over(s.GetRequiredService<IClusterClient>()));
         builder.Services.AddOpSyncRpc();

@@ -21,7 +21,7 @@ public sealed class ChainSpec
 
     private readonly ulong? _denimTime;
 
-    private volatile ChainSpec? _updated;   // the latest hot-reloaded settings
+    private volatile ForkTimes _forkTimes;   // replaced as a whole
 
     /// <summary>Creates a chain.</summary>
     /// <param name="chainId">L2 chain id.</param>
@@ -43,7 +43,7 @@ public sealed class ChainSpec
         Genesis = genesis;
         GenesisTime = genesisTime;
         L1Genesis = l1Genesis;
-        Forks = forks;
+        _forkTimes = new ForkTimes(forks, default);
         _blockTimes = blockTimes.ToArray();
         _startTimes = new UInt128[blockTimes.Length];
         _startTimes[0] = (UInt128)genesisTime * MillisecondsPerSecond;
@@ -72,7 +72,7 @@ public sealed class ChainSpec
     public ulong SequencingWindow { get; init; } = SequencingWindowDefault;
 
     /// <summary>Fork times.</summary>
-    public ForkSchedule Forks { get => _updated?.Forks ?? field; private init; }
+    public ForkSchedule Forks => _forkTimes.Forks;
 
     /// <summary>When Denim becomes active, in seconds since 1970; null where it is not planned. Only Base has it.</summary>
     public ulong? DenimTime
@@ -84,7 +84,11 @@ public sealed class ChainSpec
     /// <summary>
     /// Activation times of Base's hardforks before Denim. They do not affect the block format, but are part of the fork ID.
     /// </summary>
-    public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks { get => _updated?.BaseForks ?? field; init; }
+    public (ulong? Azul, ulong? Beryl, ulong? Cobalt) BaseForks
+    {
+        get => _forkTimes.Base;
+        init => _forkTimes = _forkTimes with { Base = value };
+    }
 
     /// <summary>Whether this is a Base chain, which has its own hardforks and execution clients.</summary>
     public bool IsBaseChain => DenimTime is not null || BaseForks != default;
@@ -116,10 +120,7 @@ public sealed class ChainSpec
     }
 
     /// <summary>Adopts the hardfork times of another spec that <see cref="CanAdoptForkTimes"/> has accepted.</summary>
-    public void AdoptForkTimes(ChainSpec now)
-    {
-        if (now != this) _updated = now;
-    }
+    public void AdoptForkTimes(ChainSpec updated) => _forkTimes = updated._forkTimes;
 
     /// <summary>The latest fork that is active at a time.</summary>
     public Fork ForkAt(ulong timestamp) => Forks.At(timestamp);
@@ -201,4 +202,6 @@ public sealed class ChainSpec
         _startTimes[entry] + (UInt128)(number - _blockTimes[entry].FromNumber) * _blockTimes[entry].Milliseconds;
 
     private static ulong Saturate(UInt128 value) => value > ulong.MaxValue ? ulong.MaxValue : (ulong)value;
+
+    private sealed record ForkTimes(ForkSchedule Forks, (ulong? Azul, ulong? Beryl, ulong? Cobalt) Base);
 }

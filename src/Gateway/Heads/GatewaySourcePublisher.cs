@@ -12,7 +12,7 @@ namespace OpSync.Gateway.Heads;
 /// A silo usually has them in its own configuration. Otherwise it loses them on restart, so they are sent repeatedly.
 /// </remarks>
 internal sealed class GatewaySourcePublisher(
-    HeadsReportCache views, IGrainFactory grains, GatewaySettings settings,
+    HeadsReportCache views, IGrainFactory grains, GatewayChains chains,
     TimeProvider time, ILogger<GatewaySourcePublisher> log)
     : BackgroundService
 {
@@ -24,8 +24,9 @@ internal sealed class GatewaySourcePublisher(
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
         [
             Task.Delay(Timeout.Infinite, stoppingToken),   // keep running even without chains
-            .. settings.Chains.Select(c => Loop.RunPeriodicAsync(
-                PollInterval, time, _ => ReconcileAsync(c), e => RpcLog.SourceNotOffered(log, c.ChainId, e), stoppingToken)),
+            .. chains.All.Select(static c => c.ChainId).Select(id => Loop.RunPeriodicAsync(
+                PollInterval, time, _ => ReconcileAsync(chains.Find(id)!), e => RpcLog.SourceNotOffered(log, id, e),
+                stoppingToken)),
         ]);
 
     private async Task ReconcileAsync(GatewayChain chain)

@@ -15,6 +15,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Net.Http.Headers;
+using OpSync.Contracts;
 using OpSync.Gateway.Dashboard;
 using OpSync.Gateway.Endpoints;
 using OpSync.Gateway.Json;
@@ -69,7 +70,8 @@ public static class GatewayHosting
         }
 
         services.TryAddSingleton(TimeProvider.System);
-        services.AddSingleton(settings);
+        ReloadableOptions<GatewaySettings> current = new(settings);
+        current.AddTo(services);
         services.AddSingleton(settings.Limits);
         services.AddSingleton<GatewayChains>();
         services.AddSingleton<ChainViewCache>();
@@ -83,9 +85,7 @@ public static class GatewayHosting
         services.AddSingleton<LiveFeeds>();
         services.AddSingleton<BlockStream>();
         services.AddSingleton<BlockLoader>();
-        services.AddSingleton(new CallerBudget(() => (settings.Limits.BlockBytesMax, settings.Limits.CallerBlockBytesMax)));
-        services.AddSingleton(s => new TokenRegistry(
-            () => settings.Tokens, () => settings.JwtSecret, s.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(new CallerBudget(() => current.CurrentValue.Limits.BlockBytes));
         services.AddSingleton<PrometheusScrape>();
         services.AddSingleton<FleetMetrics>();
         services.AddSingleton<GatewayMetrics>();
@@ -130,7 +130,7 @@ public static class GatewayHosting
         services.AddSingleton<CallerMetrics>();
         services.AddSingleton<CallerRateLimiter>();
         services.AddRequestTimeouts(o => o.DefaultPolicy = new RequestTimeoutPolicy { Timeout = settings.Limits.RequestTimeout });
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(k => Configure(k, settings));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(k => Configure(k, current));
         return builder;
     }
 
@@ -208,8 +208,9 @@ public static class GatewayHosting
                 "OpSync-Block-Number", "OpSync-Block-Hash", "OpSync-First");
     }
 
-    private static void Configure(KestrelServerOptions kestrel, GatewaySettings settings)
+    private static void Configure(KestrelServerOptions kestrel, ReloadableOptions<GatewaySettings> current)
     {
+        GatewaySettings settings = current.CurrentValue;
         GatewayLimits limits = settings.Limits;
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxConcurrentUpgradedConnections = settings.RpcLimits.SocketsMax;
@@ -231,7 +232,8 @@ public static class GatewayHosting
         }
 
         ConnectionGate gate = new(
-            () => Math.Min(connectionsMax, settings.Limits.ConnectionsMax), services.GetRequiredService<CallerMetrics>(),
+            () => Math.Min(connectionsMax, current.CurrentValue.Limits.ConnectionsMax),
+            services.GetRequiredService<CallerMetrics>(),
             services.GetRequiredService<TimeProvider>(), log);
         foreach (IPEndPoint endpoint in settings.Listen)
         {

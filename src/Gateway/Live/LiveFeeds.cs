@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
 
@@ -8,7 +9,8 @@ namespace OpSync.Gateway.Live;
 
 /// <summary>The live event feeds and the subscriber limits.</summary>
 internal sealed class LiveFeeds(
-    GatewaySettings settings, LiveSource source, TimeProvider time, IHostApplicationLifetime lifetime, CallerMetrics metrics,
+    IOptionsMonitor<GatewaySettings> settings, LiveSource source,
+    TimeProvider time, IHostApplicationLifetime lifetime, CallerMetrics metrics,
     ILogger<LiveFeeds> log) : Feeds<LiveFeed>(lifetime, log)
 {
     /// <summary>Identifies this process instance in event IDs. The number appended to it identifies the feed instance.</summary>
@@ -18,7 +20,7 @@ internal sealed class LiveFeeds(
 
     public StreamSlots Slots { get; } = new(
         "streams of events", nameof(GatewayLimits.SubscribersMax),
-        () => (settings.Limits.SubscribersMax, settings.Limits.CallerSubscribersMax), metrics);
+        () => settings.CurrentValue.Limits.Subscribers, metrics);
 
     public LiveFeed Enter(LiveSubject subject) => Enter(
         subject,

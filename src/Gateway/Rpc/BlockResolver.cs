@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Json;
 using OpSync.Codec.Keccak;
 using OpSync.Codec.OpStack;
@@ -19,7 +20,7 @@ namespace OpSync.Gateway.Rpc;
 /// </summary>
 internal sealed class BlockResolver(
     IGrainFactory grains, HeadsReportCache heads, GenesisBlocks genesis,
-    LatestBlocks latest, GatewaySettings settings, TimeProvider time,
+    LatestBlocks latest, IOptionsMonitor<GatewaySettings> settings, TimeProvider time,
     CallerMetrics metrics) : IDisposable
 {
     /// <summary>
@@ -30,9 +31,9 @@ internal sealed class BlockResolver(
     /// <summary>Smaller blocks are decoded inline, which is faster than switching threads.</summary>
     private const int SmallBytes = 64 << 10;
 
-    private readonly BlockThreads _threads = new(() => settings.RpcLimits.BlocksMax);
+    private readonly BlockThreads _threads = new(() => settings.CurrentValue.RpcLimits.BlocksMax);
     private readonly SizedLruCache<StoredPayload> _cache = new(CacheBytes, static block => block.Wire.Length);
-    private readonly CallerBudget _slots = new(() => (settings.RpcLimits.BlocksMax, settings.RpcLimits.CallerBlocksMax));
+    private readonly CallerBudget _slots = new(() => settings.CurrentValue.RpcLimits.Blocks);
 
     public delegate void Writer(Utf8JsonWriter result, ExecutionPayloadView payload);
 
@@ -167,7 +168,7 @@ internal sealed class BlockResolver(
     public async ValueTask<IDisposable> EnterAsync(RpcCall call, string what = "blocks are read")
     {
         IDisposable? slot = await _slots.TakeAsync(
-            call.Caller.Id, 1, settings.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
+            call.Caller.Id, 1, settings.CurrentValue.RpcLimits.TurnTimeout, time, call.Caller.Aborted);
         if (slot is null) metrics.Refused(nameof(RpcLimits.BlocksMax));
         return slot ?? throw new RpcException(RpcError.Busy(what));
     }

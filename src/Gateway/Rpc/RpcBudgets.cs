@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Options;
 using OpSync.Gateway.Security;
 using OpSync.Gateway.Telemetry;
 
@@ -8,15 +9,16 @@ namespace OpSync.Gateway.Rpc;
 /// </summary>
 internal sealed class RpcBudgets
 {
-    public RpcBudgets(GatewaySettings settings, CallerMetrics metrics)
+    public RpcBudgets(IOptionsMonitor<GatewaySettings> settings, CallerMetrics metrics)
     {
-        RpcLimits limits = settings.RpcLimits;
+        RpcLimits limits = settings.CurrentValue.RpcLimits;
         Bodies = new CallerBudget(limits.BodiesBytesMax, limits.CallerBodiesBytesMax);
-        Responses = new CallerBudget(() => (settings.RpcLimits.AnswersBytesMax, limits.CallerAnswersBytesMax));
+        Responses = new CallerBudget(() => (settings.CurrentValue.RpcLimits.AnswersBytesMax, limits.CallerAnswersBytesMax));
         Sockets = new StreamSlots(
             "WebSockets", nameof(RpcLimits.SocketsMax), limits.SocketsMax, limits.CallerSocketsMax, metrics);
         metrics.Watch(nameof(RpcLimits.BodiesBytesMax), () => Bodies.Used, () => limits.BodiesBytesMax);
-        metrics.Watch(nameof(RpcLimits.AnswersBytesMax), () => Responses.Used, () => settings.RpcLimits.AnswersBytesMax);
+        metrics.Watch(
+            nameof(RpcLimits.AnswersBytesMax), () => Responses.Used, () => settings.CurrentValue.RpcLimits.AnswersBytesMax);
         metrics.Watch(nameof(RpcLimits.SocketsMax), () => Sockets.Used, () => limits.SocketsMax);
     }
 

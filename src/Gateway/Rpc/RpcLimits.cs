@@ -120,4 +120,6 @@ public sealed record RpcLimits
 
     /// <summary>Maximum ranges queried by <c>eth_syncing</c>, and peers queried by <c>opp2p_peers</c>.</summary>
     public int ReportsMax { get; init; } = 256;
+
+    internal (long Total, long PerCaller) Blocks => (BlocksMax, CallerBlocksMax);
 }

@@ -16,7 +16,7 @@ namespace OpSync.Gateway.Security;
 /// </summary>
 internal sealed class BearerHandler(
     IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs,
-    UrlEncoder encoder, GatewaySettings settings, TokenRegistry tokens)
+    UrlEncoder encoder, GatewaySettings settings, TimeProvider time)
     : AuthenticationHandler<AuthenticationSchemeOptions>(options, logs, encoder)
 {
     public const string SchemeName = "Bearer";
@@ -27,18 +27,20 @@ internal sealed class BearerHandler(
 
     private const string Start = "Bearer ";
 
+    private readonly TokenRegistry _tokens = new(settings.Tokens, settings.JwtSecret, time);
+
     protected override Task<AuthenticateResult> HandleAuthenticateAsync()
     {
         StringValues header = Request.Headers.Authorization;
         if (header.Count == 0 && PathKeys.Of(Context) is { } key)
         {
-            return Task.FromResult(tokens.Find(key) is { Scopes: GatewayScopes.Read } reader
+            return Task.FromResult(_tokens.Find(key) is { Scopes: GatewayScopes.Read } reader
                 ? Success(reader.Name, reader.Scopes)
                 : AuthenticateResult.Fail("The key in the path is not known, or may do more than read."));
         }
 
         if (header.Count == 0) return Task.FromResult(Anonymous());
-        GatewayToken? token = IsBearer(header) ? tokens.Find(header.ToString()[Start.Length..].Trim()) : null;
+        GatewayToken? token = IsBearer(header) ? _tokens.Find(header.ToString()[Start.Length..].Trim()) : null;
         return Task.FromResult(token is null
             ? AuthenticateResult.Fail("The token is not known.")
             : Success(token.Name, token.Scopes));
@@ -51,7 +53,7 @@ internal sealed class BearerHandler(
         {
             return Problem.WriteAsync(
                 Context, StatusCodes.Status401Unauthorized, "unauthorized",
-                tokens.Find(key) is null
+                _tokens.Find(key) is null
                     ? "The key in the path is not known here."
                     : "This token may do more than read, and paths are written down by many: make one for this place with "
                         + "'opsync token new --scope read'.");

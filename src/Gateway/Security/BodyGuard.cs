@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Options;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Rpc;
 using OpSync.Gateway.Telemetry;
@@ -10,9 +11,11 @@ namespace OpSync.Gateway.Security;
 /// Buffers the request body within a timeout before the request is processed, because Kestrel's minimum data rate tolerates a
 /// slow sender that started fast. JSON-RPC reads its own bodies.
 /// </summary>
-internal sealed class BodyGuard(RequestDelegate next, GatewaySettings settings, TimeProvider time, CallerMetrics metrics)
+internal sealed class BodyGuard(
+    RequestDelegate next, IOptionsMonitor<GatewaySettings> settings, TimeProvider time, CallerMetrics metrics)
 {
-    private readonly CallerBudget _bodies = new(settings.Limits.BodiesBytesMax, settings.Limits.CallerBodiesBytesMax);
+    private readonly CallerBudget _bodies =
+        new(settings.CurrentValue.Limits.BodiesBytesMax, settings.CurrentValue.Limits.CallerBodiesBytesMax);
 
     public async Task InvokeAsync(HttpContext context)
     {
@@ -26,7 +29,7 @@ internal sealed class BodyGuard(RequestDelegate next, GatewaySettings settings, 
         }
 
         // Kestrel's limit was fixed at startup, so apply the current one.
-        GatewayLimits limits = settings.Limits;
+        GatewayLimits limits = settings.CurrentValue.Limits;
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)
             server.MaxRequestBodySize = limits.BodyBytesMax;
         using RequestBody body = new(_bodies, Caller.Of(context), limits.BodyBytesMax);

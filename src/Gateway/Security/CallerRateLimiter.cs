@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Threading.RateLimiting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Options;
 using OpSync.Gateway.Problems;
 using OpSync.Gateway.Telemetry;
 
@@ -15,12 +16,12 @@ internal sealed class CallerRateLimiter : IDisposable
     /// <summary>Half of the bucket's refill period.</summary>
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(50);
 
-    private readonly GatewaySettings _settings;
+    private readonly IOptionsMonitor<GatewaySettings> _settings;
     private readonly CallerMetrics _metrics;
     private readonly TimeProvider _time;
     private readonly PartitionedRateLimiter<HttpContext> _limiter;
 
-    public CallerRateLimiter(GatewaySettings settings, CallerMetrics metrics, TimeProvider time)
+    public CallerRateLimiter(IOptionsMonitor<GatewaySettings> settings, CallerMetrics metrics, TimeProvider time)
     {
         _time = time;
         _settings = settings;
@@ -66,7 +67,11 @@ internal sealed class CallerRateLimiter : IDisposable
         return true;
     }
 
-    public int RateOf(Caller caller) => HasTokenRate(caller) ? _settings.Limits.TokenRate : _settings.Limits.AnonymousRate;
+    public int RateOf(Caller caller)
+    {
+        GatewaySettings settings = _settings.CurrentValue;
+        return HasTokenRate(caller, settings) ? settings.Limits.TokenRate : settings.Limits.AnonymousRate;
+    }
 
     /// <summary>Waits for a token for one more call of an in-flight request.</summary>
     /// <remarks>
@@ -96,11 +101,11 @@ internal sealed class CallerRateLimiter : IDisposable
     public void Dispose() => _limiter.Dispose();
 
     /// <summary>If no token is configured, local callers get the token rate.</summary>
-    private bool HasTokenRate(Caller caller) => caller.HasToken || !_settings.HasCredentials;
+    private static bool HasTokenRate(Caller caller, GatewaySettings settings) => caller.HasToken || !settings.HasCredentials;
 
     private void Refused(HttpContext context)
     {
-        if (HasTokenRate(Caller.Of(context))) _metrics.Refused(nameof(GatewayLimits.TokenRate));
+        if (HasTokenRate(Caller.Of(context), _settings.CurrentValue)) _metrics.Refused(nameof(GatewayLimits.TokenRate));
         else _metrics.Refused(nameof(GatewayLimits.AnonymousRate));
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Options;
 using OpSync.Gateway.Problems;
 
 namespace OpSync.Gateway.Security;
@@ -8,7 +9,7 @@ namespace OpSync.Gateway.Security;
 /// Rejects requests intended for another OpSync instance or sent to a host name that is not allowed. IP addresses are always
 /// allowed, because DNS rebinding requires a name.
 /// </summary>
-internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
+internal sealed class HostGuard(RequestDelegate next, IOptionsMonitor<GatewaySettings> monitor)
 {
     /// <summary>
     /// Header with the peer ID of the instance that a command targets, in case another instance holds its port.
@@ -17,6 +18,7 @@ internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
 
     public Task InvokeAsync(HttpContext context)
     {
+        GatewaySettings settings = monitor.CurrentValue;
         string expected = context.Request.Headers[IdentityHeader].ToString();
         if (expected.Length > 0 && settings.Identity is { } own && own != expected)
         {
@@ -26,13 +28,13 @@ internal sealed class HostGuard(RequestDelegate next, GatewaySettings settings)
                     + "--gateway URL.");
         }
 
-        if (settings.Hosts.Count == 0 || IsAllowed(context.Request.Host.Host)) return next(context);
+        if (settings.Hosts.Count == 0 || IsAllowed(context.Request.Host.Host, settings)) return next(context);
         return Problem.WriteAsync(
             context, StatusCodes.Status421MisdirectedRequest, "wrong-host",
             "This gateway does not answer to that host name; the setting http.hosts has those it does.");
     }
 
-    private bool IsAllowed(string host) =>
+    private static bool IsAllowed(string host, GatewaySettings settings) =>
         IPAddress.TryParse(host, out _) || LocalGuard.IsLoopback(host)
         || settings.Hosts.Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase);
 }

@@ -7,9 +7,7 @@ namespace OpSync.Gateway.Security;
 
 /// <summary>The configured tokens, stored as hashes. A lookup takes the same time whether or not the token exists.</summary>
 /// <remarks>Tokens have 256 random bits and cannot be guessed, so an unsalted hash is sufficient.</remarks>
-/// <param name="tokens">Returns the current tokens.</param>
-/// <param name="jwtSecret">Returns the current JWT secret, or null.</param>
-internal sealed class TokenRegistry(Func<IReadOnlyList<GatewayToken>> tokens, Func<JwtSecret?> jwtSecret, TimeProvider time)
+internal sealed class TokenRegistry(IReadOnlyList<GatewayToken> tokens, JwtSecret? jwtSecret, TimeProvider time)
 {
     /// <summary>Maximum token length. Real tokens have about 50 characters, JWTs a few hundred.</summary>
     public const int TextMax = 1_024;
@@ -32,13 +30,13 @@ internal sealed class TokenRegistry(Func<IReadOnlyList<GatewayToken>> tokens, Fu
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(Encoding.UTF8.GetBytes(text), hash);
         GatewayToken? found = null;
-        foreach (GatewayToken token in tokens())
+        foreach (GatewayToken token in tokens)
         {
             // Compare all tokens, so that timing does not reveal which one matched.
             if (CryptographicOperations.FixedTimeEquals(hash, token.Hash)) found = token;
         }
 
-        if (found is not null || jwtSecret() is not { } secret) return found;
+        if (found is not null || jwtSecret is not { } secret) return found;
         return JsonWebToken.IsValid(text, secret, time.GetUtcNow()) ? JwtHolder : null;
     }
 }

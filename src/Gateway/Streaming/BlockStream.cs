@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Archive;
 using OpSync.Codec.Primitives;
 using OpSync.Contracts.Serving;
@@ -20,7 +21,7 @@ namespace OpSync.Gateway.Streaming;
 /// caller holds one page of its own budget and delays no other caller.
 /// </summary>
 internal sealed class BlockStream(
-    GatewaySettings settings, CallerBudget budget, IGrainFactory grains,
+    IOptionsMonitor<GatewaySettings> settings, CallerBudget budget, IGrainFactory grains,
     HeadsReportCache heads, IHostApplicationLifetime lifetime,
     CallerMetrics metrics, TimeProvider time)
 {
@@ -34,7 +35,7 @@ internal sealed class BlockStream(
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
 
     private readonly StreamSlots _slots = new(
-        "streams", nameof(GatewayLimits.StreamsMax), () => (settings.Limits.StreamsMax, settings.Limits.CallerStreamsMax),
+        "streams", nameof(GatewayLimits.StreamsMax), () => settings.CurrentValue.Limits.Streams,
         metrics);
 
     public int Open => _slots.Used;
@@ -179,7 +180,8 @@ internal sealed class BlockStream(
     /// <exception cref="BudgetTimeoutException">No memory became available within the request timeout.</exception>
     private async ValueTask<CallerBudget.Lease> ReserveAsync(Caller caller, int bytes, CancellationToken cancellationToken)
     {
-        if (await budget.TakeAsync(caller, bytes, settings.Limits.RequestTimeout, time, cancellationToken) is { } lease)
+        if (await budget.TakeAsync(
+            caller, bytes, settings.CurrentValue.Limits.RequestTimeout, time, cancellationToken) is { } lease)
             return lease;
         metrics.Refused(nameof(GatewayLimits.BlockBytesMax));
         throw new BudgetTimeoutException();

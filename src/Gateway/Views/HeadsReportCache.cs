@@ -5,7 +5,7 @@ namespace OpSync.Gateway.Views;
 
 /// <summary>Caches each chain's heads report, refreshing it at most once per second.</summary>
 internal sealed class HeadsReportCache(
-    IGrainFactory grains, GrainReportReader reports, GatewaySettings settings, TimeProvider time)
+    IGrainFactory grains, GrainReportReader reports, GatewayChains chains, TimeProvider time)
 {
     /// <summary>Status message for a chain whose heads are unavailable.</summary>
     public const string Unreadable = "The heads of this chain cannot be asked now; the log of the gateway says why.";
@@ -20,6 +20,6 @@ internal sealed class HeadsReportCache(
     /// <summary>Returns the heads reported by a chain's trusted source, or the reason why there are none.</summary>
     public async Task<TrustedHeads> FindSourceAsync(ulong chainId) =>
         await FindAsync(chainId) is { } report
-            ? TrustedHeads.Of(report, settings.Chains.Any(c => c.ChainId == chainId && c.Sources is not []))
+            ? TrustedHeads.Of(report, chains.Find(chainId) is { Sources: not [] })
             : new TrustedHeads(Unreadable);
 }

@@ -29,8 +29,8 @@ internal sealed partial class PeerGrain(
     IPeerLinks links,
     IBlockStores stores,
     IPeerRequestSender sender,
-    IOptions<PeerPolicyOptions> peerOptions,
-    IOptions<RpcEndpointLimits> endpointOptions,
+    IOptionsMonitor<PeerPolicyOptions> peerOptions,
+    IOptionsMonitor<RpcEndpointLimits> endpointOptions,
     TimeProvider time,
     ILogger<PeerGrain> log) : GrainWithDocument<PeerDocument>(state, new FencingEpoch(time)), IPeerGrain
 {
@@ -91,8 +91,9 @@ internal sealed partial class PeerGrain(
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    private PeerPolicyOptions CurrentOptions => EndpointKey.Is(Key.Value) ? endpointOptions.Value.Over(peerOptions.Value)
-        : ExecutionKey.Is(Key.Value) ? peerOptions.Value.ForExecutionClients() : peerOptions.Value;
+    private PeerPolicyOptions CurrentOptions => EndpointKey.Is(Key.Value)
+        ? endpointOptions.CurrentValue.Over(peerOptions.CurrentValue)
+        : ExecutionKey.Is(Key.Value) ? peerOptions.CurrentValue.ForExecutionClients() : peerOptions.CurrentValue;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {

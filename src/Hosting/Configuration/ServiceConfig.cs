@@ -111,14 +111,16 @@ internal sealed record ChainConfig(
     /// <summary>Configured path of the rollup file.</summary>
     public string? RollupFile { get; init; }
 
-    /// <summary>Combines this configuration with a store into a chain that a silo can serve.</summary>
-    public ServedChain On(IBlockStore store, StateTries? tries = null) => new(Spec, store)
+    /// <summary>The settings that a silo reads while it runs.</summary>
+    public ChainOptions Options => new()
     {
-        Tries = tries,
         Following = Following,
         Endpoints = Endpoints,
         Peers = [.. Peers.Select(static p => p.Id)],
         Retention = Keep,
         Receipts = Receipts,
     };
+
+    /// <summary>Combines this configuration with a store into a chain that a silo can serve.</summary>
+    public ServedChain On(IBlockStore store, StateTries? tries = null) => new(Spec, store) { Tries = tries, Options = Options };
 }

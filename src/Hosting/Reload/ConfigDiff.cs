@@ -4,8 +4,6 @@ using OpSync.Gateway;
 using OpSync.Hosting.Cluster;
 using OpSync.Hosting.Configuration;
 using OpSync.Silo.Hosting;
-using OpSync.Silo.Http;
-using OpSync.Silo.Monitoring;
 using OpSync.Silo.Nodes;
 
 namespace OpSync.Hosting.Reload;
@@ -56,17 +54,11 @@ internal abstract record ConfigChange
     /// <summary>The gateway's credentials or limits changed.</summary>
     public sealed record Access(GatewaySettings Current) : ConfigChange;
 
-    /// <summary>Peer or RPC endpoint rates, or the HA pair settings, changed.</summary>
-    public sealed record Others(SiloSettings Current) : ConfigChange;
+    /// <summary>The rates, upstream headers, alert receivers or HA pair settings changed.</summary>
+    public sealed record Silo(SiloSettings Current) : ConfigChange;
 
     /// <summary>The cluster's TLS certificate or CA changed.</summary>
     public sealed record Certificate(ClusterTls Current) : ConfigChange;
-
-    /// <summary>The headers sent to upstream servers changed.</summary>
-    public sealed record Keys(ServerHeaders Current) : ConfigChange;
-
-    /// <summary>The alert receivers changed.</summary>
-    public sealed record Alerts(WebhookSettings Current) : ConfigChange;
 }
 
 /// <summary>The difference between the running configuration and the one currently in the files.</summary>
@@ -107,10 +99,7 @@ internal sealed record ConfigDiff(
         if (Has("cluster.tls.")) steps.Add(new ConfigChange.Certificate(wanted.ClusterTls!));
         bool hasOtherRate = changed.Contains("fetch.endpointRate");
         SiloSettings silo = wanted.Silo with { Pair = started.Silo.Pair is null ? null : wanted.Silo.Pair ?? running.Silo.Pair };
-        if (hasOtherRate || Has("p2p.") || Has("pair.")) steps.Add(new ConfigChange.Others(silo));
-        if (changed.Contains("fetch.headers")) steps.Add(new ConfigChange.Keys(wanted.Silo.Keys));
-        if (Has("alerts."))
-            steps.Add(new ConfigChange.Alerts(wanted.Silo.Webhooks));
+        if (Has("fetch.") || Has("p2p.") || Has("pair.") || Has("alerts.")) steps.Add(new ConfigChange.Silo(silo));
         foreach ((ChainConfig previous, ChainConfig current) in running.Chains.Zip(chains))
         {
             if (previous != current

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Heads;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
@@ -144,6 +145,7 @@ internal sealed class ConfigReloader(
 
         if (read is not { } wanted) return;
         foreach (string warning in wanted.Warnings.Except((_running ?? started).Warnings)) LogMessages.Warning(log, warning);
+        services.GetRequiredService<ReloadableOptions<ServiceConfig>>().Publish(wanted);
         ConfigDiff changes = ConfigDiff.Find(started, _running ?? started, wanted, time);
         _running = changes.Plan;
         foreach (ConfigChange step in changes.Steps)
@@ -170,19 +172,19 @@ internal sealed class ConfigReloader(
             case ConfigChange.Certificate(var renewed):
                 started.ClusterTls!.Update(renewed);
                 break;
-            case ConfigChange.Others(var others):
-                services.GetService<SiloSettings>()?.Reload(others);
+            case ConfigChange.Silo(var updated) when started.Role != Role.Gateway:
+                ReloadableOptions<SiloSettings> silo = services.GetRequiredService<ReloadableOptions<SiloSettings>>();
+                silo.Publish(silo.CurrentValue.WithReloaded(updated));
+                services.GetRequiredService<WebhookNotifier>().Reload(updated.Webhooks);
                 break;
-            case ConfigChange.Keys(var keys):
-                services.GetService<SiloSettings>()?.Keys.Reload(keys);
+            case ConfigChange.Access(var updated):
+                ReloadableOptions<GatewaySettings> gateway = services.GetRequiredService<ReloadableOptions<GatewaySettings>>();
+                gateway.Publish(gateway.CurrentValue.WithReloaded(updated));
                 break;
-            case ConfigChange.Alerts(var alerts):
-                services.GetService<WebhookNotifier>()?.Reload(alerts);
+            case ConfigChange.Chain(_, var chain) when started.Role == Role.Gateway:
+                started.Chains.First(c => c.Name == chain.Name).Spec.AdoptForkTimes(chain.Spec);
                 break;
-            case ConfigChange.Access(var access):
-                services.GetRequiredService<GatewaySettings>().Update(access);
-                break;
-            case ConfigChange.Chain chain when started.Role != Role.Gateway:
+            case ConfigChange.Chain chain:
                 await ApplyAsync(chain, services.GetRequiredService<ConfigApplier>());
                 break;
             case ConfigChange.Node(var name, null):
@@ -210,11 +212,11 @@ internal sealed class ConfigReloader(
         BlockEndpoint[] renewed = [.. now.Endpoints.Where(e => previous.Endpoints.Any(f => f.Key == e.Key
             && (change.HasOtherRate || f.Order != e.Order || !f.Headers.SequenceEqual(e.Headers))))];
         ServedChain served = services.GetRequiredService<ChainRegistry>().Get(now.Spec.ChainId);
-        ServedChain less = (now with { Endpoints = [.. now.Endpoints.Except(renewed)] }).On(served.Store);
-        served.Reload(less);
-        foreach (string id in previous.On(served.Store).ConfiguredSourceIds.Except(less.ConfiguredSourceIds))
+        ChainOptions less = now.Options with { Endpoints = [.. now.Endpoints.Except(renewed)] };
+        served.Reload(now.Spec, less);
+        foreach (string id in previous.Options.ConfiguredSourceIds.Except(less.ConfiguredSourceIds))
             await applier.ForgetAsync(now, id);
-        served.Reload(now.On(served.Store));
+        served.Reload(now.Spec, now.Options);
         await applier.ConfigureAsync(now);
         await grains.GetHeads(now.Spec.ChainId).Poke();
         if (started.Postgres is not null || now.Rollup is not { } rules) return;

@@ -8,19 +8,23 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Silo.Chains;
 
-/// <summary>A chain, its rules and its store.</summary>
-public sealed record ServedChain
+/// <summary>A running chain: its rules, its store and its current settings.</summary>
+/// <remarks>To read several settings consistently, take <see cref="Options"/> once.</remarks>
+public sealed class ServedChain
 {
-    private volatile ServedChain? _reloaded;   // the latest hot-reloaded settings
+    private volatile ChainOptions _options = new();
 
     /// <summary>Binds a chain to its store.</summary>
     public ServedChain(ChainSpec spec, IBlockStore store)
     {
         Spec = spec;
         Store = store;
-        Rules = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', Facts(spec))))[..16]);
+        Rules = FingerprintOf(spec);
         Protocols = [PayloadByNumber.ProtocolId(spec.ChainId), PayloadByNumber.ProtocolIdOfSpec(spec.ChainId)];
     }
+
+    private static string FingerprintOf(ChainSpec spec) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', Facts(spec))))[..16]);
 
     /// <summary>The rules that the fingerprint covers. Forks without a time are left out: a later version that knows one more
     /// fork must compute the same fingerprint.</summary>
@@ -38,30 +42,34 @@ public sealed record ServedChain
     public ChainSpec Spec { get; }
 
     /// <summary>Fingerprint of <see cref="Spec"/>. If it differs from an earlier one, the configuration has changed.</summary>
-    public string Rules { get => _reloaded?.Rules ?? field; private init; }
+    public string Rules { get; private set; }
 
     public IBlockStore Store { get; }
 
     /// <summary>The chain's state tries; null if state is neither stored nor served here.</summary>
     public StateTries? Tries { get; init; }
 
-    /// <summary>Options for following the chain's tip. Off by default.</summary>
-    public FollowOptions Following { get => _reloaded?.Following ?? field; init; } = new() { IsOn = false };
+    /// <summary>The current settings.</summary>
+    public ChainOptions Options { get => _options; init => _options = value; }
 
-    /// <summary>Block retention policy; null to retain all blocks.</summary>
-    public RetentionPolicy? Retention { get => _reloaded is { } updated ? updated.Retention : field; init; }
+    /// <inheritdoc cref="ChainOptions.Following"/>
+    public FollowOptions Following { get => _options.Following; init => _options = _options with { Following = value }; }
 
-    /// <summary>Receipt retention policy. Null retains receipts as long as their blocks.</summary>
-    public RetentionPolicy? Receipts { get => _reloaded is { } updated ? updated.Receipts : field; init; } = RetentionPolicy.Day;
+    /// <inheritdoc cref="ChainOptions.Retention"/>
+    public RetentionPolicy? Retention { get => _options.Retention; init => _options = _options with { Retention = value }; }
 
-    /// <summary>RPC endpoints to fetch blocks from.</summary>
-    public IReadOnlyList<BlockEndpoint> Endpoints { get => _reloaded?.Endpoints ?? field; init; } = [];
+    /// <inheritdoc cref="ChainOptions.Receipts"/>
+    public RetentionPolicy? Receipts { get => _options.Receipts; init => _options = _options with { Receipts = value }; }
 
-    /// <summary>Peers and execution clients configured for this chain.</summary>
-    public IReadOnlyList<string> Peers { get => _reloaded?.Peers ?? field; init; } = [];
+    /// <inheritdoc cref="ChainOptions.Endpoints"/>
+    public IReadOnlyList<BlockEndpoint> Endpoints
+    {
+        get => _options.Endpoints;
+        init => _options = _options with { Endpoints = value };
+    }
 
-    /// <summary>Peer IDs of all configured data sources: peers, execution clients and RPC endpoints.</summary>
-    public IEnumerable<string> ConfiguredSourceIds => Peers.Concat(Endpoints.Select(static e => e.Key.Value));
+    /// <inheritdoc cref="ChainOptions.Peers"/>
+    public IReadOnlyList<string> Peers { get => _options.Peers; init => _options = _options with { Peers = value }; }
 
     /// <summary>
     /// True while signed blocks of the chain are being rejected. A non-canonical block is then accepted only if its parent is
@@ -72,10 +80,11 @@ public sealed record ServedChain
     /// <summary>Both spellings of the protocol id, the one op-node registers first.</summary>
     public IReadOnlyList<string> Protocols { get; }
 
-    /// <summary>Applies a reloaded configuration: hardfork times, follow options, retention and data sources.</summary>
-    public void Reload(ServedChain updated)
+    /// <summary>Adopts the hardfork times of a reloaded chain spec, and publishes new settings.</summary>
+    public void Reload(ChainSpec spec, ChainOptions options)
     {
-        Spec.AdoptForkTimes(updated.Spec);
-        _reloaded = updated;
+        Spec.AdoptForkTimes(spec);
+        Rules = FingerprintOf(Spec);
+        _options = options;
     }
 }

@@ -7,14 +7,14 @@ namespace OpSync.Silo.Fetching;
 
 /// <summary>The transport for the configured RPC endpoints.</summary>
 internal sealed class RpcEndpointTransport(
-    JsonRpcClient rpc, ChainRegistry chains, IOptions<RpcEndpointLimits> limits, TimeProvider time) : ITransport
+    JsonRpcClient rpc, ChainRegistry chains, IOptionsMonitor<RpcEndpointLimits> limits, TimeProvider time) : ITransport
 {
     public bool Has(PeerKey source) => Find(source) is not null;
 
     public SourceLink? Link(PeerKey source, LinkContext context) => Find(source) is not var (endpoint, chain) ? null
         : new EndpointLink(
-            endpoint, chain.Spec, new RpcSyncClient(rpc, endpoint, chain.Spec, limits.Value, time),
-            new RpcSyncClient(rpc, endpoint, chain.Spec, limits.Value.OfReaders, time), context);
+            endpoint, chain.Spec, new RpcSyncClient(rpc, endpoint, chain.Spec, limits.CurrentValue, time),
+            new RpcSyncClient(rpc, endpoint, chain.Spec, limits.CurrentValue.OfReaders, time), context);
 
     private (BlockEndpoint Endpoint, ServedChain Chain)? Find(PeerKey source)
     {

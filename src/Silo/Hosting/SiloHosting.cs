@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using OpSync.Codec.Receipts;
+using OpSync.Contracts;
 using OpSync.Grains.Documents;
 using OpSync.Grains.Fetching;
 using OpSync.Grains.Monitoring;
@@ -48,13 +49,14 @@ public static class SiloHosting
         settings.Ranges.Validate();
         IServiceCollection services = builder.Services;
         services.TryAddSingleton(TimeProvider.System);
-        services.AddSingleton(settings);
-        services.AddSingleton<IOptions<PeerPolicyOptions>>(new LiveOptions<PeerPolicyOptions>(() => settings.Peers));
-        services.AddSingleton<IOptions<RpcEndpointLimits>>(
-            new LiveOptions<RpcEndpointLimits>(() => settings.Endpoints));
+        ReloadableOptions<SiloSettings> current = new(settings);
+        current.AddTo(services);
+        current.Select(static s => s.Peers).AddTo(services);
+        current.Select(static s => s.Endpoints).AddTo(services);
+        ReloadableOptions<ServeOptions> serve = current.Select(static s => s.Serve);
+        ReloadableOptions<ServerHeaders> headers = current.Select(static s => s.Keys);
         services.AddSingleton(Options.Create(settings.Ranges));
         services.AddSingleton(Options.Create(settings.Writer));
-        services.AddSingleton(Options.Create(settings.Serve));
         services.AddSingleton(Options.Create(settings.Links));
         services.AddSingleton(Options.Create(settings.Access));
 
@@ -106,7 +108,7 @@ public static class SiloHosting
         services.AddSingleton(static s => new OutboundHttpHandler(
             s.GetRequiredService<TimeProvider>(), s.GetRequiredService<CertificateExpiryTracker>()));
         services.AddSingleton(s => new JsonRpcClient(
-            s.GetRequiredService<TimeProvider>(), settings.Keys,
+            s.GetRequiredService<TimeProvider>(), headers,
             new DateHeaderHandler(s.GetRequiredService<ClockSkewMonitor>(), s.GetRequiredService<OutboundHttpHandler>())));
         services.AddSingleton<ITransport, RpcEndpointTransport>();
         services.AddSingleton<ITransport>(s => s.GetRequiredService<ExecutionNetwork>());
@@ -118,16 +120,16 @@ public static class SiloHosting
         services.AddSingleton<SyncTargetWatcher>();
         services.AddSingleton<INodePlacement, NodePlacement>();
         services.AddSingleton(s => new ServeProtocol(
-            chains, s.GetRequiredService<IOptions<ServeOptions>>(), s.GetRequiredService<TimeProvider>(),
-            settings.SharesServeRates ? ActivatorUtilities.CreateInstance<ServeLeases>(s, settings.Serve) : null,
+            chains, serve, s.GetRequiredService<TimeProvider>(),
+            settings.SharesServeRates ? ActivatorUtilities.CreateInstance<ServeLeases>(s, serve) : null,
             ActivatorUtilities.CreateInstance<OnDemandBlockFetcher>(s)));
         services.AddSingleton(s => new WebhookNotifier(
-            settings.Webhooks, settings.Keys, s.GetRequiredService<TimeProvider>(),
+            settings.Webhooks, headers, s.GetRequiredService<TimeProvider>(),
             s.GetRequiredService<ILogger<WebhookNotifier>>(),
             s.GetRequiredService<OutboundHttpHandler>()));
         services.AddSingleton<IIncidentNotifier>(s => s.GetRequiredService<WebhookNotifier>());
         services.AddSingleton<IPairLink>(s => new PairLink(
-            () => settings.Pair, s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
+            () => current.CurrentValue.Pair, s.GetRequiredService<OutboundHttpHandler>(), s.GetRequiredService<TimeProvider>()));
 
         // Hosted services stop in reverse order: first the swarm, then the grains. The store writer stops last and persists what
         // they submitted.

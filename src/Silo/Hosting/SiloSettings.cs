@@ -23,8 +23,6 @@ namespace OpSync.Silo.Hosting;
 /// </summary>
 public sealed record SiloSettings
 {
-    private volatile SiloSettings? _reloaded;   // the latest hot-reloaded settings
-
     /// <summary>Chains with their open stores. The caller closes the stores after the silo has stopped.</summary>
     public required IReadOnlyList<ServedChain> Chains { get; init; }
 
@@ -61,10 +59,10 @@ public sealed record SiloSettings
     public int WindowBlocksMax { get; init; } = WindowShares.BlocksDefault;
 
     /// <summary>Per-peer request limits.</summary>
-    public PeerPolicyOptions Peers { get => _reloaded?.Peers ?? field; init; } = new();
+    public PeerPolicyOptions Peers { get; init; } = new();
 
     /// <summary>Per-endpoint request limits for RPC endpoints.</summary>
-    public RpcEndpointLimits Endpoints { get => _reloaded?.Endpoints ?? field; init; } = new();
+    public RpcEndpointLimits Endpoints { get; init; } = new();
 
     /// <summary>Authentication headers for RPC endpoints, trusted sources, L1 and nodes.</summary>
     public ServerHeaders Keys { get; init; } = ServerHeaders.None;
@@ -110,15 +108,19 @@ public sealed record SiloSettings
     public WebhookSettings Webhooks { get; init; } = new();
 
     /// <summary>The other instance of the HA pair, or null.</summary>
-    public PairSettings? Pair { get => _reloaded?.Pair ?? field; init; }
+    public PairSettings? Pair { get; init; }
 
     /// <summary>Limits of links.</summary>
     public PeerLinkOptions Links { get; init; } = new();
 
-    /// <summary>Applies reloaded rate limits for peers and endpoints, and reloaded HA pair settings.</summary>
-    public void Reload(SiloSettings updated)
+    /// <summary>Returns a copy with the settings that support hot reload taken from another snapshot.</summary>
+    public SiloSettings WithReloaded(SiloSettings updated) => this with
     {
-        _reloaded = updated;
-        Serve.Reload(updated.Serve);
-    }
+        Peers = updated.Peers,
+        Endpoints = updated.Endpoints,
+        Keys = updated.Keys,
+        Serve = updated.Serve,
+        Webhooks = updated.Webhooks,
+        Pair = updated.Pair,
+    };
 }

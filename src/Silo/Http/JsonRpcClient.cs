@@ -4,6 +4,7 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using OpSync.Codec.Json;
+using OpSync.Contracts;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Sync.Heads;
 
@@ -13,7 +14,8 @@ namespace OpSync.Silo.Http;
 /// <param name="time">Clock for timeouts.</param>
 /// <param name="keys">Per-server request headers, or null.</param>
 /// <param name="handler">Sends the requests; null for the default network handler.</param>
-internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = null, HttpMessageHandler? handler = null)
+internal sealed class JsonRpcClient(
+    TimeProvider time, ReloadableOptions<ServerHeaders>? keys = null, HttpMessageHandler? handler = null)
     : IDisposable
 {
     /// <summary>Maximum response size. The largest block without transaction objects is smaller.</summary>
@@ -137,7 +139,7 @@ internal sealed class JsonRpcClient(TimeProvider time, ServerHeaders? keys = nul
     };
 
     private IEnumerable<(string Name, string Value)> HeadersOf(SourceEndpoint endpoint) =>
-        (keys ?? ServerHeaders.None).For(endpoint.Url, endpoint.Headers);
+        (keys?.CurrentValue ?? ServerHeaders.None).For(endpoint.Url, endpoint.Headers);
 
     private async Task<CallProblem> ReadHttpErrorAsync(
         HttpResponseMessage response, Stream content, CancellationToken cancellationToken)

@@ -7,7 +7,6 @@ namespace OpSync.Silo.Http;
 /// </summary>
 public sealed class ServerHeaders
 {
-    private volatile ServerHeaders? _reloaded;   // the latest hot-reloaded settings
     private readonly ILookup<string, (string Name, string Value)> _byServer;
 
     /// <param name="headers">The headers, each with its server's URL. URLs are matched by host and port.</param>
@@ -18,10 +17,7 @@ public sealed class ServerHeaders
     public static ServerHeaders None => new([]);
 
     /// <summary>The headers for requests to a URL.</summary>
-    public IEnumerable<(string Name, string Value)> For(Uri url) => _reloaded?.For(url) ?? _byServer[NameOf(url)];
-
-    /// <summary>Applies reloaded headers.</summary>
-    public void Reload(ServerHeaders updated) => _reloaded = updated;
+    public IEnumerable<(string Name, string Value)> For(Uri url) => _byServer[NameOf(url)];
 
     /// <summary>
     /// Returns the configured headers, the additional ones, and two that HTTP clients do not add automatically: basic

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Monitoring;
 using OpSync.Grains.Monitoring;
 using OpSync.Silo.Http;
@@ -14,7 +15,7 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly ServerHeaders _keys;
+    private readonly ReloadableOptions<ServerHeaders> _keys;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly HttpMessageInvoker _http;
@@ -25,7 +26,7 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
     /// <param name="keys">Authentication headers for receivers.</param>
     /// <param name="handler">Sends the requests; null for the default network handler.</param>
     public WebhookNotifier(
-        WebhookSettings settings, ServerHeaders keys, TimeProvider time, ILogger<WebhookNotifier> log,
+        WebhookSettings settings, ReloadableOptions<ServerHeaders> keys, TimeProvider time, ILogger<WebhookNotifier> log,
         HttpMessageHandler? handler = null)
     {
         (_keys, _time, _log) = (keys, time, log);

@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Monitoring;
@@ -12,7 +13,8 @@ namespace OpSync.Silo.Monitoring;
 /// <param name="keys">Per-server request headers.</param>
 /// <param name="kind">The type of notification.</param>
 internal sealed class WebhookReceiver(
-    Uri url, ServerHeaders keys, NotificationKind kind, HttpMessageInvoker http, TimeProvider time, ILogger log)
+    Uri url, ReloadableOptions<ServerHeaders> keys, NotificationKind kind, HttpMessageInvoker http, TimeProvider time,
+    ILogger log)
 {
     /// <summary>Timeout for one request.</summary>
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
@@ -99,7 +101,8 @@ internal sealed class WebhookReceiver(
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         }
 
-        foreach ((string name, string value) in keys.For(url, [])) request.Headers.TryAddWithoutValidation(name, value);
+        foreach ((string name, string value) in keys.CurrentValue.For(url, []))
+            request.Headers.TryAddWithoutValidation(name, value);
         try
         {
             using HttpResponseMessage response = await http.SendAsync(request, either.Token).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
@@ -22,13 +23,13 @@ namespace OpSync.Silo.Serving;
 /// Header and state responses never wait: they end when the peer's tokens run out, and include a retry delay.
 /// </remarks>
 internal sealed class BulkServer(
-    ChainRegistry chains, ServeOptions options, ServeGate gate,
+    ChainRegistry chains, IOptionsMonitor<ServeOptions> options, ServeGate gate,
     FairShareQuota responseBudget, Action<int> served, Action<string> refused,
     TimeProvider time, CancellationToken stopping)
 {
     private readonly ConcurrentDictionary<ulong, StoredSpanCache> _spanCaches = new();
 
-    private BulkOptions Bulk => options.Bulk;
+    private BulkOptions Bulk => options.CurrentValue.Bulk;
 
     /// <summary>Returns the protocols of every chain and their handlers.</summary>
     public IEnumerable<(string Protocol, ProtocolHandler Handler)> Handlers()
@@ -80,7 +81,7 @@ internal sealed class BulkServer(
         try
         {
             byte[] request = new byte[requestSize];
-            using (Deadline deadline = new(options.ReadTimeout, time, cancellationToken))
+            using (Deadline deadline = new(options.CurrentValue.ReadTimeout, time, cancellationToken))
             {
                 await inbound.Stream.ReadExactlyAsync(request, deadline.Token).ConfigureAwait(false);
                 Array.Resize(ref request, requestSize + (restSize?.Invoke(request) ?? 0));
@@ -172,7 +173,7 @@ internal sealed class BulkServer(
             if (!lease.TryReserve(page.Size)) return OverBudget();
 
             // One deadline for all, so that a slow reader does not hold the page in memory for long.
-            using Deadline deadline = new(options.WriteTimeout, time, cancellationToken);
+            using Deadline deadline = new(options.CurrentValue.WriteTimeout, time, cancellationToken);
             if (isFirst && page.Parts.Count > 0)
                 await inbound.Stream.WriteAsync(new[] { (byte)BulkCode.Success }, deadline.Token).ConfigureAwait(false);
             foreach (ReadOnlyMemory<byte> part in page.Parts)
@@ -208,7 +209,8 @@ internal sealed class BulkServer(
             if (granted > 0)
             {
                 AvailableSpan[] held = await spans.GetAsync(cancellationToken).ConfigureAwait(false);
-                response = new StatusReply(held, options.PeerRate, options.PeerBurst, Bulk.HeadersPerBlock).Write();
+                ServeOptions limits = options.CurrentValue;
+                response = new StatusReply(held, limits.PeerRate, limits.PeerBurst, Bulk.HeadersPerBlock).Write();
             }
         }
         catch (IOException)
@@ -222,7 +224,7 @@ internal sealed class BulkServer(
     /// <summary>The bounds of payload_by_number: not below genesis, not in the future.</summary>
     private bool IsInBounds(ServedChain chain, ulong number)
     {
-        long unixSeconds = (time.GetUtcNow() + options.FutureMax).ToUnixTimeSeconds();
+        long unixSeconds = (time.GetUtcNow() + options.CurrentValue.FutureMax).ToUnixTimeSeconds();
         return number >= chain.Spec.Genesis.Number && unixSeconds >= 0
             && chain.Spec.ExpectedNumberAt((ulong)unixSeconds) is { } newest && number <= newest;
     }
@@ -233,7 +235,7 @@ internal sealed class BulkServer(
 
     private async ValueTask WriteLastAsync(Libp2pStream stream, byte[] bytes, CancellationToken cancellationToken)
     {
-        using Deadline deadline = new(options.WriteTimeout, time, cancellationToken);
+        using Deadline deadline = new(options.CurrentValue.WriteTimeout, time, cancellationToken);
         await stream.WriteAsync(bytes, deadline.Token).ConfigureAwait(false);
         await stream.CloseWriteAsync(deadline.Token).ConfigureAwait(false);
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OpSync.Contracts;
 using OpSync.Contracts.Serving;
 using OpSync.Libp2p.Identity;
 using OpSync.Sync.Peers;
@@ -10,7 +11,8 @@ namespace OpSync.Silo.Serving;
 /// With a single bucket, a peer gains nothing by connecting to several silos. A few tokens are leased in advance to save calls.
 /// While the bucket is unreachable, a small local bucket is used instead.
 /// </remarks>
-internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, TimeProvider time, ILogger<ServeLeases> log)
+internal sealed class ServeLeases(
+    IGrainFactory grains, ReloadableOptions<ServeOptions> settings, TimeProvider time, ILogger<ServeLeases> log)
 {
     /// <summary>Timeout for a call to the cluster.</summary>
     public static readonly TimeSpan CallWait = TimeSpan.FromMilliseconds(200);
@@ -23,21 +25,22 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
 
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
-    private readonly LruTable<PeerId, Held> _held = new(options.PeersMax);
+    private readonly LruTable<PeerId, Held> _held = new(settings.CurrentValue.PeersMax);
     private BucketTable<PeerId>? _local;
     private (double Rate, int Burst) _localLimits;
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
-    private int LeaseMax => Math.Max(1, (int)(options.PeerRate * LeaseTime.TotalSeconds));
+    private int LeaseMax => Math.Max(1, (int)(settings.CurrentValue.PeerRate * LeaseTime.TotalSeconds));
 
     /// <summary>Acquires the token for one request. If none is held, leases some from the cluster and keeps the rest.</summary>
     public async ValueTask<ServeAdmission> TakeAsync(PeerId peer, CancellationToken cancellationToken)
     {
         if (TakeHeld(peer, 1, out int ahead) == 1) return default;
-        if (await LeaseAsync(peer, ahead, options.ThrottleMax, cancellationToken).ConfigureAwait(false) is not { } lease)
+        TimeSpan waitMax = settings.CurrentValue.ThrottleMax;
+        if (await LeaseAsync(peer, ahead, waitMax, cancellationToken).ConfigureAwait(false) is not { } lease)
             return TakeLocal(peer);
-        if (lease.Granted == 0) return new ServeAdmission(nameof(options.PeerRate), TimeSpan.Zero);
+        if (lease.Granted == 0) return new ServeAdmission(nameof(ServeOptions.PeerRate), TimeSpan.Zero);
         Refund(peer, lease.Granted - 1);
         return new ServeAdmission(null, lease.Wait);
     }
@@ -83,6 +86,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
     private async ValueTask<ServeLease?> LeaseAsync(
         PeerId peer, int wanted, TimeSpan waitMax, CancellationToken cancellationToken)
     {
+        ServeOptions options = settings.CurrentValue;
         string id = peer.ToString();
         try
         {
@@ -100,6 +104,7 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
 
     private TokenBucket LocalOf(PeerId peer, TimeSpan now)
     {
+        ServeOptions options = settings.CurrentValue;
         (double Rate, int Burst) limits =
             (Math.Max(options.PeerRate / LocalPart, 0.1), Math.Max(options.PeerBurst / LocalPart, 1));
         if (_local is null || limits != _localLimits)
@@ -112,9 +117,9 @@ internal sealed class ServeLeases(IGrainFactory grains, ServeOptions options, Ti
         lock (_lock)
         {
             TimeSpan now = Now;
-            return LocalOf(peer, now).TryReserve(1, now, options.ThrottleMax, out TimeSpan wait)
+            return LocalOf(peer, now).TryReserve(1, now, settings.CurrentValue.ThrottleMax, out TimeSpan wait)
                 ? new ServeAdmission(null, wait)
-                : new ServeAdmission(nameof(options.PeerRate), TimeSpan.Zero);
+                : new ServeAdmission(nameof(ServeOptions.PeerRate), TimeSpan.Zero);
         }
     }
 

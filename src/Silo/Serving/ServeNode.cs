@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Multiaddrs;
 using OpSync.Libp2p.Protocols.Gossipsub;
@@ -58,7 +57,7 @@ public sealed class ServeNode : IAsyncDisposable
             gossipsub.Start();
         }
 
-        ServeProtocol protocol = new(chains, Options.Create(serve), time);
+        ServeProtocol protocol = new(chains, serve, time);
         protocol.Register(swarm, inBulk);
         ExecutionNetwork? clients = inBulk ? new ExecutionNetwork(chains, identity, time, log) : null;
         clients?.Open(swarm);

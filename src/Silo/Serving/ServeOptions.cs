@@ -3,16 +3,14 @@ namespace OpSync.Silo.Serving;
 /// <summary>Limits of the serve protocol.</summary>
 public sealed record ServeOptions
 {
-    private volatile ServeOptions? _reloaded;   // the latest hot-reloaded settings
-
     /// <summary>
     /// Blocks per second per peer, 0.1 or more. op-node allows 4 and its clients request no faster, so a higher rate costs
     /// nothing with them and benefits all other peers.
     /// </summary>
-    public double PeerRate { get => _reloaded?.PeerRate ?? field; init; } = 20;
+    public double PeerRate { get; init; } = 20;
 
     /// <summary>Burst of one peer.</summary>
-    public int PeerBurst { get => _reloaded?.PeerBurst ?? field; init; } = 40;
+    public int PeerBurst { get; init; } = 40;
 
     /// <summary>
     /// All peers of one host (an IPv4 address, an IPv6 /64) together get this many times what one peer gets, 1 or more.
@@ -25,10 +23,10 @@ public sealed record ServeOptions
     public int SubnetFactor { get; init; } = 10;
 
     /// <summary>Blocks per second for all peers together.</summary>
-    public double TotalRate { get => _reloaded?.TotalRate ?? field; init; } = 400;
+    public double TotalRate { get; init; } = 400;
 
     /// <summary>Burst of all peers together.</summary>
-    public int TotalBurst { get => _reloaded?.TotalBurst ?? field; init; } = 800;
+    public int TotalBurst { get; init; } = 800;
 
     /// <summary>
     /// Maximum wait for a throttled request. A request that would wait longer gets code 3 immediately. This is shorter than an
@@ -75,7 +73,4 @@ public sealed record ServeOptions
 
     /// <summary>Limits for bulk responses to OpSync peers.</summary>
     public BulkOptions Bulk { get; init; } = new();
-
-    /// <summary>Applies reloaded rates and bursts.</summary>
-    internal void Reload(ServeOptions updated) => _reloaded = updated;
 }

@@ -1,5 +1,5 @@
-using Microsoft.Extensions.Options;
 using OpSync.Codec.OpStack;
+using OpSync.Contracts;
 using OpSync.Libp2p.Streams;
 using OpSync.Libp2p.Swarms;
 using OpSync.Libp2p.Transport;
@@ -15,11 +15,11 @@ namespace OpSync.Silo.Serving;
 /// (p2p/sync.go, <c>handleSyncRequest</c>).
 /// </remarks>
 internal sealed class ServeProtocol(
-    ChainRegistry chains, IOptions<ServeOptions> options, TimeProvider time, ServeLeases? leases = null,
+    ChainRegistry chains, ReloadableOptions<ServeOptions> options, TimeProvider time, ServeLeases? leases = null,
     OnDemandBlockFetcher? missing = null) : IDisposable
 {
-    private readonly ServeGate _gate = new(new ServeThrottle(options.Value, time), leases, time);
-    private readonly FairShareQuota _responseBudget = new(options.Value.AnswerBytesMax);
+    private readonly ServeGate _gate = new(new ServeThrottle(options, time), leases, time);
+    private readonly FairShareQuota _responseBudget = new(options.CurrentValue.AnswerBytesMax);
     private readonly CancellationTokenSource _stopping = new();
     private ServeMetrics? _metrics;
     private long _served;
@@ -48,7 +48,7 @@ internal sealed class ServeProtocol(
 
         if (!inBulk) yield break;
         BulkServer bulk = new(
-            chains, options.Value, _gate, _responseBudget, blocks => Interlocked.Add(ref _served, blocks),
+            chains, options, _gate, _responseBudget, blocks => Interlocked.Add(ref _served, blocks),
             limit => _metrics?.Refused(limit), time, _stopping.Token);
         foreach ((string, ProtocolHandler) handler in bulk.Handlers()) yield return handler;
     }
@@ -115,7 +115,7 @@ internal sealed class ServeProtocol(
     /// </summary>
     private async ValueTask<ulong> ReadNumberAsync(Libp2pStream stream, CancellationToken cancellationToken)
     {
-        using Deadline deadline = new(options.Value.ReadTimeout, time, cancellationToken);
+        using Deadline deadline = new(options.CurrentValue.ReadTimeout, time, cancellationToken);
         byte[] request = new byte[PayloadByNumber.RequestSize];
         try
         {
@@ -134,7 +134,7 @@ internal sealed class ServeProtocol(
     private async ValueTask RespondAsync(
         Libp2pStream stream, ResultCode code, ReadOnlyMemory<byte> wire, CancellationToken cancellationToken)
     {
-        using Deadline deadline = new(options.Value.WriteTimeout, time, cancellationToken);
+        using Deadline deadline = new(options.CurrentValue.WriteTimeout, time, cancellationToken);
         try
         {
             await stream.WriteAsync(wire.IsEmpty ? new[] { (byte)code } : wire, deadline.Token).ConfigureAwait(false);
@@ -156,7 +156,7 @@ internal sealed class ServeProtocol(
     private async ValueTask<(ResultCode Code, ReadOnlyMemory<byte> Wire)> LookUpAsync(
         ServedChain chain, ulong number, BlockBufferScope buffer, CancellationToken cancellationToken)
     {
-        DateTimeOffset now = time.GetUtcNow() + options.Value.FutureMax;
+        DateTimeOffset now = time.GetUtcNow() + options.CurrentValue.FutureMax;
         long unixSeconds = now.ToUnixTimeSeconds();
         if (number < chain.Spec.Genesis.Number || unixSeconds < 0
             || chain.Spec.ExpectedNumberAt((ulong)unixSeconds) is not { } latest || number > latest)
@@ -183,8 +183,8 @@ internal sealed class ServeProtocol(
 
     private IEnumerable<(string Limit, long Used, long Max)> Measure() =>
     [
-        (nameof(ServeOptions.WaitingMax), _gate.Throttle.Waiting, options.Value.WaitingMax),
-        (nameof(ServeOptions.PeersMax), _gate.Throttle.Peers, options.Value.PeersMax),
+        (nameof(ServeOptions.WaitingMax), _gate.Throttle.Waiting, options.CurrentValue.WaitingMax),
+        (nameof(ServeOptions.PeersMax), _gate.Throttle.Peers, options.CurrentValue.PeersMax),
         (nameof(ServeOptions.AnswerBytesMax), _responseBudget.Used, _responseBudget.Capacity),
     ];
 }

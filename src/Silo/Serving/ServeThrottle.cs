@@ -1,4 +1,5 @@
 using System.Net;
+using OpSync.Contracts;
 using OpSync.Libp2p.Identity;
 using OpSync.Libp2p.Swarms;
 using OpSync.Sync.Peers;
@@ -17,13 +18,13 @@ namespace OpSync.Silo.Serving;
 ///
 /// No lock is held while a request waits, so throttling one peer cannot delay another, as it did in op-node's server.
 /// </remarks>
-internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
+internal sealed class ServeThrottle(ReloadableOptions<ServeOptions> settings, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
     private readonly Dictionary<PeerId, int> _open = [];            // bounded by the streams that are open
     private readonly Dictionary<IPAddress, int> _waitingBySubnet = [];   // bounded by the waiting requests
-    private Tables _tables = new(options, TimeSpan.Zero);
+    private Tables _tables = new(settings.CurrentValue, TimeSpan.Zero);
     private int _waiting;
 
     /// <summary>Requests waiting for a token.</summary>
@@ -46,7 +47,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
         lock (_lock)
         {
             int open = _open.GetValueOrDefault(peer);
-            if (open >= options.PeerOpenMax) return false;
+            if (open >= settings.CurrentValue.PeerOpenMax) return false;
             _open[peer] = open + 1;
             return true;
         }
@@ -64,6 +65,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
     /// <summary>Admits or rejects a request. If the granted wait is not zero, call <see cref="WaitEnded"/> afterward.</summary>
     public ServeAdmission Admit(PeerId peer, IPAddress address)
     {
+        ServeOptions options = settings.CurrentValue;
         lock (_lock)
         {
             IPAddress subnet = AddressScope.Subnet(address);
@@ -134,6 +136,7 @@ internal sealed class ServeThrottle(ServeOptions options, TimeProvider time)
     /// <summary>The four buckets of a request, from the narrowest to the common one.</summary>
     private TokenBucket[] Buckets(PeerId peer, IPAddress address, TimeSpan now)
     {
+        ServeOptions options = settings.CurrentValue;
         if (_tables.Rates != RatesOf(options)) _tables = new Tables(options, now);
         return
         [

@@ -1,5 +1,4 @@
 using System.Net;
-using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
@@ -60,7 +59,7 @@ internal sealed class ServeTarget : FuzzTarget
         ];
         _handlers = [.. _options.Select(options =>
         {
-            Dictionary<string, ProtocolHandler> all = new ServeProtocol(chains, Options.Create(options), _clock)
+            Dictionary<string, ProtocolHandler> all = new ServeProtocol(chains, options, _clock)
                 .Handlers().ToDictionary(h => h.Protocol, h => h.Handler);
             return protocols.Select(protocol => all[protocol]).ToArray();
         })];

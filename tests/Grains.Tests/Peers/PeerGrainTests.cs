@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using OpSync.Contracts;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
 using OpSync.Silo.Hosting;
@@ -95,8 +96,8 @@ public sealed class PeerGrainTests
 
         foreach (IServiceProvider silo in world.Silos.Services)
         {
-            SiloSettings settings = silo.GetRequiredService<SiloSettings>();
-            settings.Reload(settings with { Peers = new PeerPolicyOptions { Rate = 7, LearnsRate = false } });
+            ReloadableOptions<SiloSettings> settings = silo.GetRequiredService<ReloadableOptions<SiloSettings>>();
+            settings.Publish(settings.CurrentValue with { Peers = new PeerPolicyOptions { Rate = 7, LearnsRate = false } });
         }
 
         await World.UntilAsync(async () => (await world.Peer("peer").GetReport()).Rate == 7, "The peer keeps its former rate.");

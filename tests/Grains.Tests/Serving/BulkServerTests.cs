@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 using OpSync.Codec.Bulk;
 using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Identity;
@@ -244,7 +243,7 @@ public sealed class BulkServerTests : IAsyncLifetime
         });
         protocol = new ServeProtocol(
             new ChainRegistry([new ServedChain(TestChain.Right.Spec, store)]),
-            Options.Create(new ServeOptions()), TimeProvider.System);
+            new ServeOptions(), TimeProvider.System);
         await using Swarm server = new(new SwarmOptions(), _serverIdentity, NullLogger.Instance, TimeProvider.System);
         protocol.Register(server);
         Assert.True(Multiaddr.TryParse("/ip4/127.0.0.1/tcp/0", out Multiaddr? listen));

@@ -57,7 +57,11 @@ public sealed class StateTransferTests
         await using ServeNode honest = await ServeAsync(giving.Chain, honestId, Quick);
         await using ServeNode slow = await ServeAsync(giving.Chain, slowId, Slow);
         await using ServeNode liar = await ServeAsync(
-            giving.Chain with { Tries = new StateTries((_, _) => Task.FromResult<ITrieStore?>(lying)) }, liarId, Quick);
+            new ServedChain(giving.Chain.Spec, giving.Chain.Store)
+            {
+                Tries = new StateTries((_, _) => Task.FromResult<ITrieStore?>(lying))
+            },
+            liarId, Quick);
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.AddOpSyncSilo(new SiloSettings { Chains = [taking.Chain], State = taking.Directory.State, Identity = ownId });

@@ -147,7 +147,7 @@ public sealed class StoreKeeperTests
     private static void Change(World world, RetentionPolicy keep)
     {
         ServedChain chain = world.Service<ChainRegistry>().Get(TestChain.Id);
-        chain.Reload(new ServedChain(chain.Spec, chain.Store) { Following = chain.Following, Retention = keep });
+        chain.Reload(chain.Spec, chain.Options with { Retention = keep });
     }
 
     private static IPrunerGrain Keeper(World world) => world.Grains.GetPruner(TestChain.Id);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts;
 using OpSync.Contracts.Fetching;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Silo.Fetching;
@@ -145,11 +146,11 @@ public sealed class RpcSyncClientTests : IReadBudget, IDisposable
     public async Task Key_that_was_replaced_goes_with_the_next_call()
     {
         await using RpcEndpoint endpoint = new(DevnetBlocks.ChainId, DevnetBlocks.Find);
-        ServerHeaders keys = new([(endpoint.Url, "X-Api-Key", "k1")]);
+        ReloadableOptions<ServerHeaders> keys = new ServerHeaders([(endpoint.Url, "X-Api-Key", "k1")]);
         using JsonRpcClient rpc = new(TimeProvider.System, keys);
         RpcSyncClient client = Ask(endpoint, rpc);
         await client.CallAsync("eth_chainId", Token);
-        keys.Reload(new ServerHeaders([(endpoint.Url, "X-Api-Key", "k2")]));
+        keys.Publish(new ServerHeaders([(endpoint.Url, "X-Api-Key", "k2")]));
         await client.CallAsync("eth_chainId", Token);
         Assert.Equal("k2", endpoint.Headers["X-Api-Key"]);
     }

@@ -25,7 +25,7 @@ public sealed class ForkTimeTests
             new ChainRegistry([chain]), identity, TimeProvider.System, NullLogger.Instance);
         Assert.Equal((PayloadVersion.V2, 0UL), (spec.VersionAt(Time), network.Members[0].Forks.At(0, 0).Next));
 
-        chain.Reload(new ServedChain(Chain(0, 0, 0, 0, Time), store));
+        chain.Reload(Chain(0, 0, 0, 0, Time), chain.Options);
 
         Assert.Equal((PayloadVersion.V2, PayloadVersion.V3), (spec.VersionAt(Time - 1), spec.VersionAt(Time)));
         Assert.Equal(Time, network.Members[0].Forks.At(0, 0).Next);

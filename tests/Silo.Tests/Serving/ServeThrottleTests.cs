@@ -1,4 +1,5 @@
 using System.Net;
+using OpSync.Contracts;
 using OpSync.Libp2p.Identity;
 using OpSync.Silo.Serving;
 using OpSync.TestKit;
@@ -28,11 +29,11 @@ public sealed class ServeThrottleTests
     [Fact]
     public void Other_rate_counts_at_once_also_for_a_peer_that_is_known()
     {
-        ServeOptions options = new() { PeerRate = 1, PeerBurst = 1 };
+        ReloadableOptions<ServeOptions> options = new ServeOptions { PeerRate = 1, PeerBurst = 1 };
         ServeThrottle throttle = new(options, _time);
         Assert.Equal([0, 1_000], Ask(throttle, _peers[0], 2));
 
-        options.Reload(new ServeOptions { PeerRate = 4, PeerBurst = 2 });
+        options.Publish(new ServeOptions { PeerRate = 4, PeerBurst = 2 });
         Assert.Equal([0, 0, 250], Ask(throttle, _peers[0], 3));
     }
 

@@ -18,7 +18,7 @@ namespace OpSync.Gateway.Rpc.Sockets;
 /// </summary>
 internal sealed class SocketServer(
     RpcServer server, HeadFeeds feeds, GatewaySettings settings, RpcBudgets budgets, CallerRateLimiter rates, TimeProvider time,
-    CallerMetrics metrics, IHostApplicationLifetime lifetime, ILogger<AuditLog> auditLog)
+    CallerMetrics metrics, IHostApplicationLifetime lifetime, ILogger<AuditLog> auditLog, GatewayChains chains)
 {
     private const int ReceiveBytes = 8 << 10;
 
@@ -141,7 +141,7 @@ internal sealed class SocketServer(
     {
         await using SocketMessage message = new(writer);
         using ResponseBuffer response = new(budgets.Responses, caller.Id, settings.RpcLimits.ResponseBytesMax, message);
-        await server.HandleAsync(chain, body, response, caller);
+        await server.HandleAsync(chains.Find(chain.ChainId)!, body, response, caller);   // settings may have been reloaded
         if (!response.HasSent && response.Length <= ResponseBuffer.SliceBytes)
         {
             if (response.Length > 0) await writer.SendAsync(response.Written);
