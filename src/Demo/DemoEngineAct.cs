@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using OpSync.Codec.OpStack;
 using OpSync.Contracts.Heads;
 using OpSync.Storage;
@@ -20,14 +18,14 @@ internal static class DemoEngineAct
     public static async Task<bool> PlayAsync(
         string directory, string rollup, ChainSpec chain, HeadsReport synced, CancellationToken cancellationToken)
     {
-        DemoTour.Print("Act 3: an execution client brought to the tip");
+        DemoTour.Print("Act 3: sync an execution client to the tip");
         string service = Path.Combine(directory, "service");
         StoredBlock first;
         await using (DataDirectory store = DataDirectory.OpenReader(service, ChainIdentity.Of(chain)))
             first = (await store.Blocks.GetAsync(synced.From!.Value, TrustRank.Signed, cancellationToken))!;
         ulong tip = synced.Stored!.Value.Number;
-        await using DemoEngine engine = new(FreePort(), chain.ChainId, first.Id, tip);
-        DemoTour.Print($"  A stand-in for an execution client has block {first.Number} and knows nobody.");
+        await using DemoEngine engine = new(chain.ChainId, first.Id, tip);
+        DemoTour.Print($"  A stub execution client is at block {first.Number} and has no peers.");
         long started = Stopwatch.GetTimestamp();
         using DemoProcess process = DemoProcess.Start(
             directory, "up", "--rollup", rollup, "--data-dir", Path.Combine(directory, "up"),
@@ -40,20 +38,13 @@ internal static class DemoEngineAct
         }
         catch (TimeoutException)
         {
-            DemoTour.Print("  This takes longer than it should; --verbose shows why.");
+            DemoTour.Print("  Timed out waiting for the client to reach the tip.");
             return false;
         }
 
         string seconds = Stopwatch.GetElapsedTime(started).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
-        DemoTour.Print($"  'opsync up --engine {engine.Url}' handed it the blocks up to {tip}:");
-        DemoTour.Print($"  {seconds} s, the start of the service included.");
+        DemoTour.Print($"  'opsync up --engine {engine.Url}' sent it the blocks up to {tip}");
+        DemoTour.Print($"  in {seconds} s, including startup.");
         return true;
-    }
-
-    private static int FreePort()
-    {
-        using TcpListener probe = new(IPAddress.Loopback, 0);
-        probe.Start();
-        return ((IPEndPoint)probe.LocalEndpoint).Port;
     }
 }

@@ -45,7 +45,7 @@ public sealed class DemoProcess : IDisposable
     {
         string? line = await _process.StandardOutput.ReadLineAsync(cancellationToken)
             .AsTask().WaitAsync(StartTimeout, cancellationToken);
-        return line ?? throw new IOException("A process of the demo ended before it was ready.");
+        return line ?? throw new IOException("A demo process exited before it was ready.");
     }
 
     public async Task<(int ExitCode, string Output)> FinishAsync(CancellationToken cancellationToken)

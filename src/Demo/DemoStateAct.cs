@@ -20,7 +20,7 @@ internal static class DemoStateAct
     /// <returns>False on timeout.</returns>
     public static async Task<bool> PlayAsync(string directory, CancellationToken cancellationToken)
     {
-        Print($"Act 4: a state fetched by its root");
+        Print($"Act 4: sync the world state of a block");
         SampleState state = new(Leaves);
         (StateItemKey Key, byte[] Bytes)[] items = [.. state.Items()];
         Hash32 root = items[^1].Key.Hash;
@@ -33,7 +33,7 @@ internal static class DemoStateAct
         using DemoProcess service = DemoProcess.Start(
             directory, "serve", "--rollup", rollup, "--data-dir", serverDir, "--listen", "/ip4/127.0.0.1/tcp/0");
         string address = await service.ReadLineAsync(cancellationToken);
-        Print($"  A service has a block and its state: {state.Accounts:N0} accounts, {state.Slots:N0} slots of storage.");
+        Print($"  A service has a block and its state: {state.Accounts:N0} accounts, {state.Slots:N0} storage slots.");
 
         string clientDir = Path.Combine(directory, "taking");
         await using (await CreateStoreAsync(clientDir, chain, block, cancellationToken))
@@ -46,19 +46,19 @@ internal static class DemoStateAct
             "--block", block.Facts.Id.ToString(), "--peer", address);
         if (!report.TryGetProperty("state", out JsonElement status) || status.GetString() != "complete")
         {
-            Print($"  This takes longer than it should: {report}");
+            Print($"  The state sync did not complete: {report}");
             return false;
         }
 
         DateTimeOffset began = report.GetProperty("began").GetDateTimeOffset();
         double seconds = (report.GetProperty("ended").GetDateTimeOffset() - began).TotalSeconds;
         long fetched = report.GetProperty("items").GetInt64();
-        Print($"  A second one has the block alone. It gets the {fetched:N0} nodes and codes in {seconds:F1} s,");
-        Print($"  each checked by its hash, from the state root in the block's header down.");
+        Print($"  A second service with only the block fetched {fetched:N0} trie nodes and bytecodes in {seconds:F1} s.");
+        Print($"  Each was verified by its hash, starting from the state root in the block header.");
         await using DataDirectory store = DataDirectory.OpenReader(clientDir);
         Address account = SampleState.AddressOf(state.Accounts - 1);
         (UInt256 balance, int nodes) = await ProveAsync(store.OpenTrie(TrieLinks.Below), root, account, cancellationToken);
-        Print($"  Asked for the balance of {account}, it answers {balance} wei, with a proof of {nodes} nodes.");
+        Print($"  The balance of {account} is {balance} wei, with a proof of {nodes} nodes.");
         return true;
     }
 
@@ -97,7 +97,7 @@ internal static class DemoStateAct
         for (; proof.NeededNodes is [var next, ..]; nodes++)
         {
             if ((await store.GetAsync([next], cancellationToken))[0] is not { } node || !proof.TryAdvance(next, node))
-                throw new IOException($"The state lacks {next}.");
+                throw new IOException($"Trie node {next} is missing from the synced state.");
         }
 
         return (proof.Account!.Value.Balance, nodes);

@@ -34,10 +34,10 @@ public static class DemoTour
             "--block-ms", Text(BlockMilliseconds), "--withhold", Text(BlocksWithheld));
         string[] fields = (await sequencer.ReadLineAsync(cancellationToken)).Split(' ');
         if (!Address.TryParse(fields[1], out Address signer))
-            throw new IOException("The sequencer of the demo does not say who it is.");
+            throw new IOException("The demo sequencer did not report its signer address.");
         byte[] json = await File.ReadAllBytesAsync(rollup, cancellationToken);
         if (!RollupConfig.TryRead(json, out ChainSpec? chain, out string? error))
-            throw new IOException($"The sequencer of the demo wrote no rollup configuration: {error}.");
+            throw new IOException($"The demo sequencer wrote an invalid rollup config: {error}.");
 
         string service = Path.Combine(directory, "service");
         return await FollowAsync(service, chain, signer, fields[0], logTo, cancellationToken) is { } synced
@@ -50,8 +50,8 @@ public static class DemoTour
         string directory, ChainSpec chain, Address signer, string address, Action<ILoggingBuilder> logTo,
         CancellationToken cancellationToken)
     {
-        Print("Act 1: a gap that closes by itself");
-        Print($"  A sequencer makes a block every {BlockMilliseconds} ms and gossips it, signed by {signer}.");
+        Print("Act 1: backfill a gap automatically");
+        Print($"  A sequencer produces a block every {BlockMilliseconds} ms and gossips it, signed by {signer}.");
         await using DataDirectory store = DataDirectory.OpenWriter(directory, ChainIdentity.Of(chain));
         using PeerIdentity identity = PeerIdentity.Create(KeyType.Secp256k1);
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(
@@ -81,16 +81,16 @@ public static class DemoTour
     {
         if (await UntilAsync(heads, static h => h.State == FollowState.Live, cancellationToken) is not { } live) return null;
         ulong first = live.Unsafe!.Value.Id.Number;
-        Print($"  Block {first} came, is signed, and is stored: the service is live, and asks no peer for blocks.");
+        Print($"  Received, verified and stored block {first}. The service follows the chain by gossip alone.");
         if (await UntilAsync(heads, static h => h.Missing > 0, cancellationToken) is not { } behind) return null;
         long noticed = Stopwatch.GetTimestamp();
         ulong headNumber = behind.Unsafe!.Value.Id.Number;
-        Print($"  Block {headNumber} came, but the {behind.Missing} before it were never gossiped. Nobody has to order them:");
+        Print($"  Received block {headNumber}, but the {behind.Missing} blocks before it were never gossiped.");
         if (await UntilAsync(heads, h => h.Stored?.Number >= headNumber, cancellationToken) is not { } synced)
             return null;
         string seconds = Stopwatch.GetElapsedTime(noticed).TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);
-        Print($"  fetched from a peer, linked by hash to the signed block, and stored after {seconds} s.");
-        Print($"  The chain is whole from block {synced.From} to {synced.Stored!.Value.Number}.");
+        Print($"  Backfilled them from a peer and linked them by hash to the signed block in {seconds} s.");
+        Print($"  The chain is complete from block {synced.From} to {synced.Stored!.Value.Number}.");
         return synced;
     }
 
@@ -105,7 +105,7 @@ public static class DemoTour
             await Task.Delay(PollInterval, cancellationToken);
         }
 
-        Print("  This takes longer than it should; --verbose shows why.");
+        Print("  Timed out. Run the demo with --verbose for logs.");
         return null;
     }
 

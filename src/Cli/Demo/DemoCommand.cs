@@ -20,7 +20,7 @@ using OpSync.Sync.Peers;
 
 namespace OpSync.Cli.Demo;
 
-/// <c>opsync demo</c>: runs a complete sync on one machine, with peers in separate processes.
+/// <summary><c>opsync demo</c>: syncs a range from peers in separate processes, then runs <see cref="FleetDemo"/>.</summary>
 internal static class DemoCommand
 {
     /// <summary>Maximum number of blocks that the downstream peer fetches from the synced store.</summary>
@@ -29,10 +29,10 @@ internal static class DemoCommand
     public static Command Create()
     {
         Option<int> blocks =
-            new("--blocks") { Description = "Blocks to make, serve and fill", HelpName = "N", DefaultValueFactory = _ => 2_000 };
+            new("--blocks") { Description = "Number of blocks to sync", HelpName = "N", DefaultValueFactory = _ => 2_000 };
         Option<int> peers = new("--peers")
         {
-            Description = "Serving peers, each a process: from three on, one is slow and one lies",
+            Description = "Number of peer processes; with 3 or more, one is slow and one is malicious",
             HelpName = "N",
             DefaultValueFactory = _ => 4
         };
@@ -42,24 +42,28 @@ internal static class DemoCommand
             DefaultValueFactory = _ => SampleProfile.Default,
         };
         Option<bool> json = CommonOptions.Json();
+        json.Description = "Run only the range sync, and print its measurements as JSON";
         Option<string?> dataDir = new("--data-dir")
         {
-            Description = "Keep everything here; without it a temporary directory is used and deleted",
+            Description = "Keep the demo's data here; by default, a temporary directory is used and deleted",
             HelpName = "DIR"
         };
         Option<int> spanBlocks = new("--span-blocks")
         {
-            Description = "Consecutive blocks asked for in one request; 1 asks for each by itself",
+            Description = "Maximum number of consecutive blocks per request",
             HelpName = "N",
             DefaultValueFactory = _ => new PeerLinkOptions().SpanBlocksMax
         };
         Option<bool> verbose = new("--verbose") { Description = "Log to stderr" };
-        Option<bool> tour = new(
-            "--tour")
-        { Description = "Show instead what the service does by itself, one act after the other" };
-        Command command = new(
-            "demo", "Make a chain, serve it from several processes, fill it, verify it, serve it on.") { tour, blocks, peers,
-            profile, spanBlocks, json, dataDir, verbose };
+        Option<bool> tour = new("--tour") { Description = "Run a tour of backfill, RPC sync and state sync instead" };
+        Option<bool> keepRunning = new("--keep-running")
+        {
+            Description = "Leave the service running until Ctrl+C, and print the URL of its dashboard",
+        };
+        Command command = new("demo", "Sync and verify a sample chain, then keep three stub replicas at the tip.")
+        {
+            keepRunning, tour, blocks, peers, profile, spanBlocks, json, dataDir, verbose,
+        };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             int count = parsed.GetValue(blocks), peerCount = parsed.GetValue(peers);
@@ -67,12 +71,14 @@ internal static class DemoCommand
             if (peerCount is < 1 or > 64) throw new UsageException($"--peers {peerCount} must be between 1 and 64.");
             if (parsed.GetValue(spanBlocks) is < 1 or > 1_024)
                 throw new UsageException($"--span-blocks {parsed.GetValue(spanBlocks)} must be between 1 and 1024.");
+            if (parsed.GetValue(keepRunning) && (parsed.GetValue(json) || parsed.GetValue(tour)))
+                throw new UsageException("--keep-running cannot be combined with --json or --tour, which run no replicas.");
             PeerLinkOptions links = new() { SpanBlocksMax = parsed.GetValue(spanBlocks) };
             string? kept = parsed.GetValue(dataDir);
             if (kept is not null && Directory.Exists(kept) && Directory.EnumerateFileSystemEntries(kept).Any())
             {
                 throw new UsageException(
-                    $"--data-dir '{kept}' is not empty: the demo makes a chain of its own and touches no other data.");
+                    $"--data-dir '{kept}' is not empty. The demo generates its own chain: specify a new or empty directory.");
             }
 
             string directory = kept is not null
@@ -89,9 +95,14 @@ internal static class DemoCommand
                     return isDone ? ExitCode.Done : ExitCode.Incomplete;
                 }
 
-                return await RunAsync(
+                int exitCode = await RunAsync(
                     directory, count, peerCount, parsed.GetValue(profile), links,
                     parsed.GetValue(json), parsed.GetValue(verbose), cancellationToken);
+                if (exitCode != ExitCode.Done || parsed.GetValue(json)) return exitCode;
+                string hint = parsed.GetValue(keepRunning) ? "" : "To see the dashboard, run 'opsync demo --keep-running'.";
+                return await FleetDemo.RunAsync(
+                    Path.Combine(directory, "fleet"), parsed.GetValue(keepRunning), parsed.GetValue(verbose),
+                    () => PrintNextSteps(hint), cancellationToken);
             }
             finally
             {
@@ -106,7 +117,8 @@ internal static class DemoCommand
         PeerLinkOptions links, bool json, bool verbose, CancellationToken cancellationToken)
     {
         string rollup = Path.Combine(directory, "rollup.json"), source = Path.Combine(directory, "source");
-        WriteMessage($"Making a chain of {count} blocks ({profile.ToString().ToLowerInvariant()} profile) ...");
+        if (!json) WriteMessage("Part 1: download a range of blocks from untrusted peers, and verify it.");
+        WriteMessage($"Generating a chain of {count} blocks ({profile.ToString().ToLowerInvariant()} profile) ...");
         (BlockId tip, long sszBytes) = await MakeChainAsync(rollup, source, count, profile, cancellationToken);
         ChainSpec chain = ValueParser.Chain(null, rollup);
 
@@ -142,8 +154,7 @@ internal static class DemoCommand
         List<NamedPeer> addresses, PeerLinkOptions links, bool json, bool verbose, CancellationToken cancellationToken)
     {
         WriteMessage(
-            "Filling the range. The rates here are raised far above the polite defaults (4 blocks/s per peer), "
-            + "since every peer is ours.");
+            "Syncing the range. All peers are local, so the default rate limit (4 blocks/s per peer) is lifted.");
         SyncPlan plan = new()
         {
             First = tip.Number - (ulong)count + 1,
@@ -207,13 +218,11 @@ internal static class DemoCommand
                 : $"Verification failed: {problem}");
             WriteMessage(string.Create(
                 CultureInfo.InvariantCulture,
-                $"Durable at {result.StoredMegabytesPerSecond} MB/s in {outcome.Commits} commits ({result.BlocksPerCommit} "
-                    + $"blocks each); this disk takes {result.RawSyncedWriteMegabytesPerSecond} MB/s of raw synced writes."));
+                $"Persisted at {result.StoredMegabytesPerSecond} MB/s in {outcome.Commits} commits ({result.BlocksPerCommit} "
+                    + $"blocks each). Raw synced writes on this disk: {result.RawSyncedWriteMegabytesPerSecond} MB/s."));
             WriteMessage(string.Create(
                 CultureInfo.InvariantCulture,
-                $"Served on as an op-node does, one block at a time: another process filled {nextBlocks} blocks from this store "
-                    + $"in {nextSeconds:F1} s. {quarantined} of them waited in quarantine for the block above."));
-            PrintNextSteps("'opsync demo --tour' shows what a service does by itself.");
+                $"Served to another process over op-node's P2P protocol: {nextBlocks} blocks in {nextSeconds:F1} s."));
         }
 
         return ok ? ExitCode.Done : outcome.ExitCode != ExitCode.Done ? outcome.ExitCode : ExitCode.Failed;
@@ -227,7 +236,7 @@ internal static class DemoCommand
             "--blocks", count.ToString(CultureInfo.InvariantCulture), "--profile", profile.ToString());
         (int exitCode, string output) = await maker.FinishAsync(cancellationToken);
         string[] words = output.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
-        if (exitCode != ExitCode.Done || words.Length != 2) throw new IOException("The demo's chain could not be made.");
+        if (exitCode != ExitCode.Done || words.Length != 2) throw new IOException("Failed to generate the demo chain.");
         return (ValueParser.Block("tip", words[0]), long.Parse(words[1], CultureInfo.InvariantCulture));
     }
 
@@ -268,7 +277,7 @@ internal static class DemoCommand
         };
 
     private static void PrintNextSteps(string also) => WriteMessage(
-        "\nNext: 'opsync init http://YOUR-OP-NODE:9545' sets it up for your own nodes, and 'opsync up' runs it."
+        "\nNext: 'opsync init http://YOUR-OP-NODE:9545' configures OpSync for your nodes, and 'opsync up' starts it."
             + (also.Length > 0 ? " " + also : ""));
 
     private static void WriteMessage(string text) => Terminal.WriteError(text);

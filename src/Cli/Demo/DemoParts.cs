@@ -15,11 +15,11 @@ internal static class DemoParts
     /// the memory usage of the syncing process.
     public static Command Chain()
     {
-        Option<string> rollup = new("--rollup") { Description = "Where to write the rollup configuration", Required = true };
+        Option<string> rollup = new("--rollup") { Description = "Path to write the rollup config to", Required = true };
         Option<string> dataDir = CommonOptions.DataDir();
         Option<int> blocks = new("--blocks") { Required = true };
         Option<SampleProfile> profile = new("--profile");
-        Command command = new("demo-chain", "Make the demo's chain.") { rollup, dataDir, blocks, profile };
+        Command command = new("demo-chain", "Generate the demo chain.") { rollup, dataDir, blocks, profile };
         command.Hidden = true;
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -38,7 +38,7 @@ internal static class DemoParts
         Option<string> rollup = new("--rollup") { Required = true };
         Option<string> dataDir = CommonOptions.DataDir();
         Option<DemoRole> role = new("--role");
-        Command command = new("demo-peer", "One serving peer of the demo.") { rollup, dataDir, role };
+        Command command = new("demo-peer", "Run one serving peer of the demo.") { rollup, dataDir, role };
         command.Hidden = true;
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -57,17 +57,17 @@ internal static class DemoParts
         Option<string> dataDir = CommonOptions.DataDir();
         Option<ulong> blocks = new("--blocks")
         {
-            Description = "Blocks that are there at the start",
+            Description = "Number of blocks that exist at startup",
             DefaultValueFactory = _ => 100,
         };
         Option<ulong> pause = new("--block-ms") { Description = "Milliseconds between blocks", DefaultValueFactory = _ => 2_000 };
-        Option<ulong> withhold = new("--withhold") { Description = "Blocks that are not gossiped, after the first eight" };
+        Option<ulong> withhold = new("--withhold") { Description = "Number of blocks not gossiped after the first 8" };
         Option<SampleProfile> profile = new("--profile");
         Option<ulong?> splitAt = new("--split-at")
         {
-            Description = "First height that differs from the chain of an earlier sequencer, whose configuration is there",
+            Description = "Height at which to fork from the chain of an earlier sequencer, whose rollup config must exist",
         };
-        Command command = new("demo-sequencer", "A sequencer for the demo.")
+        Command command = new("demo-sequencer", "Run the demo sequencer.")
         {
             rollup, dataDir, blocks, pause, withhold, profile, splitAt,
         };

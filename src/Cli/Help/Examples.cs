@@ -31,7 +31,7 @@ internal static class Examples
         ["alerts"] = ["opsync alerts test", "opsync alerts test --config opsync.json"],
         ["upgrade-check"] = ["opsync upgrade-check --data-dir /var/lib/opsync"],
         ["health"] = ["opsync health --config opsync.json"],
-        ["demo"] = ["opsync demo", "opsync demo --tour"],
+        ["demo"] = ["opsync demo", "opsync demo --keep-running", "opsync demo --tour"],
         ["sync"] =
         [
             $"opsync sync --gateway http://127.0.0.1:8645 --first 109279674 --anchor {Block}",

@@ -18,7 +18,7 @@ public sealed class SampleSequencer : IDisposable
         _chainId = chainId;
         byte[] secret = SHA256.HashData(BitConverter.GetBytes(seed));
         _key = NodeKey.TryCreate(secret, out NodeKey? key)
-            ? key : throw new ArgumentException("This seed makes no key.", nameof(seed));
+            ? key : throw new ArgumentException("The seed does not yield a valid private key.", nameof(seed));
         Address = Secp256k1Ecdsa.AddressOf(key.PublicKey.Uncompressed);
     }
 

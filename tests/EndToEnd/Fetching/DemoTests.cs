@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using OpSync.ProcessKit;
 using OpSync.TestKit;
 using Xunit;
@@ -9,6 +11,47 @@ namespace OpSync.EndToEnd.Fetching;
 [Long]
 public sealed class DemoTests
 {
+    [Fact]
+    public async Task Demo_with_keep_running_shows_a_failover_and_serves_until_a_signal()
+    {
+        using Process demo = Opsync.Start("demo", "--keep-running", "--profile", "small", "--blocks", "20", "--peers", "1");
+        try
+        {
+            Task<string> errors = demo.StandardError.ReadToEndAsync();
+            string output = "";
+            string? line;
+            while ((line = await demo.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max))?.StartsWith("http://") == false)
+                output += line + "\n";
+            if (line is null) Assert.Fail(output + await errors);
+
+            Assert.Equal(
+                ["1 at the tip", "2 at the tip", "3 standby", "1 at the tip", "2 at the tip", "3 at the tip"],
+                Regex.Matches(output, @"^replica-(\d) +(at the tip|\w+)", RegexOptions.Multiline)
+                    .Select(static m => $"{m.Groups[1]} {m.Groups[2]}"));
+            JsonArray nodes = (await Opsync.RunAsync("status", "--gateway", line, "--json"))
+                .ExpectExit(0).Json["nodes"]!.AsArray();
+            Assert.Equal(3, nodes.Count(static n => (long)n!["head"]!["number"]! > 1_000));
+
+            await Opsync.SignalAsync(demo, "-TERM");
+
+            // Child processes inherit stderr, so it closes only after all of them have exited.
+            await errors.WaitAsync(TestTime.Max);
+            await demo.WaitForExitAsync().WaitAsync(TestTime.Max);
+            Assert.Equal(0, demo.ExitCode);
+        }
+        finally
+        {
+            demo.Kill(entireProcessTree: true);
+        }
+    }
+
+    [Theory]
+    [InlineData("--json")]
+    [InlineData("--tour")]
+    public async Task Keep_running_in_a_mode_without_replicas_is_rejected(string mode) => Assert.Contains(
+        "--keep-running cannot be combined", (await Opsync.RunAsync("demo", "--keep-running", mode)).ExpectExit(2).Error,
+        StringComparison.Ordinal);
+
     [Theory]
     [InlineData("small", 400, 4)]
     [InlineData("huge", 20, 1)]

@@ -121,8 +121,8 @@ public sealed class FollowTests : IDisposable
             ["env", "-C", _directory.Path, "OPSYNC_GATEWAY=http://127.0.0.1:9", "OPSYNC_LOG_LEVEL=wrong"], ["demo", "--tour"]))
             .ExpectExit(0);
         Assert.False(Path.Exists(Path.Combine(_directory.Path, "theirs")));
-        Assert.Contains("The chain is whole", result.Output, StringComparison.Ordinal);
-        Assert.Contains("it answers 2500000000000000 wei", result.Output, StringComparison.Ordinal);
+        Assert.Contains("The chain is complete", result.Output, StringComparison.Ordinal);
+        Assert.Contains("is 2500000000000000 wei", result.Output, StringComparison.Ordinal);
     }
 
     private static async Task<byte[]> AskAsync(Swarm asker, PeerId peer, ulong number)

@@ -1,0 +1,108 @@
+using System.Globalization;
+using OpSync.Codec.OpStack;
+using OpSync.Codec.Primitives;
+using OpSync.Storage;
+using OpSync.Sync.Storing;
+
+namespace OpSync.Demo;
+
+/// <summary>A sequencer, three stub execution clients, and an <c>opsync up</c> that keeps the clients at the tip.</summary>
+public sealed class DemoFleet : IAsyncDisposable
+{
+    /// <summary>Starts at the tip and has no op-node.</summary>
+    public const string SyncedNode = "replica-1";
+
+    /// <summary>Starts at genesis and has no op-node.</summary>
+    public const string LaggingNode = "replica-2";
+
+    /// <summary>Is driven by its own op-node until <see cref="StopOpNodeAsync"/>.</summary>
+    public const string FailoverNode = "replica-3";
+
+    /// <summary>Length of the chain at startup.</summary>
+    public const int InitialBlocks = 1_000;
+
+    private static readonly TimeSpan OpNodeInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly List<DemoProcess> _processes = [];
+    private readonly List<DemoEngine> _clients = [];
+    private readonly CancellationTokenSource _stopOpNode = new();
+    private DataDirectory? _sequencerStore;
+    private Task<ulong> _opNode = Task.FromResult(0UL);
+
+    /// <summary>Starts all components.</summary>
+    /// <param name="directory">An empty directory for the configuration and the data.</param>
+    /// <returns>The URL of OpSync's dashboard and API.</returns>
+    public async Task<Uri> StartAsync(string directory, bool verbose, CancellationToken cancellationToken)
+    {
+        string rollup = Path.Combine(directory, "rollup.json"), sequencerData = Path.Combine(directory, "sequencer");
+        string[] sequencer = (await StartProcessAsync(
+            "demo-sequencer", "--rollup", rollup, "--data-dir", sequencerData, "--profile", "small", "--block-ms", "1000",
+            "--blocks", InitialBlocks.ToString(CultureInfo.InvariantCulture))).Split(' ');
+        if (!RollupConfig.TryRead(
+            await File.ReadAllBytesAsync(rollup, cancellationToken), out ChainSpec? chain, out string? error))
+            throw new IOException($"The demo sequencer wrote an invalid rollup config: {error}.");
+
+        _sequencerStore = DataDirectory.OpenReader(sequencerData, ChainIdentity.Of(chain));
+        BlockId tip = await _sequencerStore.Blocks.GetHeadAsync(TrustRank.Signed, cancellationToken)
+            ?? throw new IOException("The demo sequencer stored no blocks.");
+        foreach (BlockId head in (BlockId[])[tip, chain.Genesis, tip]) _clients.Add(new DemoEngine(chain.ChainId, head));
+        _opNode = RunOpNodeAsync(_sequencerStore.Blocks, _clients[2], tip.Number);
+
+        string config = Path.Combine(directory, "opsync.json");
+        await File.WriteAllTextAsync(config, $$"""
+            {
+              "dataDir": "data",
+              "chains": [
+                { "name": "demo", "rollup": "rollup.json", "signer": "{{sequencer[1]}}", "peers": ["{{sequencer[0]}}"] }
+              ],
+              "nodes": [
+                { "name": "{{SyncedNode}}", "engine": "{{_clients[0].Url}}" },
+                { "name": "{{LaggingNode}}", "engine": "{{_clients[1].Url}}" },
+                { "name": "{{FailoverNode}}", "engine": "{{_clients[2].Url}}" }
+              ],
+              "p2p": { "listen": "none", "peerRate": 100000 },
+              "http": { "listen": "127.0.0.1:0" },
+              "log": { "level": "{{(verbose ? "information" : "error")}}" }
+            }
+
+            """, cancellationToken);
+        return new Uri(await StartProcessAsync("up", "--config", config));
+
+        Task<string> StartProcessAsync(params string[] arguments)
+        {
+            _processes.Add(DemoProcess.Start(directory, arguments));
+            return _processes[^1].ReadLineAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>Stops the op-node of <see cref="FailoverNode"/>.</summary>
+    /// <returns>The height of the last block that the op-node delivered.</returns>
+    public async Task<ulong> StopOpNodeAsync()
+    {
+        await _stopOpNode.CancelAsync();
+        return await _opNode;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await ((Task)StopOpNodeAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_sequencerStore is not null) await _sequencerStore.DisposeAsync();
+
+        // Stop OpSync first, so that it does not log the other components as unreachable.
+        foreach (DemoProcess process in Enumerable.Reverse(_processes)) process.Dispose();
+        foreach (DemoEngine client in _clients) await client.DisposeAsync();
+        _stopOpNode.Dispose();
+    }
+
+    /// <summary>Acts as a client's op-node: delivers the sequencer's blocks without involving OpSync.</summary>
+    private async Task<ulong> RunOpNodeAsync(IBlockStore sequencer, DemoEngine client, ulong height)
+    {
+        while (true)
+        {
+            await Task.Delay(OpNodeInterval, _stopOpNode.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_stopOpNode.IsCancellationRequested) return height;
+            for (; await sequencer.GetAsync(height + 1, TrustRank.Signed, CancellationToken.None) is { } block; height++)
+                client.Import(block.Id);
+        }
+    }
+}
