@@ -1,10 +1,11 @@
-# OpSync in every role. Built from the root of the repository:
-#   docker build -f deploy/Dockerfile -t opsync:0.1.0 .
-# silo.Dockerfile and gateway.Dockerfile are the same image with another command.
+# Build from the repository root:
+#   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t opsync:0.2.0 .
+# The targets standalone (default), silo and gateway differ only in their default command and health check, so any of them can
+# run any role. After changing this file, run "make dockerfiles".
 ARG SDK=mcr.microsoft.com/dotnet/sdk:10.0-noble
 ARG RUNTIME=mcr.microsoft.com/dotnet/aspnet:10.0-noble
 
-# The projects without their code: as long as they stay the same, no package is restored again.
+# Project files only, so that the restore layer stays cached when only code changes.
 FROM ${SDK} AS projects
 COPY src src
 RUN find src -type f ! -name '*.csproj' -delete && find src -type d -empty -delete
@@ -16,20 +17,33 @@ COPY --from=projects src src
 RUN dotnet restore src/Cli -p:_IsPublishing=true
 COPY BannedSymbols.txt .editorconfig ./
 COPY src src
-# The platform comes with the base image, and gets its fixes from there.
-RUN dotnet publish src/Cli --no-restore -c Release --no-self-contained -p:PublishSingleFile=false -o /app
+# The commit that "opsync version" reports. The build context has no .git directory.
+ARG COMMIT=
+# Framework-dependent, so that .NET security fixes come with the base image.
+RUN dotnet publish src/Cli --no-restore -c Release --no-self-contained -p:PublishSingleFile=false -p:SourceRevisionId=$COMMIT -o /app
 
-FROM ${RUNTIME}
+FROM ${RUNTIME} AS common
 COPY --from=build /app /app
+COPY THIRD-PARTY-NOTICES.md /app/
 RUN install -d -o 1654 -g 1654 /var/lib/opsync
-# The diagnostics socket would be one more way in.
+# Disable the .NET diagnostics socket to reduce the attack surface.
 ENV DOTNET_EnableDiagnostics=0 PATH=/app:$PATH
-# The user 'app' of the base image, by number, so that Kubernetes sees that it is not root.
+# The base image's user "app". Numeric, so that Kubernetes can verify that it is not root.
 USER 1654:1654
 WORKDIR /var/lib/opsync
-# HTTP, probes of a silo, peers and their discovery, and what silos and gateways of a cluster say to each other
+# HTTP, silo probes, P2P and discovery, and the two Orleans ports of a cluster.
 EXPOSE 8645 8646 9223 9223/udp 9224/udp 11111 30000
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=10s --timeout=10s --start-period=2m CMD ["opsync", "health", "--reads", "--config", "/etc/opsync/opsync.json"]
 ENTRYPOINT ["/app/opsync"]
+
+FROM common AS silo
+HEALTHCHECK --interval=10s --timeout=10s --start-period=2m CMD ["opsync", "health", "--role", "silo", "--reads", "--config", "/etc/opsync/opsync.json"]
+CMD ["silo", "--config", "/etc/opsync/opsync.json"]
+
+FROM common AS gateway
+HEALTHCHECK --interval=10s --timeout=10s --start-period=2m CMD ["opsync", "health", "--role", "gateway", "--reads", "--config", "/etc/opsync/opsync.json"]
+CMD ["gateway", "--config", "/etc/opsync/opsync.json"]
+
+FROM common AS standalone
+HEALTHCHECK --interval=10s --timeout=10s --start-period=2m CMD ["opsync", "health", "--reads", "--config", "/etc/opsync/opsync.json"]
 CMD ["up", "--config", "/etc/opsync/opsync.json"]

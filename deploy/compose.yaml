@@ -1,4 +1,5 @@
-# A cluster on one machine, for a look: PostgreSQL, two silos, one gateway. In this directory, the secrets once:
+# An evaluation cluster on one machine: PostgreSQL, two silos and one gateway. To drive replicas, see standalone/compose.yaml.
+# In this directory, create the secrets once:
 #   token=$(openssl rand -hex 32)
 #   echo "POSTGRES_PASSWORD=$(openssl rand -hex 16)" > .env
 #   echo "CLUSTER_SECRET=$(openssl rand -hex 32)" >> .env
@@ -8,7 +9,7 @@
 #   docker compose up --build --wait
 #   docker compose exec gateway opsync status
 x-opsync: &opsync
-  image: opsync:0.1.0
+  image: opsync:0.2.0
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -40,7 +41,7 @@ services:
     volumes:
       - { type: volume, source: postgres, target: /var/lib/postgresql/data }
 
-  # Builds the image for all.
+  # Builds the image that all OpSync services use.
   migrate:
     <<: *opsync
     build:
@@ -51,7 +52,7 @@ services:
     depends_on:
       postgres: { condition: service_healthy }
 
-  # A silo keeps its key in its volume, everything else in the database.
+  # A silo stores its key in its volume and everything else in the database.
   silo-1:
     <<: *silo
     environment:
@@ -62,7 +63,7 @@ services:
       - { type: bind, source: ./compose, target: /etc/opsync, read_only: true }
       - { type: volume, source: silo-1, target: /var/lib/opsync }
 
-  # Discovery tells others the ports that a silo has inside, so they are the same outside.
+  # Discovery advertises the container's ports, so the published ports must be the same.
   silo-2:
     <<: *silo
     environment:
@@ -81,8 +82,8 @@ services:
     mem_limit: 768m
     environment:
       <<: *environment
-      OPSYNC_HTTP_TOKENS_0_HASH: ${OPERATOR_HASH:?Make a token first, as the top of compose.yaml says}
-      # For commands in this container; the gateway itself does not read it.
+      OPSYNC_HTTP_TOKENS_0_HASH: ${OPERATOR_HASH:?Create a token, as described at the top of compose.yaml}
+      # Used by commands run in this container, not by the gateway.
       OPSYNC_TOKEN: ${OPSYNC_TOKEN:-}
     ports: ["127.0.0.1:8645:8645"]
     volumes:

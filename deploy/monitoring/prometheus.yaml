@@ -1,11 +1,11 @@
-# For a plain Prometheus: what to read, and when to call. Copy it beside alerts.yaml, or take over its parts.
+# Scrape configuration and rules for a plain Prometheus. Copy it next to alerts.yaml, or merge it into your configuration.
 global:
   scrape_interval: 15s
 rule_files: [alerts.yaml]
 scrape_configs:
-  # A job for each service. Alerts take those whose names begin with opsync.
+  # One job per OpSync instance or cluster. The alert rules select jobs whose names start with "opsync".
   - job_name: opsync
-    # Where the gateway has tokens: one with the scope read.
+    # If the gateway has tokens, use one with the read scope:
     # authorization: { credentials_file: opsync.token }
     static_configs:
-      - targets: ["127.0.0.1:8645"]   # in a cluster the gateways here, and each silo's health.listen
+      - targets: ["127.0.0.1:8645"]   # for a cluster: each gateway, and each silo's health.listen

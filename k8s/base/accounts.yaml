@@ -1,11 +1,11 @@
-# Nobody asks anything of Kubernetes, so no pod gets a token.
+# OpSync does not call the Kubernetes API, so no pod gets a service account token.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: opsync-silo
 automountServiceAccountToken: false
 ---
-# Of the gateways and the migration.
+# Used by the gateways and the migration Job.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

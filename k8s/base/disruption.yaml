@@ -1,4 +1,4 @@
-# A node may be drained with any number of replicas, but never takes two silos or two gateways at once.
+# Draining works with any number of replicas, but evicts at most one silo and one gateway at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: opsync
     app.kubernetes.io/component: gateway
 spec:
-  # No replicas: they are the autoscaler's.
+  # The autoscaler sets the number of replicas.
   minReadySeconds: 5
   revisionHistoryLimit: 5
   strategy:
@@ -46,12 +46,12 @@ spec:
           env:
             - name: OPSYNC_POSTGRES
               valueFrom: { secretKeyRef: { name: opsync-postgres, key: connection-string } }
-            # Files, since a variable never changes in a pod that runs.
+            # Files, because the environment of a running pod cannot change.
             - { name: OPSYNC_HTTP_TOKENS_0_HASH_FILE, value: /etc/opsync-tokens/operator-hash }
             - { name: OPSYNC_HTTP_TOKENS_1_HASH_FILE, value: /etc/opsync-tokens/metrics-hash }
           ports:
             - { name: http, containerPort: 8645 }
-          # Alive means that it answers.
+          # Liveness requires only that the process responds.
           startupProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2
@@ -62,15 +62,15 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 12
             failureThreshold: 3
-          # Ready means that silos answer. A full or silent database takes no gateway off the network: status, node health and
-          # "opsync blocks prune" are needed then. /readyz says whether everything can be done.
+          # Readiness requires that silos respond. A gateway stays ready while the database is full or unreachable, because the
+          # status, node health and "opsync blocks prune" are needed then. /readyz checks all functions.
           readinessProbe:
             httpGet: { path: /readyz/reads, port: http }
             periodSeconds: 10
             timeoutSeconds: 8
             failureThreshold: 2
           lifecycle:
-            # Until the endpoints are updated everywhere, requests still come here.
+            # Requests keep arriving until the pod is removed from all endpoints.
             preStop: { sleep: { seconds: 10 } }
           resources:
             # Memory: docs/cluster.md, "Sizing".
@@ -91,7 +91,7 @@ spec:
           secret:
             secretName: opsync-tokens
             defaultMode: 0440
-            # An overlay may give the hashes in variables instead.
+            # An overlay may set the hashes in environment variables instead.
             optional: true
             items:
               - { key: operator-hash, path: operator-hash }
@@ -119,7 +119,7 @@ spec:
         name: cpu
         target: { type: Utilization, averageUtilization: 70 }
   behavior:
-    # A gateway that goes takes its event streams along, so there is no hurry to remove one.
+    # Removing a gateway closes its event streams, so scale down slowly.
     scaleDown:
       stabilizationWindowSeconds: 600
       policies: [{ type: Pods, value: 1, periodSeconds: 120 }]

@@ -1,5 +1,5 @@
-# The cluster without its namespace, settings and sizes: those are the overlays'. Secrets are named here and made by hand
-# (docs/cluster.md, "On Kubernetes").
+# The cluster's common resources. Overlays add the namespace, configuration and sizes. Create the Secrets manually: see
+# docs/cluster.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

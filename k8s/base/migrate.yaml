@@ -1,5 +1,5 @@
-# Brings the database to the schema of this version, under a lock, beside running silos. Silos of a newer version refuse an older
-# schema and are restarted until this is done. A Job cannot be changed: an earlier one is deleted before the next version is applied.
+# Migrates the database to this version's schema. It takes a lock and is safe while silos are running. Silos of a newer version
+# reject an older schema and restart until the Job completes. Jobs are immutable: delete the previous one before an upgrade.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: opsync
     app.kubernetes.io/component: migrate
 spec:
-  # The database may come up after this: it is tried for a quarter of an hour.
+  # The database may start later, so retry for 15 minutes.
   backoffLimit: 20
   activeDeadlineSeconds: 900
   ttlSecondsAfterFinished: 3600

@@ -1,4 +1,4 @@
-# Nothing comes in or goes out but what the policies below allow.
+# Deny all traffic that the policies below do not allow.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -9,7 +9,7 @@ spec:
       app.kubernetes.io/name: opsync
   policyTypes: [Ingress, Egress]
 ---
-# Names, and PostgreSQL wherever it is. A server or pooler on another port needs it below.
+# DNS, and PostgreSQL at any address. If the server or pooler uses another port, add it below.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,7 +20,7 @@ spec:
       app.kubernetes.io/name: opsync
   policyTypes: [Egress]
   egress:
-    # The address is that of a cache of names on the node, where there is one.
+    # The IP address is that of NodeLocal DNSCache, if installed.
     - to:
         - namespaceSelector: {}
         - ipBlock: { cidr: 169.254.20.10/32 }
@@ -40,12 +40,12 @@ spec:
       app.kubernetes.io/component: silo
   policyTypes: [Ingress, Egress]
   ingress:
-    # libp2p, execution clients and discovery: peers are strangers, and come from anywhere.
+    # libp2p, devp2p and discovery: peers may connect from anywhere.
     - ports:
         - { protocol: TCP, port: libp2p }
         - { protocol: UDP, port: discovery }
         - { protocol: UDP, port: discovery-base }
-    # Orleans has no authentication of its own: its ports are for its own pods only.
+    # Orleans does not authenticate callers, so only OpSync's own pods may reach its ports.
     - from:
         - podSelector:
             matchLabels:
@@ -60,12 +60,11 @@ spec:
               app.kubernetes.io/name: opsync
               app.kubernetes.io/component: gateway
       ports: [{ protocol: TCP, port: orleans-gateway }]
-    # Metrics; probes come from the node, which no policy stops.
+    # Metrics. Probes come from the kubelet, to which network policies do not apply.
     - from: [{ namespaceSelector: {} }]
       ports: [{ protocol: TCP, port: health }]
   egress:
-    # Peers listen on any port of any address, so this is everything (other silos too), but not the metadata
-    # service of a cloud.
+    # Peers can listen on any address and port. This also covers other silos, and excludes only cloud metadata services.
     - to:
         - ipBlock:
             cidr: 0.0.0.0/0
@@ -73,7 +72,7 @@ spec:
         - ipBlock:
             cidr: "::/0"
             except: ["fe80::/10", "fd00:ec2::254/128"]
-    # The same for plugins that match addresses before they see pods.
+    # Some network plugins do not apply address rules to pods.
     - to: [{ namespaceSelector: {} }]
 ---
 apiVersion: networking.k8s.io/v1
@@ -87,9 +86,9 @@ spec:
       app.kubernetes.io/component: gateway
   policyTypes: [Ingress, Egress]
   ingress:
-    # Nodes and ingress controllers of this cluster. Whoever exposes it to others lets them in here as well.
+    # Callers inside the Kubernetes cluster, including ingress controllers. Add external callers here.
     - from: [{ namespaceSelector: {} }]
       ports: [{ protocol: TCP, port: http }]
   egress:
-    # Silos and the collector of metrics, as far as they run in this cluster. What is outside is for an overlay to add.
+    # Silos and a metrics collector inside the Kubernetes cluster. Add external destinations in an overlay.
     - to: [{ namespaceSelector: {} }]

@@ -1,4 +1,4 @@
-# Headless: the names of the silos. A silo is a member of the cluster before it is ready, so its address is published at once.
+# Gives each silo a DNS name. A silo joins the cluster before it is ready, so its address is published immediately.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# A silo keeps nothing of its own: blocks and state are in PostgreSQL, its key is in a Secret. It is a StatefulSet for its name, by
-# which it finds its key: peers know a silo by that.
+# A silo has no local data: blocks and state are in PostgreSQL, and its key is in a Secret. It is a StatefulSet because the stable
+# pod name selects the key, which determines its peer ID.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,7 +10,7 @@ metadata:
 spec:
   serviceName: opsync-silo
   replicas: 1
-  # Silos need no order among themselves; an update still replaces one at a time.
+  # Silos start independently. An update still replaces one at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   revisionHistoryLimit: 5
@@ -23,15 +23,14 @@ spec:
       labels:
         app.kubernetes.io/name: opsync
         app.kubernetes.io/component: silo
-        # For silos of 0.1.0 beside this one, in an upgrade or on the way back. They take a member for dead if no pod has these labels and
-        # its name.
+        # For 0.1.0 silos during an upgrade or rollback. They declare a member dead unless a pod has its name and these labels.
         orleans/clusterId: opsync
         orleans/serviceId: opsync
     spec:
       serviceAccountName: opsync-silo
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # 5 s of preStop, 10 s for the process to finish what is under way, and room for a slow database.
+      # 5 s of preStop, 10 s to finish in-flight work, and a margin for a slow database.
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -69,31 +68,31 @@ spec:
             - { name: discovery-base, containerPort: 9224, protocol: UDP }   # execution clients of Base only
             - { name: orleans-silo, containerPort: 11111 }
             - { name: orleans-gateway, containerPort: 30000 }
-          # Two minutes to reach the database and join; until then nothing else is asked.
+          # Allows 2 minutes to reach the database and join the cluster. The other probes start afterwards.
           startupProbe:
             httpGet: { path: /healthz, port: health }
             periodSeconds: 5
             timeoutSeconds: 12
             failureThreshold: 24
-          # Alive means that this silo's own grains carry out calls, whatever the database does; it gives itself 10 s. Restarted after
-          # a minute of silence.
+          # Liveness requires that this silo's own grains respond within 10 s, regardless of the database. The pod is restarted
+          # after a minute of failures.
           livenessProbe:
             httpGet: { path: /healthz, port: health }
             periodSeconds: 20
             timeoutSeconds: 12
             failureThreshold: 3
-          # Ready means a member of the cluster that listens and whose stores answer, also where they take no changes. A database that is
-          # away makes a silo unready, never restarted.
+          # Readiness requires that the silo is a cluster member, listens for peers, and can read its stores. An unreachable
+          # database makes a silo unready but never restarts it.
           readinessProbe:
             httpGet: { path: /readyz/reads, port: health }
             periodSeconds: 10
             timeoutSeconds: 8
             failureThreshold: 2
           lifecycle:
-            # New connections of peers stop coming before SIGTERM begins the drain.
+            # Lets new peer connections stop arriving before SIGTERM starts the drain.
             preStop: { sleep: { seconds: 5 } }
           resources:
-            # No CPU limit: a throttled silo looks dead to the others. Memory: docs/cluster.md, "Sizing".
+            # No CPU limit: other silos would declare a throttled silo dead. Memory: docs/cluster.md, "Sizing".
             requests: { cpu: 500m, memory: 1Gi, ephemeral-storage: 64Mi }
             limits: { memory: 1Gi, ephemeral-storage: 256Mi }
           securityContext:

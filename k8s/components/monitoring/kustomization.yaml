@@ -1,4 +1,4 @@
-# For clusters with the Prometheus operator.
+# Requires the Prometheus Operator.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -10,7 +10,7 @@ spec:
     matchLabels:
       app.kubernetes.io/part-of: opsync
     matchExpressions:
-      - { key: app.kubernetes.io/component, operator: In, values: [silo, gateway] }
+      - { key: app.kubernetes.io/component, operator: In, values: [silo, gateway, standalone] }
   endpoints:
     - port: health
       path: /metrics

@@ -1,4 +1,4 @@
-# One small silo, one gateway and a PostgreSQL on a cluster of a laptop, with the image built there.
+# For a local Kubernetes cluster: one small silo, one gateway and PostgreSQL, with a locally built image.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: opsync-dev
@@ -6,12 +6,14 @@ resources:
   - namespace.yaml
   - postgres.yaml
   - ../../base
-# One image has both roles.
+components:
+  - ../../components/replicas
+# One image serves both roles.
 images:
-  - { name: opsync-silo, newName: opsync, newTag: 0.1.0 }
-  - { name: opsync-gateway, newName: opsync, newTag: 0.1.0 }
+  - { name: opsync-silo, newName: opsync, newTag: 0.2.0 }
+  - { name: opsync-gateway, newName: opsync, newTag: 0.2.0 }
 configMapGenerator:
-  # The name stays, so pods that run get a change of the settings and are not replaced.
+  # A fixed name lets running pods reload a changed configuration instead of being replaced.
   - name: opsync-config
     files: [opsync.json]
     options: { disableNameSuffixHash: true }

@@ -1,4 +1,4 @@
-# A database for a laptop: one server, no backup. Production brings its own.
+# For development only: a single server without backups. Production uses an external database.
 apiVersion: v1
 kind: Service
 metadata:

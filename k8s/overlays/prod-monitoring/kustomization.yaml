@@ -1,4 +1,4 @@
-# Production with metrics and alerts, for clusters that have the Prometheus operator. Without it these kinds are refused.
+# Production with metrics and alerts. Requires the custom resource definitions of the Prometheus Operator.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: opsync

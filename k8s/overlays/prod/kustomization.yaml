@@ -1,4 +1,4 @@
-# Three silos on three nodes, each reachable for libp2p under an address of its own, two to ten gateways.
+# Three silos on separate Kubernetes nodes, each with its own libp2p address, and 2 to 10 gateways.
 # ../prod-monitoring adds metrics and alerts.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -7,12 +7,14 @@ resources:
   - namespace.yaml
   - ../../base
   - peering.yaml
-# One image has both roles.
+components:
+  - ../../components/replicas
+# One image serves both roles.
 images:
-  - { name: opsync-silo, newName: registry.example/opsync, newTag: 0.1.0 }
-  - { name: opsync-gateway, newName: registry.example/opsync, newTag: 0.1.0 }
+  - { name: opsync-silo, newName: registry.example/opsync, newTag: 0.2.0 }
+  - { name: opsync-gateway, newName: registry.example/opsync, newTag: 0.2.0 }
 configMapGenerator:
-  # The name stays, so pods that run get a change of the settings and are not replaced.
+  # A fixed name lets running pods reload a changed configuration instead of being replaced.
   - name: opsync-config
     files: [opsync.json]
     options: { disableNameSuffixHash: true }

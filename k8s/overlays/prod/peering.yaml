@@ -1,7 +1,7 @@
-# A dial names the peer it wants, so each silo has an address of its own: behind a shared one it would reach another silo and
-# fail. Local: the peer's own address arrives, by which limits are shared out.
-# Discovery tells strangers the address that they see, which is that of the way out. Where it is another one than the Service's, silos
-# find peers all the same, but are found only by peers that are given their addresses.
+# A libp2p dial specifies a peer ID, so each silo needs its own address: behind a shared one, dials would reach the wrong silo and
+# fail. externalTrafficPolicy: Local preserves the peer's source address, which rate limits depend on.
+# Discovery advertises the egress address that other peers observe. If it differs from the Service's address, silos still find
+# peers, but only peers that are configured with a silo's address can connect to it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -28,3 +28,13 @@ spec:
           resources:
             requests: { cpu: "2", memory: 2Gi }
             limits: { memory: 2Gi }
+          volumeMounts:
+            - { name: jwt, mountPath: /etc/opsync-jwt, readOnly: true }
+      volumes:
+        - name: jwt
+          secret:
+            secretName: opsync-jwt
+            defaultMode: 0440
+            # A cluster that drives no nodes does not need this Secret.
+            optional: true
+            items: [{ key: jwt.hex, path: jwt.hex }]

@@ -116,7 +116,7 @@ public sealed record SwarmOptions
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Client name and version reported by identify.</summary>
-    public string AgentVersion { get; init; } = "opsync/0.1.0";
+    public string AgentVersion { get; init; } = $"opsync/{typeof(SwarmOptions).Assembly.GetName().Version?.ToString(3)}";
 
     /// <summary>Limits of the noise handshake.</summary>
     public NoiseOptions Noise { get; init; } = NoiseOptions.Default;

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using OpSync.K8s.Kustomize;
 using OpSync.K8s.Manifests;
 using OpSync.TestKit;
 using Xunit;

@@ -12,11 +12,12 @@ public sealed partial class DockerfileTests
     private static readonly IReadOnlyList<Instruction> Image = Read("Dockerfile");
 
     [Theory]
-    [InlineData("silo", "StatefulSet opsync-silo")]
-    [InlineData("gateway", "Deployment opsync-gateway")]
-    public void Image_fits_its_pod(string role, string workload)
+    [InlineData("silo", "prod", "StatefulSet opsync-silo")]
+    [InlineData("gateway", "prod", "Deployment opsync-gateway")]
+    [InlineData("standalone", "standalone", "StatefulSet opsync")]
+    public void Target_matches_the_user_ports_and_command_of_its_pod(string role, string overlay, string workload)
     {
-        Manifest pod = Overlay.Render("prod").Single(o => o.ToString() == workload);
+        Manifest pod = Overlay.Render(overlay).Single(o => o.ToString() == workload);
         JsonObject container = pod.Containers.Single();
         string user = $"{pod.Pod!["securityContext"]!["runAsUser"]}:{pod.Pod["securityContext"]!["runAsGroup"]}";
 
@@ -28,15 +29,37 @@ public sealed partial class DockerfileTests
             Manifest.Items(container["ports"])
                 .Select(static p => p["containerPort"] + (p["protocol"] is null ? "" : "/udp")).ToHashSet());
 
-        // The file of a role differs in its command, which is that of the pod, and in the role that is asked how it stands.
-        IReadOnlyList<Instruction> own = Read($"{role}.Dockerfile");
-        Assert.Equal(
-            Image.Where(i => i.Name != "CMD").Select(i => i with
-            {
-                Text = i.Text.Replace("\"health\", ", $"\"health\", \"--role\", \"{role}\", ", StringComparison.Ordinal),
-            }),
-            own.Where(i => i.Name != "CMD"));
-        Assert.Equal(container["args"]!.ToJsonString(), JsonNode.Parse(own.Single(i => i.Name == "CMD").Text)!.ToJsonString());
+        Instruction[] target = [.. Image.SkipWhile(i => i.Text != $"common AS {role}").Take(3)];
+        Assert.Equal(["FROM", "HEALTHCHECK", "CMD"], target.Select(i => i.Name));
+        Assert.Contains(
+            role == "standalone" ? "\"health\", \"--reads\"" : $"\"health\", \"--role\", \"{role}\", \"--reads\"", target[1].Text,
+            StringComparison.Ordinal);
+        Assert.Equal(container["args"]!.ToJsonString(), JsonNode.Parse(target[2].Text)!.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData("Dockerfile", "standalone")]
+    [InlineData("silo.Dockerfile", "silo")]
+    [InlineData("gateway.Dockerfile", "gateway")]
+    public void Dockerfile_without_a_target_builds_the_stage_of_its_role(string file, string role)
+    {
+        IReadOnlyList<Instruction> own = Read(file);
+
+        Assert.True(Image.Take(own.Count).SequenceEqual(own), $"{file} is out of date. Run 'make dockerfiles'.");
+        Assert.Equal($"common AS {role}", own[^3].Text);
+    }
+
+    [Fact]
+    public void Deployments_use_the_image_tag_of_the_current_version()
+    {
+        string[] files =
+        [
+            .. Directory.GetFiles(RepositoryRoot.Combine("k8s"), "kustomization.yaml", SearchOption.AllDirectories),
+            .. Directory.GetFiles(RepositoryRoot.Combine("deploy"), "compose.yaml", SearchOption.AllDirectories),
+        ];
+        IEnumerable<string> tags = files.SelectMany(f => Tag().Matches(File.ReadAllText(f))).Select(m => m.Groups[1].Value);
+
+        Assert.Equal([typeof(DockerfileTests).Assembly.GetName().Version!.ToString(3)], tags.Distinct());
     }
 
     [Fact]
@@ -46,7 +69,7 @@ public sealed partial class DockerfileTests
             Image.TakeWhile(i => i.Name == "ARG").Select(i => i.Text.Split('=')).ToDictionary(a => a[0], a => a[1]);
         string[] bases =
         [
-            .. Image.Where(i => i.Name == "FROM")
+            .. Image.Where(i => i.Name == "FROM" && !i.Text.StartsWith("common ", StringComparison.Ordinal))
                 .Select(i => Variable().Replace(
                     i.Text.Split(' ').First(static t => !t.StartsWith('-')), m => arguments[m.Groups[1].Value])).Distinct(),
         ];
@@ -86,6 +109,9 @@ public sealed partial class DockerfileTests
 
     private static IReadOnlyList<Instruction> Read(string name) =>
         Dockerfile.Read(File.ReadAllText(RepositoryRoot.Combine("deploy", name)));
+
+    [GeneratedRegex(@"(?:newTag: |image: opsync:)([0-9.]+)")]
+    private static partial Regex Tag();
 
     [GeneratedRegex(@"^\$\{([A-Z]+)\}$")]
     private static partial Regex Variable();

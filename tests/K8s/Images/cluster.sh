@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Builds the image of deploy/Dockerfile, runs a cluster of it as deploy/compose.yaml does, and fills 100 blocks through the gateway.
-# No registry is asked: what this machine has in /usr, .NET among it, stands in for both images of the platform. Needs root.
+# Builds the image of deploy/Dockerfile, runs a cluster of it as deploy/compose.yaml does, and syncs 100 blocks through the gateway.
+# No image is pulled: this machine's /usr, which includes .NET, substitutes for both base images. Requires root.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 chmod 755 "$work"
 export CONTAINERS_CONF=$work/containers.conf
-# Other defaults want cgroups of systemd, and limits above those of this shell.
+# The defaults require systemd's cgroups, and limits above those of this shell.
 cat >"$CONTAINERS_CONF" <<'END'
 [containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
@@ -14,7 +14,7 @@ default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 END
-# It would have systemd run the health checks, and calls it an error each time that there is none.
+# Podman schedules health checks through systemd, and logs an error each time that systemd is missing.
 pod() { podman --log-level fatal --root "$work/images" --runroot "$work/run" --storage-driver overlay "$@"; }
 postgres() { runuser -u postgres -- "$(echo /usr/lib/postgresql/*/bin)/$1" -D "$work/postgres" "${@:2}"; }
 finish() {
@@ -32,11 +32,11 @@ mkdir -p "$work"/base/{etc,root,tmp,usr,var/lib}
 chmod 1777 "$work/base/tmp"
 cp -P /bin /sbin /lib /lib64 "$work/base"
 cp /etc/{passwd,group} "$work/base/etc"
-# Analyzers and compiling ahead take most of the time, and the gate has both elsewhere.
+# Analyzers and ReadyToRun take most of the build time, and other CI steps cover both.
 environment=(PATH=/usr/bin DOTNET_NOLOGO=1 NUGET_CERT_REVOCATION_MODE=offline RunAnalyzers=false PublishReadyToRun=false)
 tar -C "$work/base" -c . | pod import -q "${environment[@]/#/-cENV=}" - base
-# Only this format knows health checks.
-pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base \
+# Only the Docker format supports health checks.
+pod build -q --format docker --network host --build-arg SDK=base --build-arg RUNTIME=base --build-arg COMMIT=0123abcd \
   -v /usr:/usr:ro -v "$HOME/.nuget:/root/.nuget" -v /etc/ssl/certs:/etc/ssl/certs:ro -f deploy/Dockerfile -t opsync .
 echo "built after $SECONDS s"
 
@@ -46,12 +46,13 @@ postgres pg_ctl -o "-h 127.0.0.1 -p 15433 -k $work/postgres" -l "$work/postgres/
 createdb -h 127.0.0.1 -p 15433 -U opsync opsync
 export OPSYNC_POSTGRES="Host=127.0.0.1;Port=15433;Database=opsync;Username=opsync" OPSYNC_CLUSTER_ADDRESS=127.0.0.1
 
-# start [OPTION...] opsync ARGUMENT...: a container as the compose file has it, but on this machine's network.
+# start [OPTION...] opsync ARGUMENT...: runs a container as the compose file does, but on the host's network.
 start() {
   pod run --network host --read-only --cap-drop all --security-opt no-new-privileges --tmpfs /tmp:size=64m,mode=1777 \
     -v /usr:/usr:ro -v "$work/config:/etc/opsync" -e OPSYNC_POSTGRES -e OPSYNC_CLUSTER_ADDRESS -e OPSYNC_P2P_PEER_RATE=1000 "$@"
 }
 install -d -o 1654 "$work/config"
+start --rm opsync version | grep -F +0123abcd
 chain=(--rollup /etc/opsync/rollup.json --data-dir /etc/opsync/chain)
 anchor=$(start --rm opsync demo-chain "${chain[@]}" --blocks 100 | cut -d ' ' -f 1)
 start -di --name peer opsync demo-peer "${chain[@]}" >/dev/null

@@ -23,13 +23,13 @@ public sealed partial class AlertTests
 
     private static readonly string Page = File.ReadAllText(RepositoryRoot.Combine("docs", "monitoring.md"));
 
-    private static readonly JsonObject[] s_groups =
+    private static JsonObject[] Groups =>
     [
         .. Overlay.Render(Overlay.Monitored).Where(static o => o.Kind == "PrometheusRule")
             .SelectMany(static o => Manifest.Items(o.Node["spec"]!["groups"])),
     ];
 
-    private static readonly JsonObject[] Rules = [.. s_groups.SelectMany(static g => Manifest.Items(g["rules"]))];
+    private static JsonObject[] Rules => [.. Groups.SelectMany(static g => Manifest.Items(g["rules"]))];
 
     [Fact]
     public void Each_alert_says_what_happened_and_what_to_do() => Assert.All(Rules, static r =>

@@ -18,7 +18,7 @@ public sealed class HardeningTests
     {
         Manifest[] workloads = [.. Overlay.Render(overlay).Where(o => o.Pod is not null)];
 
-        Assert.True(workloads.Length >= 3);
+        Assert.True(workloads.Length >= (IsStandalone(overlay) ? 1 : 3));
         Assert.All(workloads, workload =>
         {
             JsonObject pod = workload.Pod!;
@@ -50,10 +50,10 @@ public sealed class HardeningTests
         Manifest[] services =
         [
             .. Overlay.Render(overlay)
-                .Where(o => o.Kind is "StatefulSet" or "Deployment" && o.Name.StartsWith("opsync-", StringComparison.Ordinal))
+                .Where(o => o.Kind is "StatefulSet" or "Deployment" && o.Name.StartsWith("opsync", StringComparison.Ordinal))
         ];
 
-        Assert.Equal(2, services.Length);
+        Assert.Equal(IsStandalone(overlay) ? 1 : 2, services.Length);
         Assert.All(services, service =>
         {
             JsonObject container = Assert.Single(service.Containers);
@@ -67,7 +67,7 @@ public sealed class HardeningTests
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
+    [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
     public void A_process_has_room_for_what_it_may_hold(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
@@ -89,7 +89,7 @@ public sealed class HardeningTests
     }
 
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
+    [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
     public void Ports_of_the_engine_are_open_to_pods_of_the_cluster_only(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
@@ -111,7 +111,7 @@ public sealed class HardeningTests
 
     /// <summary>Silos of 0.1.0 declare a member dead if no pod has its name and the labels of their cluster.</summary>
     [Theory]
-    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
+    [MemberData(nameof(Overlay.Clusters), MemberType = typeof(Overlay))]
     public void Silos_of_the_first_version_find_the_pods_of_this_one(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
@@ -121,6 +121,8 @@ public sealed class HardeningTests
         Assert.Equal(settings["cluster"]?["id"]?.ToString() ?? "opsync", labels["orleans/clusterId"]!.ToString());
         Assert.Equal(settings["cluster"]?["service"]?.ToString() ?? "opsync", labels["orleans/serviceId"]!.ToString());
     }
+
+    private static bool IsStandalone(string overlay) => overlay.StartsWith("standalone", StringComparison.Ordinal);
 
     private static long Bytes(string quantity) =>
         long.Parse(quantity[..^2], CultureInfo.InvariantCulture) << (quantity[^2..] switch

@@ -8,6 +8,7 @@ public sealed class MonitoringTests
     [Theory]
     [InlineData("dev")]
     [InlineData("prod")]
+    [InlineData("standalone-ha")]
     public void Overlay_applies_to_a_cluster_without_custom_resources(string overlay) =>
         Assert.All(Overlay.Render(overlay), o => Assert.True(IsOfKubernetes(o), o.ToString()));
 

@@ -1,18 +1,45 @@
-using OpSync.K8s.Kustomize;
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
 using OpSync.TestKit;
 using Xunit;
 
 namespace OpSync.K8s.Manifests;
 
-/// <summary>The overlays of this repository.</summary>
+/// <summary>The overlays of this repository, rendered by <c>kubectl kustomize</c>.</summary>
 internal static class Overlay
 {
     /// <summary>Production with metrics and alerts.</summary>
     public const string Monitored = "prod-monitoring";
 
-    public static TheoryData<string> Names { get; } = ["dev", "prod", Monitored];
+    private static readonly ConcurrentDictionary<string, Lazy<string>> s_rendered = new();
 
-    public static string Directory(string name) => RepositoryRoot.Combine("k8s", "overlays", name);
+    private static readonly Lazy<bool> s_hasKustomize = new(static () => Skip.FindTool("kubectl") is not null
+        && JsonNode.Parse(Kubectl("version", "--client", "-o", "json"))!["kustomizeVersion"]?.ToString() is ['v', .. var version]
+        && int.Parse(version.Split('.')[0]) >= 5);
 
-    public static IReadOnlyList<Manifest> Render(string name) => Kustomization.Render(Directory(name));
+    /// <summary>The overlays that deploy silos and gateways.</summary>
+    public static TheoryData<string> Clusters { get; } = ["dev", "prod", Monitored];
+
+    public static TheoryData<string> Names { get; } = ["dev", "prod", Monitored, "standalone", "standalone-ha"];
+
+    /// <summary>Renders an overlay. Skips the calling test if kubectl is missing or too old.</summary>
+    public static IReadOnlyList<Manifest> Render(string name)
+    {
+        Skip.Unless(s_hasKustomize.Value, "kubectl 1.27 or later, which includes Kustomize 5, is not installed.");
+        string yaml = s_rendered.GetOrAdd(
+            name, static n => new(() => Kubectl("kustomize", RepositoryRoot.Combine("k8s", "overlays", n)))).Value;
+        return [.. Yaml.ReadAll(yaml, name).Select(static n => new Manifest(n.AsObject()))];
+    }
+
+    private static string Kubectl(params string[] arguments)
+    {
+        using Process process = Process.Start(
+            new ProcessStartInfo("kubectl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        Task<string> error = process.StandardError.ReadToEndAsync();
+        string output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        if (process.ExitCode != 0) Assert.Fail($"kubectl {string.Join(' ', arguments)}: {error.GetAwaiter().GetResult()}");
+        return output;
+    }
 }

@@ -16,7 +16,8 @@ public sealed partial class ReferenceTests
         IReadOnlyList<(JsonObject Labels, JsonObject Spec)> pods = Selectors.Pods(objects);
         (string Of, JsonNode? Selector)[] selectors =
         [
-            .. objects.Where(o => o.Kind is "Service" or "PodDisruptionBudget")
+            // The replicas are the operator's pods, which no overlay deploys.
+            .. objects.Where(o => o.Kind is "Service" or "PodDisruptionBudget" && o.Name != "replicas")
                 .Select(o => (o.ToString(), o.Node["spec"]!["selector"])),
             .. objects.Where(o => o.Kind == "NetworkPolicy").Select(o => (o.ToString(), o.Node["spec"]!["podSelector"])),
             .. objects.SelectMany(o => Manifest.Within(o.Node)
@@ -78,7 +79,9 @@ public sealed partial class ReferenceTests
     public void Everything_that_is_referred_to_is_there_or_in_the_docs(string overlay)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
-        string page = File.ReadAllText(RepositoryRoot.Combine("docs", "cluster.md"));
+        string page = File.ReadAllText(
+            RepositoryRoot.Combine(
+                "docs", overlay.StartsWith("standalone", StringComparison.Ordinal) ? "standalone.md" : "cluster.md"));
         HashSet<string> there = [.. objects.Select(o => o.ToString())];
         HashSet<string> referred =
         [
@@ -145,6 +148,37 @@ public sealed partial class ReferenceTests
 
         Assert.Equal(3, silos.Length);
         Assert.All(silos, s => Assert.Single(doors, d => Selectors.Matches(d.Node["spec"]!["selector"], s.Labels)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Overlay.Names), MemberType = typeof(Overlay))]
+    public void Configured_nodes_are_found_through_a_headless_service_that_includes_unready_pods(string overlay)
+    {
+        IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
+        JsonNode config = JsonNode.Parse(objects.Single(o => o.Kind == "ConfigMap").Node["data"]!["opsync.json"]!.ToString())!;
+        JsonObject node = Assert.Single(Manifest.Items(config["nodes"]));
+        JsonNode service = objects.Single(o => o.ToString() == $"Service {new Uri($"{node["engine"]}").Host}").Node["spec"]!;
+
+        Assert.NotNull(config["chains"]![0]!["source"]);
+        Assert.True((bool)node["eachAddress"]!);
+        Assert.Equal("None", $"{service["clusterIP"]}");
+        Assert.True((bool)service["publishNotReadyAddresses"]!);
+    }
+
+    [Fact]
+    public void Each_instance_of_the_HA_pair_reaches_the_other_one()
+    {
+        IReadOnlyList<Manifest> objects = Overlay.Render("standalone-ha");
+        string url = Manifest.Items(objects.SelectMany(o => o.Containers).Single()["env"])
+            .Single(v => $"{v["name"]}" == "OPSYNC_PAIR_URL")["value"]!.ToString();
+        string ReachedFrom(string pod)
+        {
+            string host = new Uri(url.Replace("$(POD_NAME)", pod, StringComparison.Ordinal)).Host;
+            JsonNode? selector = objects.Single(o => o.ToString() == $"Service {host}").Node["spec"]!["selector"];
+            return $"{Selectors.Pods(objects).Single(p => Selectors.Matches(selector, p.Labels)).Labels[Selectors.PodNameLabel]}";
+        }
+
+        Assert.Equal(("opsync-1", "opsync-0"), (ReachedFrom("opsync-0"), ReachedFrom("opsync-1")));
     }
 
     [GeneratedRegex(@"\$\(([A-Z_0-9]+)\)")]

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using OpSync.K8s.Kustomize;
 using OpSync.TestKit;
 using Xunit;
 
@@ -11,7 +10,7 @@ public sealed class SchemaTests
 {
     [Fact]
     public async Task Rendered_objects_keep_to_the_schemas() =>
-        Assert.Empty(await FaultsAsync(Overlay.Render("dev").Concat(Overlay.Render(Overlay.Monitored))));
+        Assert.Empty(await FaultsAsync(new[] { "dev", Overlay.Monitored, "standalone-ha" }.SelectMany(Overlay.Render)));
 
     [Fact]
     public async Task Object_that_breaks_its_schema_is_found()

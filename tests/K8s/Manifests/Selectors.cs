@@ -5,7 +5,7 @@ namespace OpSync.K8s.Manifests;
 /// <summary>Who selects whom in a rendering.</summary>
 internal static class Selectors
 {
-    private const string PodNameLabel = "statefulset.kubernetes.io/pod-name";
+    public const string PodNameLabel = "statefulset.kubernetes.io/pod-name";
 
     /// <summary>
     /// The pods that the workloads make: their labels and their specification. A StatefulSet makes one for each replica, and

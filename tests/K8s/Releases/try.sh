@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Runs deploy/release.sh with stand-ins for compiler and image builder, and checks what it makes as docs/service.md says.
-#   try.sh WORK    an empty directory
+# Runs deploy/release.sh with stubs for dotnet and podman, and verifies its output with the commands in docs/service.md.
+#   try.sh WORK    WORK is an empty directory
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd) work=$1
 mkdir -p "$work/bin" "$work/source/docs"
-cp -r "$root/deploy" "$root/k8s" "$root/.gitignore" "$work/source"
+cp -r "$root/deploy" "$root/k8s" "$root"/{.gitignore,CHANGELOG.md,THIRD-PARTY-NOTICES.md} "$work/source"
 cp "$root/docs/service.md" "$work/source/docs"
 cat >"$work/bin/dotnet" <<'END'
 #!/usr/bin/env bash
@@ -19,11 +19,16 @@ printf '#!/bin/sh\n[ "$1" != save ] || echo image >"$3"\n' >"$work/bin/podman"
 chmod +x "$work"/bin/*
 
 cd "$work/source"
+commit() { git add -A && git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -q -m "$1"; }
 git init -q
-git add -A
-git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -q -m "Release"
+commit "Release"
 ssh-keygen -q -t ed25519 -N '' -f "$work/key"
 PATH=$work/bin:$PATH OPSYNC_SIGNING_KEY=$work/key deploy/release.sh
+
+# A second release of the same version must fail, and leave the files of the first one in place.
+commit "Record the release"
+if PATH=$work/bin:$PATH deploy/release.sh 2>"$work/refusal"; then echo "Version 1.2.3 was released twice"; exit 1; fi
+grep 'Version 1.2.3 is already recorded' "$work/refusal"
 
 manual=$(sed -n '/^## What a release has/,/^## Install/p' docs/service.md)
 cd artifacts/release
@@ -37,6 +42,6 @@ bash -e "$work/check"
 for changed in OpSync.1.2.3.nupkg SHA256SUMS; do
   cp "$changed" "$work/kept"
   echo >>"$changed"
-  if bash -e "$work/check"; then echo "Nobody noticed that $changed was changed"; exit 1; fi
+  if bash -e "$work/check"; then echo "The documented check did not detect that $changed was modified"; exit 1; fi
   mv "$work/kept" "$changed"
 done

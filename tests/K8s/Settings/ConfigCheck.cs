@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Xunit;
 
@@ -15,7 +16,7 @@ internal static partial class ConfigCheck
     /// <param name="arguments">Arguments of the container, the role first.</param>
     /// <param name="variables">Environment of the container.</param>
     /// <param name="settings">Content of opsync.json.</param>
-    /// <param name="files">Mounted files that variables may name, with their contents.</param>
+    /// <param name="files">Contents of the mounted files, by their path in the container.</param>
     public static async Task<string> RunAsync(
         IReadOnlyList<string> arguments, Dictionary<string, string> variables, string settings,
         IReadOnlyDictionary<string, string>? files = null)
@@ -23,9 +24,15 @@ internal static partial class ConfigCheck
         DirectoryInfo directory = Directory.CreateTempSubdirectory("opsync-k8s-");
         try
         {
+            foreach ((string path, string content) in files ?? new Dictionary<string, string>())
+            {
+                string local = Path.Combine(directory.FullName, path.Replace('/', '_'));
+                await File.WriteAllTextAsync(local, content);
+                settings = settings.Replace($"\"{path}\"", JsonSerializer.Serialize(local), StringComparison.Ordinal);
+                variables = variables.ToDictionary(v => v.Key, v => v.Value == path ? local : v.Value);
+            }
+
             await File.WriteAllTextAsync(Path.Combine(directory.FullName, "opsync.json"), settings);
-            foreach ((string name, string path) in variables.Where(v => files?.ContainsKey(v.Value) == true).ToArray())
-                await File.WriteAllTextAsync(variables[name] = Path.Combine(directory.FullName, name), files![path]);
             string[] mapped =
             [
                 .. arguments.Skip(1).Select(a => a.Replace(ConfigDirectory, directory.FullName + "/", StringComparison.Ordinal))

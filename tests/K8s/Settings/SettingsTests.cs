@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using OpSync.K8s.Kustomize;
 using OpSync.K8s.Manifests;
 using OpSync.TestKit;
 using Xunit;
@@ -18,6 +17,8 @@ public sealed partial class SettingsTests
     [InlineData("dev", "Deployment opsync-gateway")]
     [InlineData("prod", "StatefulSet opsync-silo")]
     [InlineData("prod", "Deployment opsync-gateway")]
+    [InlineData("standalone", "StatefulSet opsync")]
+    [InlineData("standalone-ha", "StatefulSet opsync")]
     public async Task Container_is_given_what_its_role_reads(string overlay, string workload)
     {
         IReadOnlyList<Manifest> objects = Overlay.Render(overlay);
@@ -31,12 +32,12 @@ public sealed partial class SettingsTests
             from mount in Manifest.Items(container["volumeMounts"])
             where mount["name"]!.ToString() == v["name"]!.ToString()
             from item in Manifest.Items(v["secret"]?["items"])
-            select $"{mount["mountPath"]}/{item["path"]}").ToDictionary(f => f, _ => Hash);
+            select $"{mount["mountPath"]}/{item["path"]}").Index().ToDictionary(f => f.Item, f => $"{f.Index + 1:x64}");
 
         string output = await ConfigCheck.RunAsync(Arguments(container["args"]), Variables(container), settings, files);
 
         HashSet<long> ports = [.. Manifest.Items(container["ports"]).Select(p => p["containerPort"]!.GetValue<long>())];
-        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal))
+        if (workload == "StatefulSet opsync-silo")
         {
             // Used with a chain of Base only: the port above that of libp2p, unless eth.basePort says otherwise.
             long PortOf(string name) => Manifest.Items(container["ports"])
@@ -46,9 +47,9 @@ public sealed partial class SettingsTests
         }
 
         Assert.Equal(ports, ConfigCheck.Ports(output));
-        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal))
+        if (workload == "StatefulSet opsync-silo")
             Assert.Contains("silo 'opsync-silo-0' at 10.1.2.3, ", output, StringComparison.Ordinal);
-        if (workload.StartsWith("StatefulSet", StringComparison.Ordinal))
+        if (workload == "StatefulSet opsync-silo")
             Assert.Contains("identity /etc/opsync-identity/opsync-silo-0.key", output, StringComparison.Ordinal);
     }
 

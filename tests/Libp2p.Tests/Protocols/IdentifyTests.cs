@@ -32,7 +32,7 @@ public sealed class IdentifyTests
         Assert.Equal(b.Address.IpAddress, seen.ObservedAddress!.IpAddress);
 
         IdentifyInfo back = await a.IdentifiedAsync(b.Id);
-        Assert.Equal("opsync/0.1.0", back.AgentVersion);
+        Assert.Equal($"opsync/{typeof(IdentifyTests).Assembly.GetName().Version!.ToString(3)}", back.AgentVersion);
         Assert.Equal(a.Address.WithoutPeerId(), back.ObservedAddress);   // dialled, so seen as it was dialled
     }
 

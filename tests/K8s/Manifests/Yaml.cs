@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace OpSync.K8s.Kustomize;
+namespace OpSync.K8s.Manifests;
 
 /// <summary>Reads YAML as JSON, which is how Kubernetes reads it. Refuses what YAML 1.1 and 1.2 read differently.</summary>
 internal static partial class Yaml

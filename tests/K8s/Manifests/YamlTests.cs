@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace OpSync.K8s.Kustomize;
+namespace OpSync.K8s.Manifests;
 
 public sealed class YamlTests
 {

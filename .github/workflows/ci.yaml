@@ -1,0 +1,46 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # .ci/run needs root and Debian's packages. It mounts file systems and runs podman, whose storage in /tmp cannot be an overlay.
+    container:
+      image: debian:trixie
+      options: --privileged --init
+      volumes: [/tmp]
+    steps:
+      - run: apt-get update -q && apt-get install -y -q --no-install-recommends ca-certificates curl git libicu76 procps
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      # The image test uses this machine's /usr as its base image, and expects dotnet in /usr/bin.
+      - run: ln -s "$DOTNET_ROOT/dotnet" /usr/bin/dotnet && .ci/run
+
+  # Builds the archives, the .NET tool and the image. The checksums are not signed: the repository holds no key.
+  release:
+    if: startsWith(github.ref, 'refs/tags/v')
+    needs: test
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: deploy/release.sh
+      - uses: actions/upload-artifact@v4
+        with:
+          name: opsync-${{ github.ref_name }}
+          path: artifacts/release
