@@ -20,6 +20,8 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
     public static IReadOnlyList<ReleasedFiles> All { get; } =
     [
         First,
+        new("9aee1b4", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
+        new("ae2fa5ad", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
         new("b6754b9c", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
         new("3a1ee15b", "64:0x4977dd19b596ba8f7209affcca05d18e0eeac3b8f43919e9abbca6e74f947d6d"),
     ];
@@ -30,7 +32,8 @@ internal sealed record ReleasedFiles(string Commit, string Anchor)
     public static ReleasedFiles Of(string commit) => All.Single(r => r.Commit == commit);
 
     /// <summary>Returns the paths of a surface file in all releases whose public surface is recorded.</summary>
-    public static string[] SurfaceFiles(string name) => [.. All.Where(r => r != First).Select(r => r.PathOf($"surface/{name}"))];
+    public static string[] SurfaceFiles(string name) =>
+        [.. All.Where(r => Directory.Exists(r.PathOf("surface"))).Select(r => r.PathOf($"surface/{name}"))];
 
     public string PathOf(string name) => RepositoryRoot.Combine("tests/Vectors/released", Commit, name);
 
