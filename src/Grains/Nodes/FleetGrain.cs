@@ -80,11 +80,11 @@ internal sealed class FleetGrain(
         return BuildReport() with { Refusal = refusal };
     }
 
-    public async Task<RollingRestartReport> StepRollingRestart(RollingRestartStepPost news)
+    public async Task<RollingRestartReport> StepRollingRestart(RollingRestartStepPost step)
     {
-        if (!_controller.OnHeartbeat(news.Command, news.Scripts, Now))
+        if (!_controller.OnHeartbeat(step.Command, step.Scripts, Now))
             return BuildReport() with { Refusal = "Another command has taken over, or there is no such turn." };
-        if (news.Ends) _controller.Leave(news.Command);
+        if (step.Ends) _controller.Leave(step.Command);
         await AdvanceAsync();
         return BuildReport();
     }
@@ -115,16 +115,18 @@ internal sealed class FleetGrain(
     {
         DateTimeOffset begun = time.GetUtcNow();
         bool isSeparate = Document.Pause is not { IsApart: false };   // nodes may still have an older version's pause
+        string[] previous = Document.Pause?.Names ?? [];
         await ReplaceAsync(Document with { Pause = new FleetPause(until, reason, [], begun, isSeparate) });
         _pauseEnd = _bootClock.RestoreEnd(begun, until);
-        await PauseNewAsync();
+        await PauseNewAsync(previous);
     }
 
     public async Task ResumeAll()
     {
         bool isSeparate = Document.Pause is not { IsApart: false };
+        string[] paused = Document.Pause?.Names ?? [];   // includes nodes that were removed since
         await ReplaceAsync(Document with { Pause = null });
-        await Task.WhenAll((await GrainFactory.GetNodeRegistry().List()).Select(GrainFactory.GetNode)
+        await Task.WhenAll((await GrainFactory.GetNodeRegistry().List()).Union(paused).Select(GrainFactory.GetNode)
             .Select(n => isSeparate ? n.ResumeWithFleet() : n.Pause(false)));
     }
 
@@ -134,19 +136,26 @@ internal sealed class FleetGrain(
     {
         if (_controller.State is { IsHeld: true }) await AdvanceAsync();
         if (Document.Pause is null) return;
-        if (_pauseEnd > _bootClock.Now) await PauseNewAsync();
+        if (_pauseEnd > _bootClock.Now) await PauseNewAsync([]);
         else await ReplaceAsync(Document with { Pause = null });   // each node expires its own copy
     }
 
-    private async Task PauseNewAsync()
+    /// <param name="previous">Names that have the previous fleet-wide pause, including those of removed nodes.</param>
+    private async Task PauseNewAsync(string[] previous)
     {
         if (Document.Pause is not { } pause) return;
-        string[] names = await GrainFactory.GetNodeRegistry().List(), news = [.. names.Except(pause.Names)];
-        if (news.Length == 0) return;
+        string[] names = [.. (await GrainFactory.GetNodeRegistry().List()).Union(previous)],
+            added = [.. names.Except(pause.Names)];
+        if (added.Length == 0) return;
         // The clock may have been adjusted.
         DateTimeOffset until = _pauseEnd is { } end ? _bootClock.TimeOfDay(end) : pause.Until;
-        await Task.WhenAll(news.Select(n => GrainFactory.GetNode(n).PauseWithFleet(until, pause.Why)));
-        await ReplaceAsync(Document with { Pause = pause with { Names = names } });
+        await Task.WhenAll(added.Select(n => GrainFactory.GetNode(n).PauseWithFleet(until, pause.Why)));
+
+        // A removed node keeps the pause, so its name is needed to end it. Beyond the limit, the pause expires on its own.
+        await ReplaceAsync(Document with
+        {
+            Pause = pause with { Names = [.. names.Union(pause.Names).Take(2 * INodeRegistryGrain.NodesMax)] },
+        });
     }
 
     private async Task AdvanceAsync()

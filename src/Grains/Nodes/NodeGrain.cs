@@ -139,7 +139,8 @@ internal sealed partial class NodeGrain(
 
     public async Task PauseWithFleet(DateTimeOffset until, string reason)
     {
-        if (IsKnown) await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, reason) });
+        // Also while the node is removed or not yet configured, so that it starts paused.
+        if (!IsLocked) await ChangeAsync(d => d with { PausedWithAll = new NodePause(time.GetUtcNow(), until, reason) });
     }
 
     public async Task ResumeWithFleet()
@@ -189,7 +190,16 @@ internal sealed partial class NodeGrain(
     public async Task<bool> Remove()
     {
         if (!IsKnown && !IsLocked) return false;
-        await ChangeAsync(static d => new NodeDocument { Epoch = d.Epoch });
+
+        // Pauses belong to the name, so that a deployment that drops and restores the node's entry does not resume it. Removing
+        // a node by command ends its individual pause.
+        await ChangeAsync(static d => new NodeDocument
+        {
+            Epoch = d.Epoch,
+            Own = d.IsConfigured ? d.Own : null,
+            IsResumed = d.IsConfigured && d.IsResumed,
+            PausedWithAll = d.PausedWithAll,
+        });
         DeactivateOnIdle();
         return true;
     }

@@ -63,6 +63,51 @@ public sealed class PauseTests
         Assert.Null(_world.Wait(_world.Grains.GetNode("nobody").PauseUntil(end, "")));
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(true, 10)]
+    [InlineData(false, 0)]
+    public void Node_removed_and_added_again_keeps_the_fleet_pause(bool isConfigured, int secondsAbsent)
+    {
+        _world.AddNode("b", isConfigured);
+        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+
+        _world.RemoveNode("b");
+        _world.Pass(secondsAbsent);
+        _world.AddNode("b", isConfigured);
+
+        Assert.True(_world.IsPaused("b"));
+    }
+
+    [Fact]
+    public void Fleet_pause_ended_while_a_node_is_removed_does_not_return_with_it()
+    {
+        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, ""));
+        _world.RemoveNode("a");
+        _world.AddNode("b");
+        _world.Pass(10);
+        _world.Wait(_world.Turn.PauseAll(DateTimeOffset.MaxValue, "Extended."));
+
+        _world.Wait(_world.Turn.ResumeAll());
+        _world.AddNode("a");
+
+        Assert.False(_world.IsPaused("a"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Individual_pause_survives_removal_from_the_file_but_not_by_command(bool isConfigured)
+    {
+        _world.AddNode("b", isConfigured);
+        _world.Pause("b", true);
+
+        _world.RemoveNode("b");
+        _world.AddNode("b", isConfigured);
+
+        Assert.Equal(isConfigured, _world.IsPaused("b"));
+    }
+
     [Fact]
     public void Killed_command_leaves_no_node_out()
     {
