@@ -68,6 +68,7 @@ public static class Program
     private static async Task<int> RunAsync(string[] args, StopSignals signals)
     {
         using StopSignals ownedSignals = signals;
+        using FileOwnership ownership = FileOwnership.Begin();
         NativeLibraries.Provide();
         HttpClient.DefaultProxy = new InternetOnlyProxy(HttpClient.DefaultProxy);
         ParseResult parsed = CreateRoot().Parse(BlockArgumentParser.JoinAnchors(args));

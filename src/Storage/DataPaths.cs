@@ -20,9 +20,7 @@ public sealed class DataPaths
     private const string KeyEntry = "key", ConfigEntry = "config";
 
     /// <param name="root">The data directory.</param>
-    /// <param name="chains">
-    /// Chain directories by chain ID; the last entry for an ID wins. Directories inside the data directory are not recorded.
-    /// </param>
+    /// <param name="chains">Chain directories by chain ID; the last entry for an ID wins.</param>
     /// <param name="keyFile">The identity key file; null if it is in the data directory.</param>
     /// <param name="configFile">The configuration file, or null if there is none.</param>
     public DataPaths(
@@ -30,20 +28,24 @@ public sealed class DataPaths
     {
         ConfigFile = configFile is null ? null : Path.GetFullPath(configFile);
         Root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
-        SortedDictionary<ulong, string> external = [];
+        SortedDictionary<ulong, string> custom = [];
         foreach ((ulong id, string directory) in chains)
         {
             string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
-            if (IsInside(path)) external.Remove(id);
-            else external[id] = path;
+            if (path == Root || path == DefaultDirectoryOf(id)) custom.Remove(id);
+            else custom[id] = path;
         }
 
-        ExternalChains = external;
+        Chains = custom;
+        ExternalChains = new SortedDictionary<ulong, string>(custom.Where(c => !IsInside(c.Value)).ToDictionary());
         KeyFile = keyFile is null || IsInside(Path.GetFullPath(keyFile)) ? null : Path.GetFullPath(keyFile);
     }
 
     /// <summary>The data directory.</summary>
     public string Root { get; }
+
+    /// <summary>Chain directories other than the default ones, by chain ID.</summary>
+    public IReadOnlyDictionary<ulong, string> Chains { get; }
 
     /// <summary>Chain directories outside the data directory, by chain ID.</summary>
     public IReadOnlyDictionary<ulong, string> ExternalChains { get; }
@@ -58,8 +60,34 @@ public sealed class DataPaths
     public IEnumerable<string> All => [Root, .. ExternalChains.Values];
 
     /// <summary>Returns the marker file that records which disk held a chain's blocks.</summary>
-    public string DiskMarkerOf(ulong chainId) =>
-        Path.Combine(Root, chainId.ToString(CultureInfo.InvariantCulture) + DiskMarkerSuffix);
+    public string DiskMarkerOf(ulong chainId) => DefaultDirectoryOf(chainId) + DiskMarkerSuffix;
+
+    /// <summary>Returns the directory of a chain for which none is configured.</summary>
+    public string DefaultDirectoryOf(ulong chainId) => Path.Combine(Root, chainId.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Verifies that each chain with its own directory or disk has a block store there.</summary>
+    /// <exception cref="IOException">A store is missing, typically because its disk is not mounted.</exception>
+    public void CheckMounted()
+    {
+        foreach ((ulong id, string directory) in Chains) Check(id, directory, "");
+
+        // A disk may be mounted at the default directory, and older versions record no directories inside the data directory.
+        foreach (string marker in Directory.GetFiles(Root, "*" + DiskMarkerSuffix))
+        {
+            if (ulong.TryParse(Path.GetFileNameWithoutExtension(marker), CultureInfo.InvariantCulture, out ulong id)
+                && !Chains.ContainsKey(id) && !DataDirectory.HasBlocks(DefaultDirectoryOf(id))
+                && File.ReadAllLines(marker) is [var directory, ..])
+            {
+                Check(id, directory, $" If the chain is no longer used, delete {marker}.");
+            }
+        }
+
+        static void Check(ulong id, string directory, string advice)
+        {
+            if (!DataDirectory.HasBlocks(directory))
+                throw new IOException($"No blocks of chain {id} found in {directory}. Is its disk mounted?{advice}");
+        }
+    }
 
     /// <summary>
     /// Reads the paths that the service recorded. A directory without the record, such as one from an older version, has no
@@ -82,7 +110,7 @@ public sealed class DataPaths
     {
         string file = Path.Combine(Root, FileName);
         string text = string.Concat(
-            ExternalChains.Select(static c => string.Create(CultureInfo.InvariantCulture, $"{c.Key} {c.Value}\n")))
+            Chains.Select(static c => string.Create(CultureInfo.InvariantCulture, $"{c.Key} {c.Value}\n")))
             + (KeyFile is null ? "" : $"{KeyEntry} {KeyFile}\n")
             + (ConfigFile is null ? "" : $"{ConfigEntry} {ConfigFile}\n");
         if (text == (File.Exists(file) ? File.ReadAllText(file) : "")) return;

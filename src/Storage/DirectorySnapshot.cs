@@ -36,21 +36,14 @@ public sealed class DirectorySnapshot : IDisposable
     /// <exception cref="IOException">A file cannot be read, or there is not enough space for the databases.</exception>
     public static DirectorySnapshot Take(DataPaths paths, string scratch)
     {
+        paths.CheckMounted();
         DirectorySnapshot snapshot = new(scratch);
         try
         {
             string[] external = [.. paths.ExternalChains.Keys.Select(static id => id.ToString(CultureInfo.InvariantCulture))];
             snapshot.Add(paths.Root, "", external);
             foreach ((string name, string directory) in external.Zip(paths.ExternalChains.Values))
-            {
-                if (!DataDirectory.HasBlocks(directory))
-                {
-                    throw new IOException(
-                        $"The blocks of chain {name} belong into {directory}, and none are there. Is its disk mounted?");
-                }
-
                 snapshot.Add(directory, name + "/", []);
-            }
 
             if (paths.KeyFile is { } key && File.Exists(key))
             {

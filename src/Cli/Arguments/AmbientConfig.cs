@@ -56,7 +56,7 @@ internal static class AmbientConfig
         return values.HasUnreadFile || values.Has("postgres") || !IsSame(values.DataDir, recorded.Root)
             ? recorded
             : new DataPaths(
-                dataDir, [.. recorded.ExternalChains, .. Configured(values, recorded)],
+                dataDir, [.. recorded.Chains, .. Configured(values, recorded)],
                 values.Text("p2p.key") ?? recorded.KeyFile,
                 values.ConfigFile ?? recorded.ConfigFile);
     }
@@ -85,7 +85,7 @@ internal static class AmbientConfig
         foreach (string at in values.Entries("chains").Select(static i => $"chains[{i}]"))
         {
             string? own = values.Text($"{at}.dataDir");
-            if (own is null && recorded.ExternalChains.Count == 0) continue;
+            if (own is null && recorded.Chains.Count == 0) continue;
             ulong id = (own is null ? null : DataDirectory.Identify(own)?.ChainId)
                 ?? ValueParser.Chain(values.Text($"{at}.network"), values.Text($"{at}.rollup")).ChainId;
             string directory = own ?? ChainDirectory.Of(recorded.Root, id);

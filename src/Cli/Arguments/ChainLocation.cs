@@ -26,6 +26,7 @@ internal sealed record ChainLocation(ChainSpec Chain, string Directory, ReadOnly
 
         ChainSpec chain = CommonOptions.ChainToRun(network, rollup, out ReadOnlyMemory<byte>? json);
         directory ??= dataDir is null ? ChainDirectory.Of(root, chain.ChainId) : ChainDirectory.Find(root, chain.ChainId);
+        FileOwnership.Track(directory);
         return new ChainLocation(chain, directory, rollup is null ? null : json);
     }
 

@@ -37,10 +37,12 @@ internal static class BackupCommands
             if (to == Pipe && !Console.IsOutputRedirected)
                 throw new UsageException("This would fill the window. Write to a file, or into a pipe: opsync backup - >FILE");
             DataPaths paths = AmbientConfig.Paths(from);
+            string[] scratchParents = [from, Path.GetTempPath()];
+            foreach (string parent in scratchParents) StagingDirectory.DeleteLeftovers(parent);
             bool hasSecrets = !parsed.GetValue(withoutSecrets);
             BackupConfig config = BackupConfig.Read(paths, hasSecrets);
             using StagingDirectory copy = to == Pipe
-                ? StagingDirectory.In([from, Path.GetTempPath()], paths.All.Sum(DatabaseBytes)) : StagingDirectory.For(to);
+                ? StagingDirectory.In(scratchParents, paths.All.Sum(DatabaseBytes)) : StagingDirectory.For(to);
             string databases = NewIn(copy.Location, ".databases");
             using (DirectorySnapshot snapshot = DirectorySnapshot.Take(paths, databases))
             {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using OpSync.Hosting;
 using OpSync.Hosting.Stores;
 using OpSync.Libp2p.Identity;
@@ -13,10 +12,26 @@ internal sealed class RestoreTargets : IDisposable
 {
     private readonly DataPaths _paths;
     private readonly StagingDirectory _root;
+
+    /// <summary>
+    /// Existing subdirectories of the data directory that lead to a chain's directory, possibly on another disk.
+    /// </summary>
+    private readonly string[] _mountPoints;
+
     private readonly SortedDictionary<string, StagingDirectory> _elsewhere = new(StringComparer.Ordinal);
 
     /// <exception cref="UsageException">The data directory is not empty.</exception>
-    public RestoreTargets(DataPaths paths) => (_paths, _root) = (paths, StagingDirectory.For(paths.Root));
+    public RestoreTargets(DataPaths paths)
+    {
+        _paths = paths;
+        foreach (string path in paths.All.Append(paths.KeyFile).OfType<string>()) FileOwnership.Track(path, paths.Root);
+        _mountPoints =
+        [
+            .. paths.Chains.Values.Except(paths.ExternalChains.Values).Select(TopLevelNameOf)
+                .Where(name => Directory.Exists(Path.Combine(paths.Root, name))),
+        ];
+        _root = StagingDirectory.For(paths.Root, _mountPoints);
+    }
 
     /// <summary>The staging directory for the data directory.</summary>
     public string Root => _root.Location;
@@ -31,17 +46,23 @@ internal sealed class RestoreTargets : IDisposable
     /// <exception cref="UsageException">The chain's directory is not empty.</exception>
     public string PathOf(string name)
     {
-        string[] parts = name.Split(Path.DirectorySeparatorChar, 2);
-        if (parts.Length < 2 || !ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong chain)
-            || !_paths.ExternalChains.TryGetValue(chain, out string? directory)) return Path.Combine(Root, name);
-        if (!_elsewhere.TryGetValue(directory, out StagingDirectory? copy))
-            _elsewhere.Add(directory, copy = StagingDirectory.For(directory));
-        return Path.Combine(copy.Location, parts[1]);
+        foreach ((ulong chain, string directory) in _paths.Chains)
+        {
+            foreach (string known in (string[])[_paths.DefaultDirectoryOf(chain), directory])
+            {
+                string prefix = Path.GetRelativePath(_paths.Root, known) + Path.DirectorySeparatorChar;
+                if (name.StartsWith(prefix, StringComparison.Ordinal))
+                    return Path.Combine(StagingOf(chain), name[prefix.Length..]);
+            }
+        }
+
+        return Path.Combine(Root, name);
     }
 
     /// <summary>Moves everything into place. The data directory is last, so that its presence marks a complete restore.</summary>
     public void Finish()
     {
+        MoveMisplacedChains();
         foreach (StagingDirectory copy in _elsewhere.Values) copy.Finish();
         if (_paths.KeyFile is { } key && File.Exists(Path.Combine(Root, DataPaths.KeyName))) PutKey(key);
         _root.Finish();
@@ -51,6 +72,43 @@ internal sealed class RestoreTargets : IDisposable
     {
         foreach (StagingDirectory copy in _elsewhere.Values) copy.Dispose();
         _root.Dispose();
+    }
+
+    /// <summary>Returns the directory in which a chain's files are staged.</summary>
+    private string StagingOf(ulong chain)
+    {
+        string directory = _paths.Chains.GetValueOrDefault(chain) ?? _paths.DefaultDirectoryOf(chain);
+        if (!_paths.ExternalChains.ContainsKey(chain) && !_mountPoints.Contains(TopLevelNameOf(directory)))
+            return Path.Combine(Root, Path.GetRelativePath(_paths.Root, directory));
+        if (!_elsewhere.TryGetValue(directory, out StagingDirectory? copy))
+            _elsewhere.Add(directory, copy = StagingDirectory.For(directory));
+        return copy.Location;
+    }
+
+    private string TopLevelNameOf(string directory) =>
+        Path.GetRelativePath(_paths.Root, directory).Split(Path.DirectorySeparatorChar)[0];
+
+    /// <summary>
+    /// Moves chains that the backup holds under a custom directory name to where the local configuration expects them. Only the
+    /// restored store identifies such a chain.
+    /// </summary>
+    private void MoveMisplacedChains()
+    {
+        foreach (string directory in Directory.GetDirectories(Root, "*", SearchOption.AllDirectories))
+        {
+            if (!DataDirectory.HasBlocks(directory) || DataDirectory.Identify(directory) is not { ChainId: var chain }) continue;
+            if (_paths.ConfigFile is null && !_paths.Chains.ContainsKey(chain)) continue;
+            string target = StagingOf(chain);
+            if (DataDirectory.HasBlocks(target)) continue;
+            foreach (string file in Directory.GetFiles(directory, "*", SearchOption.AllDirectories))
+            {
+                string moved = Path.Combine(target, Path.GetRelativePath(directory, file));
+                Directory.CreateDirectory(Path.GetDirectoryName(moved)!);
+                File.Move(file, moved);
+                using FileStream written = File.OpenRead(moved);
+                DiskSync.Flush(written);   // a move to another disk copies the file
+            }
+        }
     }
 
     /// <summary>

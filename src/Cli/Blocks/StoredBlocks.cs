@@ -51,6 +51,7 @@ internal sealed class StoredBlocks : IAsyncDisposable
         {
             case ({ } path, null):
                 string found = ChainDirectory.Find(path, identity?.ChainId);
+                FileOwnership.Track(found);
                 if (isWriter) DiskBallast.ReleaseIfDiskFull(found);
                 DataDirectory directory = isWriter
                     ? DataDirectory.OpenWriter(found, identity)

@@ -32,7 +32,8 @@ internal static class ExistingConfig
     {
         if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out string? error))
             throw new IOException($"'{file}' {error}.");
-        if (JsonMerge.Parse(text.Span) is not JsonObject previous) throw new JsonException("It is no object.");
+        if (JsonMerge.Parse(text.Span) is not JsonObject previous)
+            throw new JsonException("The configuration is not a JSON object.");
         JsonObject wanted = JsonNode.Parse(made)!.AsObject();
         if (!hasDataDir && previous.ContainsKey("dataDir")) wanted.Remove("dataDir");
         if (previous["p2p"] is JsonObject network && network.ContainsKey("discovery")) wanted.Remove("p2p");
@@ -79,6 +80,12 @@ internal static class ExistingConfig
             ? url == UrlOf(entry) : UrlOf(entry) is null && IsSameChain(known, entry, directory));
     }
 
+    /// <summary>Returns a setting of a chain as it is written in the file, or null.</summary>
+    public static string? ChainSetting(string file, ulong chainId, string setting) =>
+        Array.Find(
+            EntriesOf(file, "chains"), c => IdOf(c, Path.GetDirectoryName(Path.GetFullPath(file))!) == chainId) is { } chain
+            && Text(chain, setting) is { Length: > 0 } text ? text : null;
+
     /// <summary>Returns the names of the nodes and groups in list order, with null for an unnamed entry.</summary>
     public static string?[] NodesOf(string file)
     {
@@ -91,6 +98,10 @@ internal static class ExistingConfig
             return [];
         }
     }
+
+    /// <summary>Returns the entry of a node or group, or null.</summary>
+    public static JsonObject? NodeOf(string file, string name) =>
+        Array.Find(EntriesOf(file, "nodes"), n => Text(n, "name") == name);
 
     /// <summary>Adds a node to a configuration, or updates the node with the same name.</summary>
     /// <param name="node">The settings to write. Other settings are preserved.</param>
@@ -114,7 +125,7 @@ internal static class ExistingConfig
             string?[] names = NodesOf(text);
             int at = Array.IndexOf(names, name);
             return at >= 0 && names[at..].Contains(null)
-                ? throw new IOException("a node behind this one has no name, and would be called otherwise. Give it one.")
+                ? throw new IOException("a later node has no name, so its default name would change. Give it a name first.")
                 : JsonMerge.Remove(text, "nodes", at);
         }, cancellationToken);
 
@@ -135,12 +146,12 @@ internal static class ExistingConfig
             // moved.
             ConfigProblem[] added = [.. FindErrors(file, Encoding.UTF8.GetBytes(changed)).ExceptBy(
                 FindErrors(file, text).Select(KindOf), KindOf)];
-            if (added.Length > 0) throw new IOException($"it would have a mistake. {string.Join<ConfigProblem>(' ', added)}");
+            if (added.Length > 0) throw new IOException($"the result would be invalid. {string.Join<ConfigProblem>(' ', added)}");
             await ReplaceAsync(file, changed, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new UsageException($"The service has the node, but {file} stays as it was: {e.Message}");
+            throw new UsageException($"Cannot update {file}: {e.Message}");
         }
 
         static (string, string) KindOf(ConfigProblem problem) => (Setting.Generic(problem.Path), problem.Text);
@@ -177,8 +188,8 @@ internal static class ExistingConfig
         if (!isRunning) return null;
         IReadOnlyList<string> restart =
             ParseConfig(BackupOf(file)) is { } previous ? ConfigDiff.Find(previous, previous, now).Restart : [];
-        return "The service that runs here takes it over within seconds"
-            + (restart.Count == 0 ? "." : $", but for {string.Join(", ", restart)}: that counts after a restart.");
+        return "The running service reloads it within seconds"
+            + (restart.Count == 0 ? "." : $". These changes require a restart: {string.Join(", ", restart)}.");
     }
 
     /// <summary>
@@ -236,29 +247,41 @@ internal static class ExistingConfig
         DiskSync.Flush(stream);
     }
 
-    private static ServiceConfig? ParseConfig(string file)
+    /// <summary>Returns null if the file is invalid.</summary>
+    public static ServiceConfig? ParseConfig(string file)
     {
         SettingValues values = new();
         values.AddFile(file);
         return new ServiceConfigParser(values, Role.Up).Parse();
     }
 
-    private static bool IsSameChain(JsonObject known, JsonObject chain, string directory)
-    {
-        return IdOf(known) is { } id && id == IdOf(chain);
+    private static bool IsSameChain(JsonObject known, JsonObject chain, string directory) =>
+        IdOf(known, directory) is { } id && id == IdOf(chain, directory);
 
-        ulong? IdOf(JsonObject json)
+    private static ulong? IdOf(JsonObject chain, string directory)
+    {
+        try
         {
-            try
-            {
-                string? rollup = Text(json, "rollup");
-                return ValueParser.Chain(
-                    Text(json, "network"), rollup is null ? null : Path.GetFullPath(rollup, directory)).ChainId;
-            }
-            catch (UsageException)
-            {
-                return null;
-            }
+            string? rollup = Text(chain, "rollup");
+            return ValueParser.Chain(Text(chain, "network"), rollup is null ? null : Path.GetFullPath(rollup, directory)).ChainId;
+        }
+        catch (UsageException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the entries of a list in a file; none if the file is missing or invalid.</summary>
+    private static JsonObject[] EntriesOf(string file, string list)
+    {
+        try
+        {
+            return TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out _) && JsonMerge.Parse(text.Span) is JsonObject all
+                ? Entries(all, list) : [];
+        }
+        catch (JsonException)
+        {
+            return [];
         }
     }
 

@@ -77,7 +77,7 @@ internal static class InitCommand
         TimeProvider time = TimeProvider.System;
         using ClockSkewHandler clock = new(time, new OutboundHttpHandler(time));
         using JsonRpcClient rpc = new(time, null, clock);
-        InitDialog dialog = new(answers, new NodeProber(rpc, time), ask);
+        InitDialog dialog = new(answers, new NodeProber(rpc, time), ask, target);
         IReadOnlyList<ProbedNode> found = await dialog.ProbeAsync(cancellationToken);
         List<CheckResult> checks = [.. found.SelectMany(n => Evaluate(n, time.GetUtcNow()))];
         if (clock.Evaluate() is { NeedsAction: true } clockProblem) checks.Add(clockProblem);

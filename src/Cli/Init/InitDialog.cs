@@ -1,3 +1,4 @@
+using OpSync.Cli.Config;
 using OpSync.Cli.Diagnostics;
 using OpSync.Codec.Json;
 using OpSync.Codec.OpStack;
@@ -31,7 +32,8 @@ internal sealed record InitAnswers
 
 /// <summary>Probes the operator's nodes and prompts for anything that they do not report.</summary>
 /// <param name="ask">Prompts the user; null in non-interactive mode.</param>
-internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<string, Task<string?>>? ask)
+/// <param name="config">The configuration file, whose present values are the defaults. It need not exist.</param>
+internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<string, Task<string?>>? ask, string config)
 {
     private const string NoSource = "none";
 
@@ -47,11 +49,11 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             while (found[i].RequiresSecret && ask is not null)
             {
                 string refused = _secrets.Count > 0 ? "takes another JWT secret" : "wants a JWT secret";
-                string? file = await ask($"{found[i].DisplayUrl} {refused}. Its file, or nothing to leave this node out:");
-                if (string.IsNullOrEmpty(file)) break;
+                string? path = await ask($"{found[i].DisplayUrl} {refused}. Its file, or nothing to leave this node out:");
+                if (string.IsNullOrEmpty(path)) break;
                 try
                 {
-                    _secrets.Add(ReadSecret(file));
+                    _secrets.Add(ReadSecret(path));
                 }
                 catch (UsageException e)
                 {
@@ -166,12 +168,15 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
     private async Task<(string? Signer, string? L1)> ChooseSignerAsync(InitChain chain, bool isOnL1)
     {
         if ((answers.Signer ?? answers.L1) is { } given) return Read(given);
+        (string? Signer, string? L1) present =
+            (ExistingConfig.ChainSetting(config, chain.Id, "signer"), ExistingConfig.ChainSetting(config, chain.Id, "l1"));
         while (ask is not null)
         {
-            string l1 = isOnL1 ? ", or the URL of an L1 endpoint, which knows it" : "";
-            string sources = chain.Sources is [var first, ..] ? $"only {first.DisplayUrl} does" : "nobody does";
-            string? answer = await ask(
-                $"Who vouches for the newest blocks of {chain.Name}? The address that signs them{l1}. With nothing, {sources}:");
+            string l1 = isOnL1 ? ", or an L1 URL to read it from" : "";
+            string fallback = present.Signer is { } signer ? $"keep {signer}"
+                : present.L1 is not null ? "keep the configured L1 endpoint"
+                : chain.Sources is [var first, ..] ? $"rely on {first.DisplayUrl} alone" : "skip";
+            string? answer = await ask($"Enter the address that signs new blocks of {chain.Name}{l1} (empty to {fallback}):");
             if (string.IsNullOrEmpty(answer)) break;
             try
             {
@@ -183,7 +188,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             }
         }
 
-        return default;
+        return present;
 
         (string?, string?) Read(string text)
         {

@@ -22,11 +22,11 @@ internal static class NodesCommand
         RemoteCommands<NodeReport> nodes = Of(remote);
         return nodes.Group(
             "nodes", "Execution clients and op-nodes that a running service keeps at the tip.",
-            nodes.List("List nodes with their heads and what they wait for."),
+            nodes.List("List nodes with their heads and status."),
             Add(remote, nodes),
-            nodes.Remove("Forget nodes. They keep what they have.", static async (client, name, cancellationToken) =>
-                await ConfigFileNodeEditor.FindAsync(client, cancellationToken) is { } saved
-                && await saved.RemoveAsync(name, cancellationToken)),
+            nodes.Remove("Stop syncing nodes. Their data is not affected.", static async (client, name, cancellationToken) =>
+                client.ConfigFile is { } file
+                && await new ConfigFileNodeEditor(client, file).RemoveAsync(name, cancellationToken)),
             nodes.One("show", "Show a node.", HttpMethod.Get, ""),
             Pause(remote, nodes),
             Resume(remote, nodes),
@@ -35,10 +35,11 @@ internal static class NodesCommand
 
     private static Command Pause(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
     {
-        Option<TimeSpan?> length = Durations.Option("--for", "It ends by itself after this time");
+        Option<TimeSpan?> length = Durations.Option("--for", "Resume automatically after this time");
         Option<string?> reason = Flag.Of<string?>("--reason", "TEXT", "Reason to show in the status; requires --for", "--why");
         return Switch(
-            remote, nodes, new Command("pause", "Hand a node no more blocks until it is resumed.") { length, reason }, parsed =>
+            remote, nodes,
+            new Command("pause", "Stop sending blocks to a node until it is resumed.") { length, reason }, parsed =>
             {
                 if (parsed.GetValue(length) is not { } time)
                     return parsed.GetValue(reason) is null ? "" : throw new UsageException("--reason requires --for TIME.");
@@ -47,9 +48,17 @@ internal static class NodesCommand
             }, length);
     }
 
-    private static Command Resume(RemoteOptions remote, RemoteCommands<NodeReport> nodes) => Switch(
-        remote, nodes, new Command("resume", "Resume a node. A block that it called invalid is tried once more."),
-        static _ => "");
+    private static Command Resume(RemoteOptions remote, RemoteCommands<NodeReport> nodes)
+    {
+        Option<bool> fleetOnly = new("--fleet-only")
+        {
+            Description = "With --all: end only the fleet-wide pause, so that nodes paused by name stay paused",
+        };
+        return Switch(
+            remote, nodes, new Command("resume", "Resume a node. A block that it rejected is sent once more.") { fleetOnly },
+            parsed => !parsed.GetValue(fleetOnly) ? ""
+                : parsed.GetValue<bool>("--all") ? "?fleetOnly=true" : throw new UsageException("--fleet-only requires --all."));
+    }
 
     /// <summary>Creates a command that acts on one node or on all nodes.</summary>
     /// <param name="needed">An option that is required when acting on all nodes, or null.</param>
@@ -59,16 +68,13 @@ internal static class NodesCommand
     {
         Argument<string> id = nodes.Id();
         id.Arity = ArgumentArity.ZeroOrOne;
-        Option<bool> all = new("--all")
-        {
-            Description = needed is null ? "All nodes, but none that was paused by name" : "All nodes",
-        };
+        Option<bool> all = new("--all") { Description = "All nodes" };
         command.Arguments.Add(id);
         command.Options.Add(all);
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             string? node = parsed.GetValue(id);
-            if (node is null != parsed.GetValue(all)) throw new UsageException("Give the name of a node, or --all.");
+            if (node is null != parsed.GetValue(all)) throw new UsageException("Specify either a node name or --all.");
             string suffix = $"/{command.Name}{query(parsed)}";
             if (node is not null)
             {
@@ -78,7 +84,7 @@ internal static class NodesCommand
             }
 
             if (needed is not null && parsed.GetResult(needed) is null)
-                throw new UsageException($"For all nodes, give {needed.Name} TIME: it ends by itself then.");
+                throw new UsageException($"--all requires {needed.Name} TIME, because a fleet-wide pause must expire.");
             PageJson<NodeReport> page = await client.SendAsync<PageJson<NodeReport>>(
                 HttpMethod.Post, "/v1/fleet" + suffix, null, cancellationToken);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(page));
@@ -91,21 +97,21 @@ internal static class NodesCommand
         SyncModeOptions mode = new();
         Option<string?> driver = Flag.Of<string?>(
             "--driver", "opsync|op-supernode", "The client's only driver. With op-supernode, OpSync only monitors the client");
-        Argument<string> name = new("name") { Description = "A name for it: letters, digits, dots, dashes and underscores" };
-        Option<string?> chain = RemoteChain.Option("its chain");
+        Argument<string> name = new("name") { Description = "Node name: letters, digits, dots, dashes and underscores" };
+        Option<string?> chain = RemoteChain.Option("the node's chain");
         Option<string?> engine = Flag.Of<string?>(
-            "--engine", "URL", "Engine API of an execution client, for instance http://10.0.0.21:8551", "--l2");
+            "--engine", "URL", "Engine API of an execution client, for example http://10.0.0.21:8551", "--l2");
         Option<string?> secret = Flag.Of<string?>(
-            "--jwt-secret", "FILE", "File with the secret of the Engine API: 64 hex digits", "--l2.jwt-secret");
+            "--jwt-secret", "FILE", "File with the JWT secret of the Engine API (64 hex digits)", "--l2.jwt-secret");
         Option<string?> rpc = Flag.Of<string?>(
-            "--rpc", "URL", "Ordinary RPC of that client: it tells whether it knows the next upgrade");
+            "--rpc", "URL", "Regular JSON-RPC URL of the client, used to check hardfork readiness");
         Option<string?> opNode = Flag.Of<string?>(
-            "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for instance http://10.0.0.22:9545");
+            "--op-node", "URL", "RPC of an op-node that runs with --rpc.enable-admin, for example http://10.0.0.22:9545");
         Option<bool> save = new("--save")
         {
-            Description = "Fail unless the configuration file here takes it. That names the secret's own file then, not a copy",
+            Description = "Write the node to the local configuration file instead of only storing it in the service",
         };
-        Command command = new("add", "Keep a node at the tip from now on, or change how.")
+        Command command = new("add", "Add a node to keep at the tip, or change its settings.")
         {
             name, chain, engine, secret, rpc, opNode, driver, save,
         };
@@ -113,17 +119,21 @@ internal static class NodesCommand
         return command.WithRemoteAction(remote, async (parsed, client, isJson, cancellationToken) =>
         {
             if (parsed.GetValue(engine) is null == parsed.GetValue(opNode) is null)
-                throw new UsageException("Give --engine URL of an execution client, or --op-node URL.");
-            string? config = !parsed.GetValue(save) ? null : client.ConfigFile ?? throw new UsageException(
-                "--save needs the configuration file of the service: run it where that lies, or name it by OPSYNC_CONFIG, and "
-                    + "leave out --gateway.");
+                throw new UsageException("Specify either --engine URL (an execution client) or --op-node URL.");
+            if (parsed.GetValue(save) && client.ConfigFile is null)
+            {
+                throw new UsageException(
+                    "--save needs the configuration file of the service. Run the command in its directory or set OPSYNC_CONFIG, "
+                    + "and omit --gateway.");
+            }
+
             JwtSecret? shared = null;
             if (parsed.GetValue(secret) is { } file && !TextFile.TryReadSecret(file, out shared, out string? error))
                 throw new UsageException($"{file} {error}.");
             NodePostJson post = new()
             {
                 Name = parsed.GetValue(name)!,
-                Chain = await RemoteChain.FindAsync(client, parsed.GetValue(chain), null, cancellationToken, chain.Name),
+                Chain = parsed.GetValue(chain) ?? "",
                 Engine = parsed.GetValue(engine),
                 Rpc = parsed.GetValue(rpc),
                 OpNode = parsed.GetValue(opNode),
@@ -132,15 +142,12 @@ internal static class NodesCommand
                 SyncMode = mode.Mode(parsed),
                 SkipSyncStartCheck = mode.Skips(parsed) ?? false,
             };
-            ConfigFileNodeEditor? saved = config is null
-                ? await ConfigFileNodeEditor.FindAsync(client, cancellationToken) : new ConfigFileNodeEditor(client, config);
-            NodeReport added = saved is null
-                ? await client.SendAsync<NodeReport>(HttpMethod.Post, "/v1/nodes", post, cancellationToken)
-                : await saved.AddAsync(
-                    post, parsed.GetValue(chain), parsed.GetValue(secret), config is not null, cancellationToken);
+            (NodeReport added, bool isRunning) = client.ConfigFile is not { } config ? (await StoreAsync(), true)
+                : await new ConfigFileNodeEditor(client, config).AddAsync(
+                    post, parsed.GetValue(secret), parsed.GetValue(save), StoreAsync, cancellationToken);
 
             // Wait for the node's first response, which shows whether its URL and secret are correct.
-            for (int tries = 0; tries < 6 && added.State == NodeState.Starting; tries++)
+            for (int tries = 0; isRunning && tries < 6 && added.State == NodeState.Starting; tries++)
             {
                 await Task.Delay(FirstResponseTimeout / 6, cancellationToken);
                 added = await client.GetAsync<NodeReport>($"/v1/nodes/{post.Name}", cancellationToken);
@@ -148,6 +155,12 @@ internal static class NodesCommand
 
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(added));
             else Print([added]);
+
+            async Task<NodeReport> StoreAsync()
+            {
+                string found = await RemoteChain.FindAsync(client, parsed.GetValue(chain), null, cancellationToken, chain.Name);
+                return await client.PostAsync<NodeReport>("/v1/nodes", post with { Chain = found }, cancellationToken);
+            }
         });
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OpSync.Cli.Output;
@@ -8,6 +9,7 @@ using OpSync.Codec.Json;
 using OpSync.Gateway.Json;
 using OpSync.Gateway.Security;
 using OpSync.Hosting;
+using OpSync.Silo.Http;
 
 namespace OpSync.Cli.Remote;
 
@@ -45,7 +47,11 @@ internal sealed class GatewayClient : IDisposable
         _hasShortDeadline = seconds > 0 && seconds < (TimeoutMax - Grace).TotalSeconds;
         // Behind a proxy the URL may have a path, whose last segment is lost if the base address has no trailing slash.
         string text = address.GetLeftPart(UriPartial.Path);
-        _http = new HttpClient
+        SocketsHttpHandler handler = new();
+        handler.SslOptions.RemoteCertificateValidationCallback = static (_, certificate, chain, errors) =>
+            CertificateValidationException.Find(certificate as X509Certificate2, chain, errors, TimeProvider.System.GetUtcNow())
+                is { } fault ? throw fault : true;   // returning false would lose the reason
+        _http = new HttpClient(handler)
         {
             BaseAddress = new Uri(text.EndsWith('/') ? text : text + "/"),
             MaxResponseContentBufferSize = ResponseBytesMax,
@@ -159,11 +165,10 @@ internal sealed class GatewayClient : IDisposable
         }
         catch (HttpRequestException e) when (e.StatusCode is null)
         {
+            string advice = e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+                ? " Start it with 'opsync up', or specify another one with --gateway." : "";
             throw new HttpRequestException(
-                e.HttpRequestError,
-                $"No gateway answers at {_http.BaseAddress}: {e.Message}. Start it with 'opsync up', or name another one with "
-                    + "--gateway.",
-                e);
+                e.HttpRequestError, $"Cannot reach the gateway at {Address}: {ConnectionErrorMessages.Describe(e)}.{advice}", e);
         }
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {

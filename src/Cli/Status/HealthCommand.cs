@@ -4,6 +4,7 @@ using System.Net.NetworkInformation;
 using OpSync.Cli.Arguments;
 using OpSync.Cli.Output;
 using OpSync.Cli.Remote;
+using OpSync.Hosting;
 using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli.Status;
@@ -42,8 +43,8 @@ internal static class HealthCommand
     /// <param name="role">The role to probe, or null for any role that is listening.</param>
     private static async Task<int> RunAsync(SettingValues values, Role? role, string path, CancellationToken cancellationToken)
     {
-        IPEndPoint[] siloEndpoints =
-            role is null or Role.Silo ? [LocalService.Reachable(new ClusterConfigParser(values).HealthListen())] : [];
+        bool probesSilo = role == Role.Silo || (role is null && MayBeSilo(values));
+        IPEndPoint[] siloEndpoints = probesSilo ? [LocalService.Reachable(new ClusterConfigParser(values).HealthListen())] : [];
         IReadOnlyList<IPEndPoint> gatewayEndpoints = role == Role.Silo ? [] : LocalService.ListenEndpoints(values);
         Answer? silo = await ProbeAsync(siloEndpoints, path, cancellationToken);
 
@@ -52,7 +53,9 @@ internal static class HealthCommand
         Answer? gateway = await ProbeAsync(gatewayEndpoints, path, cancellationToken);
         Answer?[] responses = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
         Answer worst = responses.OfType<Answer>().OrderBy(static a => a.IsHealthy).FirstOrDefault()
-            ?? throw new IOException($"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}.");
+            ?? throw new IOException(
+                $"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}."
+                + (role is null && !probesSilo ? " To check a silo, use --role silo." : ""));
         await Console.Out.WriteLineAsync(Terminal.Clean(worst.Text));
 
         // All roles share one configuration, so it does not show whether a gateway should run on the silo's machine.
@@ -65,6 +68,15 @@ internal static class HealthCommand
 
         return worst.IsHealthy ? ExitCode.Done : ExitCode.Failed;
     }
+
+    /// <summary>
+    /// False if a configuration file describes a single process, so that whatever listens on the default silo port is unrelated.
+    /// A silo that gets its database from a flag is recognized by the lock file of its identity.
+    /// </summary>
+    private static bool MayBeSilo(SettingValues values) => values.ConfigFile is null || values.HasUnreadFile
+        || SettingTable.All.Any(s => values.Has(s.Path) && (s.Path is "postgres" or "health.listen" or "p2p.keyDir"
+            || (s.Path.StartsWith("cluster.", StringComparison.Ordinal) && s.Path != "cluster.service")))
+        || File.Exists((values.Text("p2p.key") ?? Path.Combine(values.DataDir, IdentityFile.DefaultName)) + ".lock");
 
     /// <summary>Probes the first endpoint that accepts a connection. Returns null if none does.</summary>
     private static async Task<Answer?> ProbeAsync(

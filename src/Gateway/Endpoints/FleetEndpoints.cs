@@ -35,7 +35,8 @@ internal static class FleetEndpoints
         group.MapPost("/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
             .WithProblems(400).WithName("pauseAll").WithSummary("Hands no node any blocks for that many seconds.");
         group.MapPost("/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
-            .WithName("resumeAll").WithSummary("Ends the pause of all. A node that was paused by its name stays so.");
+            .WithProblems(400).WithName("resumeAll")
+            .WithSummary("Resumes all nodes. With fleetOnly=true, nodes that were paused by name stay paused.");
         group.MapPost("/pair", SyncPairAsync).RequireAuthorization(Policies.Admin)
             .Produces<PairSyncMessage>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())
@@ -86,9 +87,18 @@ internal static class FleetEndpoints
         return await ListAsync(reports);
     }
 
-    private static async Task<IResult> ResumeAsync(IGrainFactory grains, GrainReportReader reports)
+    private static async Task<IResult> ResumeAsync(bool? fleetOnly, IGrainFactory grains, GrainReportReader reports)
     {
         await grains.GetFleet().ResumeAll();
+        if (fleetOnly != true)
+        {
+            // Read from the grains, because a cached report may predate a pause. Other nodes are skipped to keep their drivers.
+            await Task.WhenAll((await grains.GetNodeRegistry().List()).Select(grains.GetNode).Select(static async node =>
+            {
+                if (await node.GetReport() is { State: NodeState.Paused or NodeState.Stopped }) await node.Pause(false);
+            }));
+        }
+
         return await ListAsync(reports);
     }
 

@@ -1,6 +1,4 @@
 using System.ComponentModel.DataAnnotations;
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -73,10 +71,6 @@ internal static class NodeEndpoints
         if (SyncModeText.Find(body.SyncMode ?? "consensus-layer") is not { } mode)
             return Problem.Bad("bad-mode", "syncMode is consensus-layer or execution-layer.");
         if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
-        if (await FindDuplicateAsync(
-            body.Name, url, body.Engine is null ? NodeKind.OpNode : NodeKind.Engine, grains) is { } duplicate)
-            return Problem.Conflict(
-                "same-client", $"This is the client of node '{duplicate}', which is kept at the tip already.");
         if (!await grains.GetNodeRegistry().Add(body.Name))
             return Problem.Conflict("too-many", $"A service has {INodeRegistryGrain.NodesMax} nodes at most.");
         NodeReport report = await grains.GetNode(body.Name).Configure(new NodeSetup
@@ -93,34 +87,6 @@ internal static class NodeEndpoints
             IsSoleDriver = body.Driver == NodeSetup.SoleDriver,
         });
         return TypedResults.Created($"/v1/nodes/{body.Name}", report);
-    }
-
-    /// <summary>
-    /// Returns the existing node for the same client, under any host name, or null. URLs with TLS or a path are skipped, because
-    /// a proxy may route them to different clients.
-    /// </summary>
-    private static async Task<string?> FindDuplicateAsync(string name, Uri url, NodeKind kind, IGrainFactory grains)
-    {
-        if (url is not { Scheme: "http" or "ws", PathAndQuery: "/" }) return null;
-        NodeReport?[] all = await Task.WhenAll(
-            (await grains.GetNodeRegistry().List()).Where(n => n != name).Select(n => grains.GetNode(n).GetReport()));
-        NodeReport[] others = [.. all.OfType<NodeReport>().Where(n => n.Kind == kind)];
-        if (others.Length == 0) return null;
-        HashSet<string> servers = [AuthorityOf(url)];
-        try
-        {
-            foreach (IPAddress address in await Dns.GetHostAddressesAsync(url.IdnHost.Trim('[', ']')))
-                servers.Add($"{(IPAddress.IsLoopback(address) ? IPAddress.Loopback : address)}:{url.Port}");
-        }
-        catch (SocketException)
-        {
-            // The host name does not resolve yet.
-        }
-
-        return Array.Find(others, n => servers.Contains(n.Server ?? "") || servers.Contains(AuthorityOf(new Uri(n.Address))))
-            ?.Name;
-
-        static string AuthorityOf(Uri url) => $"{url.IdnHost.Trim('[', ']')}:{url.Port}";
     }
 
     private static async Task<IResult> RemoveAsync(string node, IGrainFactory grains)

@@ -19,19 +19,6 @@ internal static partial class SpecialFile
             && (MemoryMarshal.Read<ushort>(status[ModeAt..]) & TypeMask) != Regular;
     }
 
-    /// <summary>Changes a file's owner to that of a directory, if this process is permitted to.</summary>
-    public static void GiveToOwnerOf(string directory, string file)
-    {
-        const int CurrentDirectory = -100, OwnerAt = 20, Size = 256;
-        const uint Owner = 8, SameGroup = uint.MaxValue;
-        Span<byte> status = stackalloc byte[Size];
-        if (OperatingSystem.IsLinux() && GetStatus(CurrentDirectory, directory, 0, Owner, ref status[0]) == 0)
-            _ = ChangeOwner(file, MemoryMarshal.Read<uint>(status[OwnerAt..]), SameGroup);
-    }
-
-    [LibraryImport("libc", EntryPoint = "lchown", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ChangeOwner(string path, uint owner, uint group);
-
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int GetStatus(int directory, string path, int flags, uint wanted, ref byte status);
 }

@@ -29,6 +29,7 @@ internal sealed class StagingDirectory : IDisposable
     private readonly string _target;
     private readonly bool _isInside;
     private readonly FileStream _lockFile;
+    private string[] _mountPoints = [];
 
     private StagingDirectory(string target, bool isInside, string location, FileStream lockFile) =>
         (_target, _isInside, Location, _lockFile) = (target, isInside, location, lockFile);
@@ -36,19 +37,20 @@ internal sealed class StagingDirectory : IDisposable
     public string Location { get; }
 
     /// <summary>Creates a staging directory for a new or empty target directory.</summary>
+    /// <param name="mountPoints">Names of subdirectories that may already exist in the target.</param>
     /// <exception cref="UsageException">The target or the staging path contains unrelated data.</exception>
-    public static StagingDirectory For(string target)
+    public static StagingDirectory For(string target, params string[] mountPoints)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(target));
-        if (File.Exists(path)) throw new UsageException($"'{target}' is a file. Name another directory.");
+        if (File.Exists(path)) throw new UsageException($"'{target}' is a file. Specify a directory.");
         bool isInside = Directory.Exists(path);
         string location = isInside ? Path.Combine(path, Partial) : path + Partial;
-        if (isInside && !Directory.Exists(location) && EntriesOf(path).Length > 0) throw NotEmpty(target);
-        StagingDirectory copy = new(path, isInside, location, AcquireLock(location));
+        if (isInside && !Directory.Exists(location) && EntriesOf(path).Except(mountPoints).Any()) throw NotEmpty(target);
+        StagingDirectory copy = new(path, isInside, location, AcquireLock(location)) { _mountPoints = mountPoints };
         try
         {
             copy.RollBackMove();
-            if (isInside && EntriesOf(path).Length > 0) throw NotEmpty(target);
+            if (isInside && EntriesOf(path).Except(mountPoints).Any()) throw NotEmpty(target);
             copy.Clear();
             return copy;
         }
@@ -62,7 +64,9 @@ internal sealed class StagingDirectory : IDisposable
     /// <summary>Deletes scratch files left in a directory by killed backups.</summary>
     public static void DeleteLeftovers(string location)
     {
-        foreach (string old in Directory.GetDirectories(location, "backup-*" + Partial)) DeleteIfAbandoned(old);
+        if (!Directory.Exists(location)) return;
+        foreach (string old in Directory.GetDirectories(location, "backup-*" + Partial, new EnumerationOptions()))
+            DeleteIfAbandoned(old);
     }
 
     /// <summary>Creates a scratch directory with enough free space, deleting leftovers of killed processes.</summary>
@@ -84,17 +88,17 @@ internal sealed class StagingDirectory : IDisposable
                     return new StagingDirectory(path, isInside: false, path, AcquireLock(path));
                 }
 
-                tried += $" {location} has {free / 1e6:N1} MB.";
+                tried += $" {location} has {free / 1e6:N1} MB available.";
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                tried += $" {location} takes no files.";
+                tried += $" {location} is not writable.";
             }
         }
 
         throw new IOException(
-            $"The copy of the databases needs {requiredBytes / 1e6:N1} MB for a while.{tried} "
-            + $"Name a directory with room in TMPDIR.");
+            $"Not enough temporary space: copying the databases needs {requiredBytes / 1e6:N1} MB.{tried} "
+            + "Set TMPDIR to a directory with enough space.");
     }
 
     /// <summary>Moves the staged files to the target.</summary>
@@ -112,7 +116,8 @@ internal sealed class StagingDirectory : IDisposable
             return;
         }
 
-        if (EntriesOf(_target).Length > 0) throw NotEmpty(_target);   // a service may have started there meanwhile
+        // A service may have started there meanwhile.
+        if (EntriesOf(_target).Except(_mountPoints).Any()) throw NotEmpty(_target);
         string[] entries = EntriesOf(Location);
         using (FileStream list = File.Create(Path.Combine(Location, Moved)))
         {
@@ -121,7 +126,7 @@ internal sealed class StagingDirectory : IDisposable
         }
 
         DirectorySync.Flush(Location);
-        foreach (string name in entries) Directory.Move(Path.Combine(Location, name), Path.Combine(_target, name));
+        foreach (string name in entries) Move(Path.Combine(Location, name), Path.Combine(_target, name));
         DirectorySync.Flush(_target);
     }
 
@@ -137,8 +142,8 @@ internal sealed class StagingDirectory : IDisposable
         if (Directory.Exists(location) && !IsOurs(location))
         {
             throw new UsageException(
-                $"'{location}' is in the way: a copy grows there, and OpSync did not make what it holds. "
-                + "Move it, or name another directory.");
+                $"'{location}' is needed as a staging directory, but contains files that OpSync did not create. "
+                + "Move it, or specify another directory.");
         }
 
         Directory.CreateDirectory(location);
@@ -149,7 +154,7 @@ internal sealed class StagingDirectory : IDisposable
         }
         catch (IOException e) when (File.Exists(file))
         {
-            throw new IOException($"Another backup or restore writes to {location} now.", e);
+            throw new IOException($"Another backup or restore is writing to {location}.", e);
         }
     }
 
@@ -178,7 +183,7 @@ internal sealed class StagingDirectory : IDisposable
     {
         string list = Path.Combine(Location, Moved);
         if (!_isInside || !File.Exists(list)) return;
-        string[] moved = File.ReadAllLines(list), present = EntriesOf(_target);
+        string[] moved = File.ReadAllLines(list), present = [.. EntriesOf(_target).Except(_mountPoints)];
         if (present.Except(moved).Any()) return;
         foreach (string name in present) Delete(Path.Combine(_target, name));
     }
@@ -187,6 +192,18 @@ internal sealed class StagingDirectory : IDisposable
     {
         foreach (string name in Directory.GetFileSystemEntries(Location).Where(static e => Path.GetFileName(e) != Running))
             Delete(name);
+    }
+
+    /// <summary>Moves a file or directory, merging a directory into an existing one.</summary>
+    private static void Move(string from, string to)
+    {
+        if (File.Exists(from)) File.Move(from, to);
+        else if (!Directory.Exists(to)) Directory.Move(from, to);
+        else
+        {
+            foreach (string name in EntriesOf(from)) Move(Path.Combine(from, name), Path.Combine(to, name));
+            Directory.Delete(from);
+        }
     }
 
     private static void Delete(string path)
@@ -199,5 +216,5 @@ internal sealed class StagingDirectory : IDisposable
         [.. Directory.GetFileSystemEntries(directory).Select(static e => Path.GetFileName(e)!)
             .Where(static n => n is not (Partial or Running or Moved or LostAndFound))];
 
-    private static UsageException NotEmpty(string target) => new($"'{target}' is not empty. Name another directory.");
+    private static UsageException NotEmpty(string target) => new($"'{target}' is not empty. Specify a new or empty directory.");
 }

@@ -344,7 +344,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         foreach (string[] command in (string[][])
             [["backup", _temp[target], "--data-dir", _temp["source"]], ["restore", _temp["backup"], "--data-dir", _temp[target]]])
         {
-            Assert.Contains("in the way", (await Opsync.RunAsync(command)).ExpectExit(2).Error, StringComparison.Ordinal);
+            Assert.Contains("staging directory", (await Opsync.RunAsync(command)).ExpectExit(2).Error, StringComparison.Ordinal);
             Assert.Equal("mine", await File.ReadAllTextAsync(_temp[$"{place}/letter"], Token));
         }
     }

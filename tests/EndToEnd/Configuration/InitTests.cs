@@ -144,6 +144,26 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    public async Task Second_init_offers_and_keeps_the_configured_signer()
+    {
+        await using RpcEndpoint opNode = OpNode();
+        const string signer = "0x57cacbb0d30b01eb2462e5dc940c161aff3230d3";
+        (await Opsync.RunAsync("init", opNode.Url.ToString(), "--signer", signer, "--config", Config)).ExpectExit(0);
+        List<string> questions = [];
+        using CapturedConsole console = new();
+
+        await InitCommand.RunAsync(new InitAnswers { Urls = [opNode.Url.ToString()] }, Config, null, isForced: true, question =>
+        {
+            questions.Add(question);
+            return Task.FromResult<string?>("");
+        }, Token);
+
+        Assert.Contains(questions, static q => q.Contains(signer, StringComparison.Ordinal));
+        Assert.DoesNotContain("signer", console.Output, StringComparison.Ordinal);
+        Assert.Equal(signer, (string?)JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!["chains"]![0]!["signer"]);
+    }
+
+    [Fact]
     public async Task Node_that_does_not_answer_is_named_and_nothing_is_written()
     {
         await using RpcEndpoint opNode = OpNode();

@@ -115,7 +115,7 @@ public sealed class RemoteTests : IDisposable
         string[] sync = ["sync", "--network", "op-mainnet", "--first", "109279674"];
 
         Opsync.Result there = await Opsync.RunBehindAsync(service, sync);
-        Assert.Contains("No gateway answers", there.ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Contains("Cannot reach the gateway", there.ExpectExit(1).Error, StringComparison.Ordinal);
         Assert.Contains(
             "Give --peer", (await Opsync.RunBehindAsync(service, [.. sync, "--data-dir", _temp["data"]])).ExpectExit(2).Error,
             StringComparison.Ordinal);
@@ -150,7 +150,7 @@ public sealed class RemoteTests : IDisposable
     }
 
     [Theory]
-    [InlineData("No gateway answers at http://127.0.0.1:1/", 1, "status", "--gateway", "http://127.0.0.1:1")]
+    [InlineData("Cannot reach the gateway at http://127.0.0.1:1/", 1, "status", "--gateway", "http://127.0.0.1:1")]
     [InlineData("--timeout -5", 2, "ranges", "watch", "x", "--timeout", "-5")]
     public async Task A_mistake_is_told_at_once(string expected, int exitCode, params string[] arguments) =>
         Assert.Contains(expected, (await Opsync.RunAsync(arguments)).ExpectExit(exitCode).Error, StringComparison.Ordinal);

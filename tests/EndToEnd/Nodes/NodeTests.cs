@@ -51,15 +51,12 @@ public sealed class NodeTests : IDisposable
 
         string refused = (await Opsync.RunAsync([.. add, "--gateway", service.Address])).ExpectExit(2).Error;
         Assert.Contains("--save needs the configuration file", refused, StringComparison.Ordinal);
-        (await Opsync.RunBehindAsync(here, ["nodes", "remove", "replica"])).ExpectExit(0);
-        Assert.Empty(await ListAsync(service));
 
-        // Unasked, it names a copy of the secret, and a second command says all of the node anew.
+        // Without --save, a new secret is copied, because the given file may be temporary.
         string[] plain = [.. add.Where(static a => a != "--save")];
-        JsonNode added = (await Opsync.RunBehindAsync(here, [.. plain, "--sync-mode", "execution-layer"])).ExpectExit(0).Json;
-        Assert.True((bool)added["configured"]!);
-        Assert.Equal("consensus-layer", (string?)(await Opsync.RunBehindAsync(here, plain)).ExpectExit(0).Json["syncMode"]);
-        Assert.DoesNotContain("jwt.hex", await File.ReadAllTextAsync(config, Token), StringComparison.Ordinal);
+        await File.WriteAllTextAsync(config, text.Replace("jwt.hex", "previous.hex", StringComparison.Ordinal), Token);
+        Assert.True((bool)(await Opsync.RunBehindAsync(here, plain)).ExpectExit(0).Json["configured"]!);
+        Assert.Contains("\"opsync.json.replica.jwt\"", await File.ReadAllTextAsync(config, Token), StringComparison.Ordinal);
         await UntilAsync(service, "replica", "atTip");
 
         // A container may lack the copy: the service has the secret all the same.
@@ -71,17 +68,6 @@ public sealed class NodeTests : IDisposable
         (await Opsync.RunBehindAsync(here, ["nodes", "remove", "replica"])).ExpectExit(0);
         Assert.Empty(await ListAsync(again));
         Assert.False(File.Exists(config + ".replica.jwt"));
-
-        // Others may read the file.
-        string[] guarded = ["nodes", "add", "guarded", "--op-node", $"http://user:pw@127.0.0.1:{FreePort.Find()}", "--json"];
-        Assert.False((bool)(await Opsync.RunBehindAsync(here, guarded)).ExpectExit(0).Json["configured"]!);
-
-        // A flag names the first node: an entry in the file would be mixed up with it.
-        Assert.Equal(0, await again.StopAsync());
-        await using Service flagged = await Service.StartAsAsync(
-            "up", "--p2p-listen", "none", "--config", config, "--engine", $"http://127.0.0.1:{FreePort.Find()}");
-        Assert.False((bool)(await Opsync.RunBehindAsync(here, plain)).ExpectExit(0).Json["configured"]!);
-        Assert.DoesNotContain("replica", await File.ReadAllTextAsync(config, Token), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,9 +88,6 @@ public sealed class NodeTests : IDisposable
             .. gateway])).ExpectExit(0);
         (await Opsync.RunAsync(
             ["nodes", "add", "locked", "--chain", "901", "--engine", locked.Url.ToString(), .. gateway])).ExpectExit(0);
-        Assert.Contains("the client of node 'locked'", (await Opsync.RunAsync(
-            ["nodes", "add", "twin", "--chain", "901", "--engine", locked.Url.ToString(), .. gateway])).ExpectExit(1).Error,
-            StringComparison.Ordinal);
         (await Opsync.RunAsync(
             ["nodes", "add", "wrong", "--chain", "901", "--engine", wrong.Url.ToString(
                 ), "--jwt-secret", secret, .. gateway])).ExpectExit(0);

@@ -1,0 +1,100 @@
+using System.Diagnostics;
+using OpSync.EndToEnd.Kit;
+using OpSync.ProcessKit;
+using OpSync.Storage;
+using OpSync.TestKit;
+using Xunit;
+
+namespace OpSync.EndToEnd.Backups;
+
+/// <summary>Where backup and restore find and put files, and who owns them.</summary>
+public sealed class RestoreLocationTests(SharedChains chains) : IDisposable
+{
+    private readonly TempDirectory _temp = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _temp.Dispose();
+
+    [Fact]
+    public async Task Files_created_by_root_belong_to_the_owner_of_the_directory()
+    {
+        Skip.UnlessLinux();
+        Skip.Unless(Environment.IsPrivilegedProcess, "Needs root.");
+        foreach (string name in (string[])["source", "target"])
+            await RunToolAsync("chown", "4242:4243", Directory.CreateDirectory(_temp[name]).FullName);
+        await File.WriteAllTextAsync(_temp["source/notes"], "root's own file", Token);
+
+        await chains.ImportMainnetAsync(_temp["source/10"]);
+        (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["source/10"])).ExpectExit(0);
+        (await Opsync.RunAsync("restore", _temp["backup"], "--data-dir", _temp["target"])).ExpectExit(0);
+
+        Assert.Equal(
+            _temp["source/notes"],
+            await RunToolAsync("find", _temp["source"], _temp["target"], "!", "(", "-uid", "4242", "-gid", "4243", ")"));
+    }
+
+    [Theory]
+    [InlineData("data/disk/op", true)]
+    [InlineData("data/disk/op", false)]   // older versions record only the marker
+    [InlineData("data/10", false)]
+    public async Task Backup_with_an_unmounted_disk_below_the_data_directory_fails(string directory, bool isRecorded)
+    {
+        await StateDirectory.Open(_temp["data"]).DisposeAsync();
+        Directory.CreateDirectory(_temp[directory]);
+        if (isRecorded) new DataPaths(_temp["data"], [KeyValuePair.Create(10UL, _temp[directory])]).Save();
+        else
+            await File.WriteAllTextAsync(
+                _temp["data/10.on-disk"], $"{_temp[directory]}\n/dev/sdb at {_temp[directory]}\n", Token);
+
+        Opsync.Result failed = await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["data"]);
+
+        Assert.Contains("mounted", failed.ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(_temp["backup"]));
+    }
+
+    [Long]
+    [Theory]
+    [InlineData("10", "disk/op", false)]
+    [InlineData("10", "disk/op", true)]
+    [InlineData("disk/old", "disk/op", true)]
+    [InlineData("disk/op", "10", false)]
+    public async Task Restore_puts_a_chain_where_the_configuration_expects_it(string from, string to, bool hasMountPoint)
+    {
+        await StateDirectory.Open(_temp["old"]).DisposeAsync();
+        await chains.ImportMainnetAsync(_temp[$"old/{from}"]);
+        (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["old"])).ExpectExit(0);
+        if (hasMountPoint) Directory.CreateDirectory(_temp["new/disk"]);
+        await File.WriteAllTextAsync(_temp["opsync.json"], $$"""
+            { "dataDir": "new", "chains": [ { "network": "op-mainnet", "dataDir": "new/{{to}}" } ] }
+            """, Token);
+
+        (await Opsync.RunBehindAsync(["env", $"OPSYNC_CONFIG={_temp["opsync.json"]}"], ["restore", _temp["backup"]]))
+            .ExpectExit(0);
+
+        Assert.Equal([_temp[$"new/{to}/blocks.db"]], Directory.GetFiles(_temp["new"], "blocks.db", SearchOption.AllDirectories));
+        Opsync.Result verified = await Opsync.RunAsync("blocks", "verify", "--data-dir", _temp[$"new/{to}"], "--json");
+        Assert.Equal(6, (long)verified.ExpectExit(0).Json["verified"]!);
+    }
+
+    [Fact]
+    public async Task Backup_to_a_directory_deletes_the_scratch_directory_of_a_killed_backup()
+    {
+        await chains.ImportMainnetAsync(_temp["data"]);
+        Directory.CreateDirectory(_temp["data/backup-1.partial/.databases"]);
+        await File.WriteAllTextAsync(_temp["data/backup-1.partial/.running"], "", Token);
+
+        (await Opsync.RunAsync("backup", _temp["backup"], "--data-dir", _temp["data"])).ExpectExit(0);
+
+        Assert.False(Directory.Exists(_temp["data/backup-1.partial"]));
+    }
+
+    private static async Task<string> RunToolAsync(string tool, params string[] arguments)
+    {
+        using Process process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardOutput = true })!;
+        string output = await process.StandardOutput.ReadToEndAsync(Token);
+        await process.WaitForExitAsync(Token);
+        Assert.Equal(0, process.ExitCode);
+        return output.Trim();
+    }
+}
