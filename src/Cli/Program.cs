@@ -14,6 +14,7 @@ using OpSync.Cli.Server;
 using OpSync.Cli.States;
 using OpSync.Cli.Status;
 using OpSync.Cli.Sync;
+using OpSync.Codec.Primitives;
 using OpSync.Hosting.Configuration;
 
 namespace OpSync.Cli;
@@ -90,10 +91,10 @@ public static class Program
         }
         catch (Exception e)
         {
-            if (ExitCode.IsFault(e)) await Console.Error.WriteLineAsync(e.ToString());
+            if (ExitCode.IsFault(e)) await Console.Error.WriteLineAsync(Redactor.Redact(e.ToString()));
             int code = ExitCode.Of(e);
             string result = code switch { ExitCode.Usage => "usage", ExitCode.Incomplete => "incomplete", _ => "failed" };
-            return await EndAsync(result, e.Message, code, isReported: ExitCode.IsFault(e));
+            return await EndAsync(result, Redactor.Redact(e.Message), code, isReported: ExitCode.IsFault(e));
         }
 
         async Task<int> EndAsync(string result, string reason, int exitCode, bool isReported = false)

@@ -151,6 +151,7 @@ internal static class ServerHost
         bool isStopping = false;
         console.AddLogging(
             builder.Logging.SetLevels(plan.LogLevel, () => isStopping || stop.IsCancellationRequested), plan.JsonLogs);
+        RedactingLoggerFactory.AddTo(builder.Services);
         new ReloadableOptions<ServiceConfig>(plan).AddTo(builder.Services);
         builder.Services.AddSingleton<IHostLifetime, CommandLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = StopTimeout);

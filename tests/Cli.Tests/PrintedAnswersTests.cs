@@ -69,9 +69,9 @@ public sealed partial class PrintedAnswersTests : IAsyncLifetime
 
     [Theory]
     [InlineData("begins 2 ids", 2, "ranges", "show", "7735701-0192")]
-    [InlineData("Chain 'a;b' is not here; 'opsync status' shows those that are.", 2, "ranges", "--chain", "nowhere")]
-    [InlineData("Chain 'a;b' is none; 'opsync status' shows those that are.", 2, "peers", "--chain", "nowhere")]
-    [InlineData("192.0.2.7 is not blocked; 'opsync peers blocked' lists what is.", 1, "peers", "unblock", "192.0.2.7")]
+    [InlineData("Chain 'a;b' is not here; 'opsync status' lists the chains.", 2, "ranges", "--chain", "nowhere")]
+    [InlineData("Chain 'a;b' is none; 'opsync status' lists the chains.", 2, "peers", "--chain", "nowhere")]
+    [InlineData("192.0.2.7 is not blocked; 'opsync peers blocked' shows the blocklist.", 1, "peers", "unblock", "192.0.2.7")]
     [InlineData("No such thing", 1, "nodes", "show", "engine")]   // names are whole
     [InlineData("first 9 is above last 8", 2, "sync", "--network", "samples", "--first", "9", "--last", "8")]
     public async Task What_cannot_be_is_told_in_the_words_of_a_command_line(

@@ -16,14 +16,15 @@ public sealed class NodeHealthTests
     public async Task Balancer_hears_in_one_line_whether_a_node_is_fresh()
     {
         TestGateway door = await SharedTestGateway.GetAsync(static () => TestGateway.OpenAsync(grains: StubGrains.Over));
-        await ExpectAsync("engine-1/health", HttpStatusCode.OK, "Its newest block is 2 s old, and it is 2 blocks behind.\n");
+        await ExpectAsync("engine-1/health", HttpStatusCode.OK, "The node's head is 2 s old and 2 blocks behind.\n");
         await ExpectAsync("engine-1/health?maxLag=2.5&maxBehind=2", HttpStatusCode.OK);
         await ExpectAsync("engine-1/health?maxLag=2.4", HttpStatusCode.ServiceUnavailable);
         await ExpectAsync("engine-1/health?maxBehind=1", HttpStatusCode.ServiceUnavailable);
-        await ExpectAsync("node-2/health", HttpStatusCode.ServiceUnavailable, "It is restarted in turn.\n");
-        await ExpectAsync("engine-1/alive", HttpStatusCode.OK, "It needs no restart.\n");
+        await ExpectAsync("node-2/health", HttpStatusCode.ServiceUnavailable, "The node is in a rolling restart.\n");
+        await ExpectAsync("engine-1/alive", HttpStatusCode.OK, "The client needs no restart.\n");
         await ExpectAsync(
-            "node-2/alive", HttpStatusCode.ServiceUnavailable, "It is stuck on a block that others have passed: restart it.\n");
+            "node-2/alive", HttpStatusCode.ServiceUnavailable,
+            "The client is stuck on a block that others have passed: restart it.\n");
         await ExpectAsync("nobody/alive", HttpStatusCode.NotFound);
         await ExpectAsync("engine-1/health?maxLag=soon", HttpStatusCode.BadRequest);
         await ExpectAsync("engine-1/health?maxLag=-1", HttpStatusCode.BadRequest);

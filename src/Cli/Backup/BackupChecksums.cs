@@ -40,7 +40,7 @@ internal sealed class BackupChecksums
         if (File.ReadLines(list).FirstOrDefault(l => !received.Contains(l)) is { } other)
         {
             string name = Terminal.Clean(other.Split(Separator, 2)[^1]);
-            throw new IOException($"This backup is damaged: '{name}' is not what was copied. Nothing was restored.");
+            throw new IOException($"This backup is damaged: '{name}' is missing or fails its checksum. Nothing was restored.");
         }
 
         File.Delete(list);

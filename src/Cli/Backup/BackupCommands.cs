@@ -18,16 +18,16 @@ internal static class BackupCommands
     {
         Argument<string> target = new("DIR")
         {
-            Description = "New directory for the copy, or - to write it as a tar file to the standard output",
+            Description = "New directory for the backup, or - to write a tar archive to stdout",
         };
         Option<string?> dataDir = CommonOptions.ServiceDir();
         Option<bool> withoutSecrets = new("--without-secrets")
         {
-            Description = "Leave out the identity, and files with keys that the configuration names",
+            Description = "Omit the identity key, secret files and secret settings",
         };
         Command command = new(
-            "backup", "Copy all data of a service and its configuration, also while it runs. The copy holds its keys, and "
-                + "nothing that lies in PostgreSQL: pg_dump copies that.")
+            "backup", "Back up a service's data, configuration and keys, even while it runs. "
+                + "Use pg_dump for data in PostgreSQL.")
         {
             target, dataDir, withoutSecrets,
         };
@@ -35,7 +35,7 @@ internal static class BackupCommands
         {
             string to = parsed.GetValue(target)!, from = FindSource(parsed.GetValue(dataDir));
             if (to == Pipe && !Console.IsOutputRedirected)
-                throw new UsageException("This would fill the window. Write to a file, or into a pipe: opsync backup - >FILE");
+                throw new UsageException("Cannot write a backup to a terminal. Redirect it: opsync backup - >FILE");
             DataPaths paths = AmbientConfig.Paths(from);
             string[] scratchParents = [from, Path.GetTempPath()];
             foreach (string parent in scratchParents) StagingDirectory.DeleteLeftovers(parent);
@@ -62,22 +62,22 @@ internal static class BackupCommands
                 }
 
                 foreach ((ulong chain, string directory) in paths.ExternalChains)
-                    Terminal.WriteError($"Chain {chain} came from {directory}.");
+                    Terminal.WriteError($"Copied chain {chain} from {directory}.");
                 if (config.Missing is { } missing) Terminal.WriteError(missing);
                 if (!hasSecrets)
                     Terminal.WriteError(
-                        "Not copied: the identity. A new one opens no secret of nodes that were added by command.");
+                        "Not copied: the identity key. Without it, nodes that were added by command must be added again.");
                 else if (paths.KeyFile is { } key)
                 {
                     Terminal.WriteError(File.Exists(key)
-                        ? $"The identity came from {key}." : $"Not copied: the identity. {key} is missing.");
+                        ? $"Copied the identity key from {key}." : $"Not copied: the identity key. {key} is missing.");
                 }
 
                 if (AmbientConfig.HasDatabase(from))
-                    Terminal.WriteError("Not copied: what lies in PostgreSQL. Use pg_dump for that.");
+                    Terminal.WriteError("Not copied: the data in PostgreSQL. Use pg_dump for it.");
                 Terminal.WriteError(
-                    $"{progress.Done} copied. 'opsync restore {to}' on another machine goes on with it; " +
-                    "stop the service here first.");
+                    $"{progress.Done} copied. To move the service, stop it here and run " +
+                    $"'opsync restore {to}' on the other machine.");
             }
 
             return ExitCode.Done;
@@ -89,14 +89,14 @@ internal static class BackupCommands
     {
         Argument<string> source = new("DIR")
         {
-            Description = "Directory that 'opsync backup' made, or - to read its tar file from the standard input",
+            Description = "Directory created by 'opsync backup', or - to read its tar archive from stdin",
         };
         Option<string?> dataDir = CommonOptions.ServiceDir();
-        Command command = new("restore", "Put a backup where a service expects its data.") { source, dataDir };
+        Command command = new("restore", "Restore a backup into a service's data directory.") { source, dataDir };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             string from = parsed.GetValue(source)!, to = parsed.GetValue(dataDir) ?? AmbientConfig.Stores().DataDir;
-            if (from != Pipe && !IsData(from)) throw new UsageException($"'{from}' is no backup: it holds no data of OpSync.");
+            if (from != Pipe && !IsData(from)) throw new UsageException($"'{from}' is not a backup: it contains no OpSync data.");
             using RestoreTargets copy = new(AmbientConfig.Paths(to));
             using Progress progress = new(from == Pipe ? 0 : Files(from).Sum(static f => new FileInfo(f).Length));
             BackupChecksums sums = new();
@@ -110,14 +110,15 @@ internal static class BackupCommands
                 }
             }
 
-            if (!IsData(copy.Root)) throw new IOException("What came is no backup: it holds no data of OpSync.");
+            if (!IsData(copy.Root)) throw new IOException("The input is not a backup: it contains no OpSync data.");
             bool isChecked = sums.Check(copy.Root);
             copy.Finish();
             Terminal.WriteError($"{progress.Done} restored to {Path.GetFullPath(to)}. {BackupConfig.HowToStart(to)}");
-            foreach (string chain in copy.Elsewhere) Terminal.WriteError($"{chain} has its chain, as it is configured here.");
+            foreach (string chain in copy.Elsewhere)
+                Terminal.WriteError($"Restored a chain to its configured directory {chain}.");
             if (copy.KeyNote is { } note) Terminal.WriteError(note);
             if (!isChecked)
-                Terminal.WriteError("This backup is without checksums, as of an older version: see 'opsync blocks verify'.");
+                Terminal.WriteError("This backup is from a version without checksums. Check it with 'opsync blocks verify'.");
             return ExitCode.Done;
 
             Task ReadAsync(string name, Stream content) => sums.ReadAsync(
@@ -132,13 +133,13 @@ internal static class BackupCommands
         if (database is not null)
         {
             throw new UsageException(
-                "The data lies in PostgreSQL: back that up with pg_dump. It has the blocks and all that the service knows, but "
-                + $"not its identity, which opens the stored secrets: copy {AmbientConfig.Identity()} too.");
+                "The data is in PostgreSQL: back it up with pg_dump. The database has all blocks and state, but "
+                + $"not the identity key, which decrypts the stored secrets: copy {AmbientConfig.Identity()} too.");
         }
 
         return IsData(directory)
             ? directory
-            : throw new UsageException($"'{directory}' holds no data of OpSync. Name its directory with --data-dir.");
+            : throw new UsageException($"'{directory}' contains no OpSync data. Specify the directory with --data-dir.");
     }
 
     private static bool IsData(string directory)
@@ -148,8 +149,8 @@ internal static class BackupCommands
         if (StagingMarkers.IsPartlyRestored(directory))
         {
             throw new IOException(
-                $"'{directory}' has only a part of a backup: the command that wrote it was stopped while its files moved there. "
-                + $"Run that again, or move what '{Path.Combine(directory, StagingMarkers.Partial)}' still has up to the rest.");
+                $"'{directory}' contains an incomplete backup: the command was interrupted while moving its files. "
+                + $"Run it again, or move the files in '{Path.Combine(directory, StagingMarkers.Partial)}' up one level.");
         }
 
         return DataDirectory.HasBlocks(directory) || StateDirectory.Exists(directory);
@@ -212,17 +213,17 @@ internal static class BackupCommands
                 if (entry.EntryType != TarEntryType.RegularFile ||
                     !path.StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal))
                 {
-                    throw new IOException($"What came is no backup: it has '{Terminal.Clean(entry.Name)}'.");
+                    throw new IOException($"The input is not a backup: unexpected entry '{Terminal.Clean(entry.Name)}'.");
                 }
 
                 await readAsync(Path.GetRelativePath(directory, path), entry.DataStream ?? Stream.Null);
             }
 
-            if (!checkedTar.HasEnded) throw new EndOfStreamException("it ends in the middle.");
+            if (!checkedTar.HasEnded) throw new EndOfStreamException("the archive is truncated.");
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException)
         {
-            throw new IOException($"What came is no whole backup: {e.Message}", e);
+            throw new IOException($"The input is not a complete backup: {e.Message}", e);
         }
     }
 

@@ -22,6 +22,12 @@ internal sealed class BackupConfig
     /// <summary>Settings whose files contain no secrets.</summary>
     private static readonly string[] s_public = ["chains[].rollup", "cluster.tls.certificate", "cluster.tls.ca"];
 
+    private static readonly string[] s_urls =
+    [
+        "chains[].endpoints", "chains[].source", "chains[].l1", "nodes[].engine", "nodes[].rpc", "nodes[].opNode", "pair.url",
+        "otlp.endpoint",
+    ];
+
     private readonly List<(string Name, byte[] Content)> _files = [];
     private readonly List<string> _missing = [];
     private readonly DataPaths _paths;
@@ -41,8 +47,9 @@ internal sealed class BackupConfig
         string file = Path.GetFullPath(Path.Combine(directory, Directory, AmbientConfig.DefaultFile));
         if (!File.Exists(file)) return "Start the service.";
         return AmbientConfig.HasFile
-            ? $"Start the service. The configuration that was here counts; that of the backup is {file}."
-            : $"Its configuration is {file}, with its files beside it. Start the service: opsync up --config {file}";
+            ? $"Start the service. The local configuration applies; the backup's configuration is {file}."
+            : $"The configuration and its files are in {Path.GetDirectoryName(file)}. Start the service: "
+                + $"opsync up --config {file}";
     }
 
     /// <summary>
@@ -63,7 +70,7 @@ internal sealed class BackupConfig
     {
         BackupConfig copy = new(paths, hasSecrets);
         string? error = null;
-        if (paths.ConfigFile is not { } file) copy._missing.Add("the configuration, which is in no file");
+        if (paths.ConfigFile is not { } file) copy._missing.Add("the configuration, which is not in a file");
         else if (!TextFile.TryRead(file, out ReadOnlyMemory<byte> text, out error)) copy._missing.Add($"{file}, which {error}");
         else copy.Add(text, Path.GetDirectoryName(file)!);
         return copy;
@@ -83,11 +90,14 @@ internal sealed class BackupConfig
                 if (path == "dataDir" || value.Length == 0) return null;
                 // An unknown setting may be a misspelled secret. A list item's path is the list's path plus an index.
                 Setting? setting = SettingTable.Find(path) ?? SettingTable.Find(path[..Math.Max(0, path.LastIndexOf('['))]);
-                if (setting is { Kind: SettingKind.Path })
-                    return Relocate(setting.Path, Path.GetFullPath(value, directory));
-                if (_hasSecrets || setting is not null && !MayBeSecret(path, value)) return null;
-                _missing.Add(path);
-                return "";   // treated as unset
+                string? full = setting is { Kind: SettingKind.Path } ? Path.GetFullPath(value, directory) : null;
+                bool isRelocated = _hasSecrets && setting?.Path is "p2p.key" or "chains[].dataDir";
+                if (full is not null && (isRelocated || Path.Exists(full))) return Relocate(setting!.Path, full);
+
+                // A path that does not exist may be a secret that was pasted in place of its file.
+                if (full is null && (_hasSecrets || (setting is not null && !MayBeSecret(setting.Path, value)))) return null;
+                _missing.Add(full is null ? path : $"{path}, whose file does not exist");
+                return _hasSecrets ? null : "";   // an empty value is treated as unset
             });
             _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", Encoding.UTF8.GetBytes(own)));
         }
@@ -95,15 +105,19 @@ internal sealed class BackupConfig
         {
             // The file is invalid; the service is running with the configuration that it read earlier.
             if (_hasSecrets) _files.Add(($"{Directory}/{AmbientConfig.DefaultFile}", text.ToArray()));
-            else _missing.Add($"{_paths.ConfigFile}, which has a mistake: nobody can tell its keys from the rest");
+            else _missing.Add($"{_paths.ConfigFile}, which is invalid, so its secrets cannot be identified");
         }
     }
 
-    /// <summary>True for settings that hold secrets, and for URLs with user info, a path or a query.</summary>
-    private static bool MayBeSecret(string path, string value) =>
-        path is "postgres" or "cluster.secret" || path.StartsWith("alerts.", StringComparison.Ordinal)
-        || value.Split(',').Any(static t => Uri.TryCreate(t.Trim(), UriKind.Absolute, out Uri? url)
-            && url.Scheme is "http" or "https" or "ws" or "wss" && (url.UserInfo.Length > 0 || url.PathAndQuery != "/"));
+    /// <summary>
+    /// True for settings that hold secrets, for URLs with user info, a path or a query, and for malformed URLs and token hashes.
+    /// </summary>
+    private static bool MayBeSecret(string setting, string value) =>
+        setting is "postgres" or "cluster.secret" || setting.StartsWith("alerts.", StringComparison.Ordinal)
+        || (setting == "http.tokens[].hash" && (value.Length != 64 || !value.All(char.IsAsciiHexDigit)))
+        || value.Split(',').Any(item => Uri.TryCreate(item.Trim(), UriKind.Absolute, out Uri? url)
+            && url.Scheme is "http" or "https" or "ws" or "wss"
+                ? url.UserInfo.Length > 0 || url.PathAndQuery != "/" : s_urls.Contains(setting));
 
     /// <summary>
     /// Returns the path in the backup of a file or directory that a setting references, or null to leave the setting unchanged.

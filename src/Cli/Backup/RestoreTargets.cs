@@ -128,16 +128,16 @@ internal sealed class RestoreTargets : IDisposable
                 }
 
                 using PeerIdentity existing = IdentityFile.Load(key);
-                if (existing.Id != identity.Id) throw new IOException("another one is there");
+                if (existing.Id != identity.Id) throw new IOException("a different key is already there");
             }
 
             File.Delete(restoredKey);
-            KeyNote = $"{key} has the identity, as it is configured here.";
+            KeyNote = $"Restored the identity key to its configured path {key}.";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or UsageException)
         {
-            KeyNote = $"The identity lies in {Path.Combine(_paths.Root, DataPaths.KeyName)}, and the service will look for "
-                + $"it in {key}. Move it there yourself: {e.Message}";
+            KeyNote = $"The identity key was restored to {Path.Combine(_paths.Root, DataPaths.KeyName)}, but the service expects "
+                + $"it at {key}. Move it there manually: {e.Message}";
         }
     }
 }

@@ -35,9 +35,9 @@ internal sealed class JsonMerge
         return merge.Write();
     }
 
-    /// <summary>Replaces string values in a JSON object.</summary>
+    /// <summary>Replaces strings and unsigned numbers in a JSON object.</summary>
     /// <param name="replace">
-    /// Returns the replacement for the string at a path such as <c>chains[0].rollup</c>, or null to keep it.
+    /// Returns the replacement for the value at a path such as <c>chains[0].rollup</c>, or null to keep it.
     /// </param>
     /// <exception cref="JsonException">The text is not valid JSON.</exception>
     public static string Replace(ReadOnlyMemory<byte> text, Func<string, string, string?> replace)
@@ -50,8 +50,8 @@ internal sealed class JsonMerge
         {
             foreach ((int index, Part child) in part.Children.Index())
                 Visit(child, child.Name is null ? $"{path}[{index}]" : path.Length == 0 ? child.Name : $"{path}.{child.Name}");
-            if (merge._text[part.Start] != '"') return;
-            if (replace(path, Parse(merge._text.AsSpan(part.Start..part.End))!.GetValue<string>()) is { } other)
+            if (merge._text[part.Start] is not ((byte)'"' or (>= (byte)'0' and <= (byte)'9'))) return;
+            if (replace(path, Parse(merge._text.AsSpan(part.Start..part.End))!.ToString()) is { } other)
                 merge._edits.Add((part.Start, part.End, JsonValue.Create(other).ToJsonString(Indented)));
         }
     }

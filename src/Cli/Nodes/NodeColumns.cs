@@ -17,7 +17,7 @@ internal static class NodeColumns
 
     /// <summary>The column that shows each node's note.</summary>
     public static TableColumn<NodeReport> Note { get; } =
-        new("what is wrong", static n => n.State == NodeState.Standby ? "" : n.Note ?? "") { IsText = true };
+        new("note", static n => n.State == NodeState.Standby ? "" : n.Note ?? "") { IsText = true };
 
     /// <param name="problemOf">Returns a node's active problem, if any.</param>
     public static IReadOnlyList<TableColumn<NodeReport>> Of(Func<NodeReport, Incident?> problemOf) =>
@@ -37,7 +37,7 @@ internal static class NodeColumns
         new("chain", static n => $"{n.ChainId}", 6),
         new("address", static n => n.Address, 7),
         new("version", static n => n.Version ?? "-", 8),
-        new("named by", static n => n.IsConfigured ? "file" : "command", 9),
+        new("defined by", static n => n.IsConfigured ? "file" : "command", 9),
     ];
 
     private static Tone ToneOf(NodeReport node) => node.State switch

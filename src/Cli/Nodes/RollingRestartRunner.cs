@@ -70,12 +70,12 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
             try
             {
                 RollingRestartReport report = await SendAsync(command, ends: false, cancellationToken);
-                if (isReported) _live.Note("The service answers again.");
+                if (isReported) _live.Note("The service is reachable again.");
                 return report;
             }
             catch (Exception e) when (e is RemoteException { IsTransient: true } or HttpRequestException or TimeoutException)
             {
-                if (!isReported) _live.Note($"{e.Message.TrimEnd('.')}. It is asked until it answers.");
+                if (!isReported) _live.Note($"{e.Message.TrimEnd('.')}. Retrying until the service responds.");
                 await Task.Delay(PollInterval, cancellationToken);
             }
         }
@@ -101,8 +101,8 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
     private async Task AbortAsync(string command)
     {
         string[] running = [.. _scripts.Where(static s => s.Value is { HasExited: false }).Select(static s => s.Key)];
-        string still = running.Length == 0 ? "" : $" The script of {string.Join(", ", running)} may still run.";
-        _live.Note($"Stopped.{still} The same command goes on from here.");
+        string still = running.Length == 0 ? "" : $" The script for {string.Join(", ", running)} may still be running.";
+        _live.Note($"Stopped.{still} Run the same command to resume.");
         using CancellationTokenSource timeout = new(AbortTimeout);
         try
         {
@@ -110,7 +110,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
         }
         catch (Exception e) when (!ExitCode.IsFault(e) || e is OperationCanceledException)
         {
-            _live.Note("The service does not answer. Load balancers have the nodes again after a minute.");
+            _live.Note("The service is unreachable. The nodes return to the load balancers after a minute.");
         }
     }
 
@@ -126,7 +126,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
         }
         catch (Win32Exception e)
         {
-            _live.Note($"{script[0]} cannot be started: {e.Message}");
+            _live.Note($"Failed to start {script[0]}: {e.Message}");
             return null;
         }
     }
@@ -136,7 +136,7 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
         int done = report.Nodes.Count(static n => n.Stage == RollingRestartStage.Done);
         if (_reportedStages.Count == 0 && done > 0)
         {
-            _live.Note($"It goes on where it stopped: {done} of {report.Nodes.Length} are done.");
+            _live.Note($"Resuming the rolling restart: {done} of {report.Nodes.Length} are done.");
             foreach (RollingRestartNodeReport old in report.Nodes.Where(static n => n.Stage == RollingRestartStage.Done))
                 _reportedStages[old.Name] = old.Stage;
         }
@@ -147,10 +147,10 @@ internal sealed class RollingRestartRunner(GatewayClient client, string[] script
             _reportedStages[node.Name] = node.Stage;
             string? update = node.Stage switch
             {
-                RollingRestartStage.Leaving => "load balancers leave it",
-                RollingRestartStage.Away => $"{script[0]} runs",
-                RollingRestartStage.Returning => "the script has ended; it has to be at the tip for a while",
-                RollingRestartStage.Done => $"is back, {done} of {report.Nodes.Length}",
+                RollingRestartStage.Leaving => "draining",
+                RollingRestartStage.Away => $"running {script[0]}",
+                RollingRestartStage.Returning => "script finished; waiting for the node to stay at the tip",
+                RollingRestartStage.Done => $"recovered, {done} of {report.Nodes.Length}",
                 _ => null,
             };
             if (update is not null) _live.Note($"{node.Name}: {update}");

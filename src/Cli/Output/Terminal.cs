@@ -56,8 +56,8 @@ internal static class Terminal
         yield return line.ToString();
     }
 
-    /// <summary>Writes a message to stderr, word-wrapped on a terminal.</summary>
-    public static void WriteError(string text) => Write(Console.Error, text, ErrorWidth);
+    /// <summary>Writes a message to stderr, without secrets and word-wrapped on a terminal.</summary>
+    public static void WriteError(string text) => Write(Console.Error, Redactor.Redact(text), ErrorWidth);
 
     /// <summary>Writes a message to stdout, word-wrapped on a terminal.</summary>
     /// <param name="indent">Indentation of continuation lines.</param>

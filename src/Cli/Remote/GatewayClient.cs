@@ -87,9 +87,9 @@ internal sealed class GatewayClient : IDisposable
             try
             {
                 await Task.WhenAny(pending, Task.Delay(SlowResponseThreshold, cancellationToken));
-                if (!pending.IsCompleted && !cancellationToken.IsCancellationRequested) ReportOutage("it takes long");
+                if (!pending.IsCompleted && !cancellationToken.IsCancellationRequested) ReportOutage("the response is slow");
                 T content = await pending;
-                if (outageReason is not null) live.Note("The service answers again.");
+                if (outageReason is not null) live.Note("The service is reachable again.");
                 return content;
             }
             catch (Exception e) when (
@@ -106,7 +106,7 @@ internal sealed class GatewayClient : IDisposable
         {
             if (outageReason is not null) return;
             outageReason = reason;
-            live.Note($"The service at {Address} does not answer: {reason.TrimEnd('.')}. It is asked again for a minute.");
+            live.Note($"The service at {Address} is not responding: {reason.TrimEnd('.')}. Retrying for a minute.");
         }
     }
 
@@ -119,11 +119,11 @@ internal sealed class GatewayClient : IDisposable
         try
         {
             return (T?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(T)))
-                ?? throw new RemoteException("The gateway answered null.");
+                ?? throw new RemoteException("The gateway returned null.");
         }
         catch (JsonException)
         {
-            throw new RemoteException($"What answers at {_http.BaseAddress} is no OpSync gateway, or one of another version.");
+            throw new RemoteException($"The server at {Address} is not an OpSync gateway, or has an incompatible version.");
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class GatewayClient : IDisposable
         if (method != HttpMethod.Get && _own is { ConfigError: not null, Identity: null })
         {
             throw new UsageException(
-                $"Nothing was changed: the service at {Address} may be another one. Mend {_own.File}, or give --gateway URL.");
+                $"Nothing was changed: the service at {Address} may be another one. Fix {_own.File}, or use --gateway URL.");
         }
 
         using HttpRequestMessage request = new(method, path.TrimStart('/'));
@@ -161,7 +161,7 @@ internal sealed class GatewayClient : IDisposable
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConfigurationLimitExceeded)
         {
-            throw new RemoteException($"What answers at {_http.BaseAddress} is no OpSync gateway: its answer has no end.");
+            throw new RemoteException($"The server at {Address} is not an OpSync gateway: its response is too large.");
         }
         catch (HttpRequestException e) when (e.StatusCode is null)
         {
@@ -172,7 +172,7 @@ internal sealed class GatewayClient : IDisposable
         }
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
-            string text = $"The gateway at {_http.BaseAddress} did not answer within {_http.Timeout.TotalSeconds:0.#} s.";
+            string text = $"The gateway at {_http.BaseAddress} did not respond within {_http.Timeout.TotalSeconds:0.#} s.";
             throw _hasShortDeadline ? new DeadlineException(text) : new TimeoutException(text);
         }
     }
@@ -182,14 +182,14 @@ internal sealed class GatewayClient : IDisposable
         try
         {
             ProblemJson? problem = (ProblemJson?)JsonSerializer.Deserialize(content, Lenient.GetTypeInfo(typeof(ProblemJson)));
-            string detail = problem?.Detail ?? $"The gateway answered {(int)status}.";
-            if (status == HttpStatusCode.Unauthorized) detail += " Give the token with --token-file or OPSYNC_TOKEN.";
+            string detail = problem?.Detail ?? $"The gateway returned HTTP {(int)status}.";
+            if (status == HttpStatusCode.Unauthorized) detail += " Provide a token with --token-file or OPSYNC_TOKEN.";
 
             return new RemoteException(Advise(detail, problem?.Code), status, problem?.Code ?? "");
         }
         catch (JsonException)
         {
-            return new RemoteException($"The gateway answered {(int)status}; is it an OpSync gateway?", status);
+            return new RemoteException($"The gateway returned HTTP {(int)status}; is it an OpSync gateway?", status);
         }
     }
 
@@ -198,8 +198,8 @@ internal sealed class GatewayClient : IDisposable
     {
         string? advice = code switch
         {
-            RemoteException.NoSuchChain => "'opsync status' shows those that are.",
-            "not-blocked" => "'opsync peers blocked' lists what is.",
+            RemoteException.NoSuchChain => "'opsync status' lists the chains.",
+            "not-blocked" => "'opsync peers blocked' shows the blocklist.",
             _ => null,
         };
         int end = detail.LastIndexOf("; ", StringComparison.Ordinal);

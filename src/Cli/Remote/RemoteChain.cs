@@ -11,7 +11,7 @@ internal static class RemoteChain
 {
     /// <summary>Creates the chain option, which is optional if the service has only one chain.</summary>
     public static Option<string?> Option(string what) =>
-        new("--chain") { Description = $"Name or id of {what}; not needed where the service has only one", HelpName = "CHAIN" };
+        new("--chain") { Description = $"Name or ID of {what}; optional if the service has only one", HelpName = "CHAIN" };
 
     /// <summary>Returns the chain's name or ID from --network or the rollup file, or the service's only chain.</summary>
     /// <param name="option">The flag to mention in the error.</param>
@@ -24,6 +24,6 @@ internal static class RemoteChain
         return chains is [{ } only]
             ? only.ChainId.ToString(CultureInfo.InvariantCulture)
             : throw new UsageException(
-                $"Name the chain with {option}. The service has {string.Join(", ", chains.Select(static c => c.Name))}.");
+                $"Specify the chain with {option}. The service has {string.Join(", ", chains.Select(static c => c.Name))}.");
     }
 }

@@ -20,7 +20,7 @@ internal sealed class RemoteCommands<T>(
     /// <summary>The gateway's maximum page size.</summary>
     private const int PageSize = 200;
 
-    private readonly Option<string?> _chain = Flag.Of<string?>("--chain", "CHAIN", "Name or id of a chain; all without it");
+    private readonly Option<string?> _chain = Flag.Of<string?>("--chain", "CHAIN", "Name or ID of a chain (default: all)");
 
     /// <summary>An optional flag that adds a query filter to list a different set of items.</summary>
     public (Option<bool> Flag, string Filter)? Others { get; init; }
@@ -64,14 +64,14 @@ internal sealed class RemoteCommands<T>(
                 {
                     if (first is not null && await first(client, id, cancellationToken))
                     {
-                        await PrintRemovedAsync(id, "Forgotten", isJson);
+                        await PrintRemovedAsync(id, "Removed", isJson);
                         continue;
                     }
 
                     await FindAsync(client, id, async found =>
                     {
                         await DeleteAsync(
-                            client, "/" + Uri.EscapeDataString(found), found, "Forgotten", isJson, cancellationToken);
+                            client, "/" + Uri.EscapeDataString(found), found, "Removed", isJson, cancellationToken);
                         return true;
                     }, cancellationToken);
                 }
@@ -84,7 +84,7 @@ internal sealed class RemoteCommands<T>(
         Argument<string> id = new("id")
         {
             Description = idOf is null
-                ? $"Name of the {resourceName}" : $"Id of the {resourceName}, or as much of its beginning as no other one has",
+                ? $"Name of the {resourceName}" : $"ID of the {resourceName}, or a unique prefix of it",
         };
         if ((nameOf ?? idOf) is { } selector) id.CompletionSources.Add(context => Suggest(context.ParseResult, selector));
         return id;
@@ -97,7 +97,7 @@ internal sealed class RemoteCommands<T>(
         {
             Description = idOf is null
                 ? $"Names of {resourceName}s"
-                : $"Ids of {resourceName}s, or as much of the beginning of each as no other one has",
+                : $"IDs of {resourceName}s, or unique prefixes of them",
             Arity = ArgumentArity.ZeroOrMore,
         };
         if ((nameOf ?? idOf) is { } selector) names.CompletionSources.Add(context => Suggest(context.ParseResult, selector));
@@ -191,7 +191,7 @@ internal sealed class RemoteCommands<T>(
                 client, hasChains ? parsed.GetValue(_chain) : null, cancellationToken, others);
             if (isJson) await Console.Out.WriteLineAsync(GatewayClient.ToJson(new PageJson<T>([.. all], null)));
             else if (all.Count > 0 || Terminal.Width is null) print(all);
-            else Terminal.WriteError($"There is no {resourceName}.");
+            else Terminal.WriteError($"No {resourceName}s found.");
         });
     }
 }

@@ -16,10 +16,14 @@ internal sealed class RemoteOptions
     private const string Variable = "OPSYNC_GATEWAY";
 
     private readonly Option<string?> _gateway = Flag.Of<string?>(
-        "--gateway", "URL", $"URL of a running service; or {Variable}; without both that of opsync.json here");
+        "--gateway", "URL", $"URL of a running service (default: {Variable}, then the local opsync.json)");
 
     private readonly Option<string?> _token =
-        new("--token-file") { Description = "File with the token; or OPSYNC_TOKEN with the token itself", HelpName = "FILE" };
+        new("--token-file")
+        {
+            Description = "File with the access token (default: the token in OPSYNC_TOKEN)",
+            HelpName = "FILE"
+        };
 
     public Option<bool> Json { get; } = CommonOptions.Json();
 
@@ -36,7 +40,7 @@ internal sealed class RemoteOptions
         if (parsed.GetValue(_gateway) is not null) return true;
         bool isLocal = local.Any(o => parsed.GetResult(o) is { Implicit: false });
         if (string.IsNullOrEmpty(Variables.Get(Variable)) || isLocal) return false;
-        Terminal.WriteError($"The service at {Variables.Get(Variable)} is asked, as {Variable} says.");
+        Terminal.WriteError($"Using the service at {Variables.Get(Variable)}, from {Variable}.");
         return true;
     }
 
@@ -47,18 +51,18 @@ internal sealed class RemoteOptions
         string? named = parsed.GetValue(_gateway) ?? Variables.Get(Variable);
         LocalService? own = string.IsNullOrEmpty(named) ? LocalService.Find() : null;
         if (own?.ConfigError is { } configError)
-            Terminal.WriteError($"{configError} So the service is looked for at {own.Address}.");
+            Terminal.WriteError($"{configError} Trying the service at {own.Address}.");
         string text = own?.Address.ToString() ?? named!;
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {
             throw new UsageException(
                 $"The gateway '{text}' is not an http or https URL, "
-                + $"for instance http://127.0.0.1:{GatewaySettings.DefaultPort}.");
+                + $"for example http://127.0.0.1:{GatewaySettings.DefaultPort}.");
         }
 
         string? token = parsed.GetValue(_token) is { } file ? ReadToken(file) : Variables.Get("OPSYNC_TOKEN")?.Trim();
         if (token is not null && token.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            throw new UsageException("The token has characters that no token has: it is one line of letters, digits and signs.");
+            throw new UsageException("Invalid token: expected one line of printable ASCII characters without spaces.");
         return new GatewayClient(address, string.IsNullOrEmpty(token) ? null : token, seconds, own);
     }
 

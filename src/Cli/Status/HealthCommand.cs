@@ -19,14 +19,14 @@ internal static class HealthCommand
     public static Command Create()
     {
         Option<string?> config = Flag.Of<string?>(
-            "--config", "FILE", "Configuration file of the service, which says where it listens");
-        Option<bool> reads = new("--reads") { Description = "Be content if it answers, also if a store is full or read-only" };
+            "--config", "FILE", "Configuration file with the service's listen addresses");
+        Option<bool> reads = new("--reads") { Description = "Succeed if reads work, even if a store is full or read-only" };
         Option<Role?> role = new("--role")
         {
-            Description = "Which one, if there are several on this machine: up, silo or gateway",
+            Description = "Process to check if this machine runs several: up, silo or gateway",
             HelpName = "ROLE",
         };
-        Command command = new("health", "Say whether the service of this machine is ready: exit code 0 if it is.")
+        Command command = new("health", "Check whether the local service is ready. Exits with 0 if it is.")
         {
             config, reads, role,
         };
@@ -46,13 +46,13 @@ internal static class HealthCommand
         bool probesSilo = role == Role.Silo || (role is null && MayBeSilo(values));
         IPEndPoint[] siloEndpoints = probesSilo ? [LocalService.Reachable(new ClusterConfigParser(values).HealthListen())] : [];
         IReadOnlyList<IPEndPoint> gatewayEndpoints = role == Role.Silo ? [] : LocalService.ListenEndpoints(values);
-        Answer? silo = await ProbeAsync(siloEndpoints, path, cancellationToken);
+        ProbeResult? silo = await ProbeAsync(siloEndpoints, path, cancellationToken);
 
         // A failure on another machine or in another program must not cause a silo restart.
         if (silo is not null) gatewayEndpoints = [.. gatewayEndpoints.Where(IsLocalAddress)];
-        Answer? gateway = await ProbeAsync(gatewayEndpoints, path, cancellationToken);
-        Answer?[] responses = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
-        Answer worst = responses.OfType<Answer>().OrderBy(static a => a.IsHealthy).FirstOrDefault()
+        ProbeResult? gateway = await ProbeAsync(gatewayEndpoints, path, cancellationToken);
+        ProbeResult?[] responses = [silo, silo is not null && gateway?.Status == HttpStatusCode.NotFound ? null : gateway];
+        ProbeResult worst = responses.OfType<ProbeResult>().OrderBy(static a => a.IsHealthy).FirstOrDefault()
             ?? throw new IOException(
                 $"No service listens on {string.Join(" or ", siloEndpoints.Concat(gatewayEndpoints))}."
                 + (role is null && !probesSilo ? " To check a silo, use --role silo." : ""));
@@ -62,8 +62,8 @@ internal static class HealthCommand
         if (role is null && responses is [not null, null] && gatewayEndpoints.Count > 0)
         {
             await Console.Error.WriteLineAsync(
-                $"This is the answer of a silo. No gateway listens on {string.Join(" or ", gatewayEndpoints)}: "
-                    + "if one should, ask with --role gateway.");
+                $"Only a silo responded. No gateway listens on {string.Join(" or ", gatewayEndpoints)}: "
+                    + "to require one, use --role gateway.");
         }
 
         return worst.IsHealthy ? ExitCode.Done : ExitCode.Failed;
@@ -79,7 +79,7 @@ internal static class HealthCommand
         || File.Exists((values.Text("p2p.key") ?? Path.Combine(values.DataDir, IdentityFile.DefaultName)) + ".lock");
 
     /// <summary>Probes the first endpoint that accepts a connection. Returns null if none does.</summary>
-    private static async Task<Answer?> ProbeAsync(
+    private static async Task<ProbeResult?> ProbeAsync(
         IReadOnlyList<IPEndPoint> endpoints, string path, CancellationToken cancellationToken)
     {
         using HttpClient http = new() { Timeout = Timeout, MaxResponseContentBufferSize = 1 << 20 };
@@ -88,7 +88,7 @@ internal static class HealthCommand
             try
             {
                 using HttpResponseMessage response = await http.GetAsync(new Uri($"http://{endpoint}{path}"), cancellationToken);
-                return new Answer(response.StatusCode, await response.Content.ReadAsStringAsync(cancellationToken));
+                return new ProbeResult(response.StatusCode, await response.Content.ReadAsStringAsync(cancellationToken));
             }
             catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConnectionError)
             {
@@ -96,7 +96,7 @@ internal static class HealthCommand
             }
             catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
             {
-                throw new TimeoutException($"What listens on {endpoint} did not answer within {Timeout.TotalSeconds:0} s.", e);
+                throw new TimeoutException($"The server on {endpoint} did not respond within {Timeout.TotalSeconds:0} s.", e);
             }
         }
 
@@ -107,7 +107,7 @@ internal static class HealthCommand
         .GetAllNetworkInterfaces().SelectMany(static n => n.GetIPProperties().UnicastAddresses)
         .Any(a => a.Address.Equals(endpoint.Address));
 
-    private sealed record Answer(HttpStatusCode Status, string Text)
+    private sealed record ProbeResult(HttpStatusCode Status, string Text)
     {
         public bool IsHealthy => (int)Status is >= 200 and < 300;
     }

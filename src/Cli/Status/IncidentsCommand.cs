@@ -12,17 +12,17 @@ internal static class IncidentsCommand
 {
     public static Command Create() => new RemoteCommands<Incident>(
         new RemoteOptions(), "incident", "/v1/incidents", Print)
-        .List("List what was not well in the last week, the newest first.", "incidents");
+        .List("List the incidents of the last week, newest first.", "incidents");
 
     /// <summary>Prints one row per group of incidents with the same cause and status.</summary>
     private static void Print(IReadOnlyList<Incident> incidents) => TextTable.Print(
         [.. incidents.GroupBy(static i => (i.Cause ?? i.Id, i.Ended is null)).Select(static g => g.ToArray())],
         new("began", static g =>
             g.Min(static i => i.Began).UtcDateTime.ToString("MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)),
-        new("lasted", static g => g.Max(static i => i.Ended) is { } end
-            ? DisplayFormat.Duration((end - g.Min(static i => i.Began)).TotalSeconds) : "goes on", 1),
-        new("how bad", static g => EnumText<Severity>.Of(g[0].Level), 2) { Tone = static g => AnsiColors.ToneOf(g[0].Level) },
+        new("duration", static g => g.Max(static i => i.Ended) is { } end
+            ? DisplayFormat.Duration((end - g.Min(static i => i.Began)).TotalSeconds) : "ongoing", 1),
+        new("severity", static g => EnumText<Severity>.Of(g[0].Level), 2) { Tone = static g => AnsiColors.ToneOf(g[0].Level) },
         new("node", static g => Incidents.FormatNodes(g) ?? "-", 1),
         new("chain", static g => g[0].ChainId?.ToString(CultureInfo.InvariantCulture) ?? "-", 3),
-        new("what it was", static g => g[0].Text) { IsText = true });
+        new("description", static g => g[0].Text) { IsText = true });
 }

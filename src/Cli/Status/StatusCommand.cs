@@ -15,9 +15,10 @@ internal static class StatusCommand
     public static Command Create()
     {
         RemoteOptions remote = new();
-        Option<bool> watch = new("--watch", "-w") { Description = "Keep it up to date until ctrl-C" };
-        Option<bool> exitCode = new("--exit-code") { Description = "Exit with 1 if something is not well, or nobody can tell" };
-        Command command = new("status", "Show a running service: its nodes, its chains, and whether all is well.")
+        Option<bool> watch = new("--watch", "-w") { Description = "Refresh continuously until Ctrl-C" };
+        Option<bool> exitCode =
+            new("--exit-code") { Description = "Exit with 1 if the service is unhealthy or its health is unknown" };
+        Command command = new("status", "Show the nodes, chains and health of a running service.")
         {
             watch, exitCode,
         };
@@ -43,7 +44,7 @@ internal static class StatusCommand
                 catch (Exception e) when (e is HttpRequestException or TimeoutException or RemoteException { IsTransient: true })
                 {
                     // Keep showing the last known status, marked as stale.
-                    string old = $"Nothing new is known since {seen:HH:mm:ss}: {e.Message}";
+                    string old = $"No update since {seen:HH:mm:ss}: {e.Message}";
                     if (!isJson) screen.Show([.. lines, "", .. Terminal.Wrap(old, Terminal.Width ?? int.MaxValue)]);
                 }
             }

@@ -34,9 +34,9 @@ internal sealed class StatusView(int? width, bool isColored)
         string[] reported = [.. problems.Select(static t => t.Text), status.Verdict?.Text ?? ""];
         foreach (ChainJson chain in status.Chains) view.AddNotes(chain, reported);
         if (status.Verdict?.Pair is { Problem: null, Verdict: { } pairStatus } pair)
-            view.Add($"The second service at {pair.Address} says: {pairStatus}");
+            view.Add($"Other instance of the HA pair ({pair.Address}): {pairStatus}");
         if (status.Verdict is { } health) view.AddHealth(health, status);
-        else view.Add("Whether all is well cannot be told now.", Tone.Warn);
+        else view.Add("The health status is unavailable.", Tone.Warn);
         return view._lines;
     }
 
@@ -85,7 +85,7 @@ internal sealed class StatusView(int? width, bool isColored)
         {
             string[] good = [.. sources.Where(static s => s.Problem is null).Select(static s => s.Host)];
             string which = good.Length > 0 ? $": {string.Join(", ", good)}" : "";
-            Add($"{chain.Name}: {good.Length} of {sources.Length} trusted sources count{which}.");
+            Add($"{chain.Name}: {good.Length} of {sources.Length} trusted sources are in the quorum{which}.");
         }
 
         if (chain is { Safe: { } safe, LocalSafe: { } derived } && derived.Number > safe.Number)
@@ -130,13 +130,13 @@ internal sealed class StatusView(int? width, bool isColored)
         string stored = $"{DisplayFormat.Bytes(store.Bytes)} stored";
         if (store.Problem is { } problem) return $"{stored}. {problem}";
         if (store.DaysLeft is not { } days) return stored;
-        string bound = days < LowDiskDays ? ". --keep bounds what is kept" : "";
+        string bound = days < LowDiskDays ? ". Use --keep to limit retention" : "";
         return string.Create(
-            CultureInfo.InvariantCulture, $"{stored}; the disk lasts {Math.Floor(days)} days at the chain's pace{bound}");
+            CultureInfo.InvariantCulture, $"{stored}; the disk lasts {Math.Floor(days)} days at the current growth rate{bound}");
     }
 
     private static string StateOf(ChainJson chain, Incident? problem) =>
-        problem?.Code == "chainSilent" ? "stands still"
+        problem?.Code == "chainSilent" ? "stalled"
         : chain.State switch { null => "-", "off" => "not followed", var state => DisplayFormat.Humanize(state) };
 
     private static Tone ToneOf(ChainJson chain) => chain.State switch

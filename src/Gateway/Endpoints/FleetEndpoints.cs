@@ -23,31 +23,31 @@ internal static class FleetEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/fleet").WithTags("nodes");
         group.MapGet("/turn", ShowAsync).RequireAuthorization(Policies.Read).Produces<RollingRestartReport>()
-            .WithName("showTurn").WithSummary("Nodes that are restarted in turn, and how far that is.");
+            .WithName("showTurn").WithSummary("Returns the progress of the rolling restart.");
         group.MapPost("/turn", BeginAsync).RequireAuthorization(Policies.Admin)
             .Produces<RollingRestartReport>().WithProblems(400, 409)
-            .WithName("beginTurn").WithSummary("Begins to restart nodes in turn, or goes on where that stopped.");
+            .WithName("beginTurn").WithSummary("Starts a rolling restart, or resumes an interrupted one.");
         group.MapPost("/turn/step", StepAsync).RequireAuthorization(Policies.Admin)
             .Produces<RollingRestartReport>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())   // too frequent for the audit log
             .WithName("stepTurn")
-            .WithSummary("Says which scripts run and have ended, and hears which ones to run: every few seconds.");
+            .WithSummary("Reports the status of the restart scripts and returns which ones to run. Call it every few seconds.");
         group.MapPost("/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
-            .WithProblems(400).WithName("pauseAll").WithSummary("Hands no node any blocks for that many seconds.");
+            .WithProblems(400).WithName("pauseAll").WithSummary("Pauses all nodes for a number of seconds.");
         group.MapPost("/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<PageJson<NodeReport>>()
             .WithProblems(400).WithName("resumeAll")
             .WithSummary("Resumes all nodes. With fleetOnly=true, nodes that were paused by name stay paused.");
         group.MapPost("/pair", SyncPairAsync).RequireAuthorization(Policies.Admin)
             .Produces<PairSyncMessage>().WithProblems(400, 409)
             .WithMetadata(new RpcReadsByPost())
-            .WithName("tellPair").WithSummary("What a second service for the same fleet says, every other second.");
+            .WithName("tellPair").WithSummary("Exchanges state with the other instance of an HA pair, every 2 seconds.");
     }
 
     /// <summary>Validates the parameters of a pause. Returns null if they are valid.</summary>
     public static IResult? Check(int? seconds, string? why) =>
-        seconds is < 1 or > PauseMax ? Problem.Bad("bad-seconds", $"seconds is from 1 to {PauseMax}.")
-            : seconds is null && why is not null ? Problem.Bad("bad-reason", "why is for a pause that ends: give seconds, too.")
-            : why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why is a text of {ReasonMax} characters at most.")
+        seconds is < 1 or > PauseMax ? Problem.Bad("bad-seconds", $"seconds must be from 1 to {PauseMax}.")
+            : seconds is null && why is not null ? Problem.Bad("bad-reason", "why requires seconds.")
+            : why?.Length > ReasonMax ? Problem.Bad("bad-reason", $"why must be at most {ReasonMax} characters.")
             : null;
 
     private static async Task<IResult> ShowAsync(IGrainFactory grains) =>
@@ -56,7 +56,7 @@ internal static class FleetEndpoints
     private static async Task<IResult> BeginAsync(RollingRestartPost body, IGrainFactory grains)
     {
         if (body.Nodes?.Any(static n => n is null || !NodeGrainKey.IsValidName(n)) == true)
-            return Problem.Bad("bad-name", "nodes has names of nodes.");
+            return Problem.Bad("bad-name", "nodes must contain valid node names.");
         List<ValidationResult> errors = [];
         return Validator.TryValidateObject(body, new ValidationContext(body), errors, validateAllProperties: true)
             ? ToResult(await grains.GetFleet().BeginRollingRestart(body)) : Problem.Bad("bad-turn", errors[0].ErrorMessage!);
@@ -72,7 +72,7 @@ internal static class FleetEndpoints
         }
 
         return await grains.GetPair().Exchange(body) is { } response ? TypedResults.Ok(response)
-            : Problem.Conflict("no-pair", "The configuration of this service names no pair.");
+            : Problem.Conflict("no-pair", "This instance is not configured as part of an HA pair.");
     }
 
     private static async Task<IResult> StepAsync(RollingRestartStepPost body, IGrainFactory grains) =>
@@ -82,7 +82,8 @@ internal static class FleetEndpoints
         [Range(1, PauseMax)] int? seconds, string? why, IGrainFactory grains, GrainReportReader reports, TimeProvider time)
     {
         if (Check(seconds, why) is { } error) return error;
-        if (seconds is not { } length) return Problem.Bad("bad-seconds", "seconds is missing: a pause of all ends by itself.");
+        if (seconds is not { } length)
+            return Problem.Bad("bad-seconds", "seconds is required, because a fleet-wide pause must expire.");
         await grains.GetFleet().PauseAll(time.GetUtcNow().AddSeconds(length), PlainText.Clean(why ?? ""));
         return await ListAsync(reports);
     }

@@ -138,7 +138,7 @@ internal static class HealthEndpoints
     }
 
     public static IResult ToResult(IReadOnlyList<string> problems) => TypedResults.Json(
-        new HealthJson { Ok = problems.Count == 0, Problems = [.. problems] }, GatewayJson.Default.HealthJson,
+        new HealthJson { Ok = problems.Count == 0, Problems = [.. problems] }, RedactedJson.TypeInfo<HealthJson>(),
         statusCode: problems.Count == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 }
 

@@ -19,19 +19,19 @@ internal static class NodeEndpoints
     {
         RouteGroupBuilder group = routes.MapGroup("/nodes").WithTags("nodes");
         group.MapGet("", ListAsync).RequireAuthorization(Policies.Read).Produces<PageJson<NodeReport>>().WithProblems(400, 404)
-            .WithName("listNodes").WithSummary("Execution clients and op-nodes that are kept at the tip.");
+            .WithName("listNodes").WithSummary("Lists the execution clients and op-nodes that are kept at the tip.");
         group.MapGet("/{node}", ShowAsync).RequireAuthorization(Policies.Read).Produces<NodeReport>().WithProblems(404)
-            .WithName("showNode").WithSummary("One node.");
+            .WithName("showNode").WithSummary("Returns one node.");
         group.MapPost("", AddAsync).RequireAuthorization(Policies.Admin).AddEndpointFilter<IdempotencyFilter>()
             .Produces<NodeReport>(StatusCodes.Status201Created).WithProblems(400, 404, 409)
-            .WithName("addNode").WithSummary("Keeps a node at the tip from now on, or changes how.");
+            .WithName("addNode").WithSummary("Adds a node, or changes its settings.");
         group.MapDelete("/{node}", RemoveAsync).RequireAuthorization(Policies.Admin).Produces(StatusCodes.Status204NoContent)
-            .WithProblems(404, 409).WithName("removeNode").WithSummary("Forgets a node. It keeps what it has.");
+            .WithProblems(404, 409).WithName("removeNode").WithSummary("Removes a node. Its data is not affected.");
         group.MapPost("/{node}/pause", PauseAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>()
             .WithProblems(400, 404)
-            .WithName("pauseNode").WithSummary("Hands a node no more blocks until it is resumed, or for that many seconds.");
+            .WithName("pauseNode").WithSummary("Stops sending blocks to a node, until it is resumed or for some seconds.");
         group.MapPost("/{node}/resume", ResumeAsync).RequireAuthorization(Policies.Admin).Produces<NodeReport>().WithProblems(404)
-            .WithName("resumeNode").WithSummary("Resumes a node. A block that it called invalid is tried once more.");
+            .WithName("resumeNode").WithSummary("Resumes a node. A block that it rejected is sent once more.");
     }
 
     private static async Task<IResult> ListAsync(
@@ -50,29 +50,30 @@ internal static class NodeEndpoints
     {
         if (!NodeGrainKey.IsValidName(body.Name))
             return Problem.Bad(
-                "bad-name", $"name has letters, digits, dots, dashes and underscores, {NodeGrainKey.NameLengthMax} at most.");
+                "bad-name", $"name must be at most {NodeGrainKey.NameLengthMax} letters, digits, dots, dashes and underscores.");
         if (chains.Find(body.Chain) is not { } chain) return ChainEndpoints.NoChain(body.Chain);
         if (body.Engine is null == body.OpNode is null)
-            return Problem.Bad("bad-node", "A node has engine, the Engine API of an execution client, or opNode, and not both.");
+            return Problem.Bad("bad-node", "Specify either engine (the Engine API of an execution client) or opNode.");
         if (!NodeSetup.TryReadUrl(body.Engine ?? body.OpNode, out Uri? url))
-            return Problem.Bad("bad-url", $"{(body.Engine is null ? "opNode" : "engine")} is an http, https, ws or wss URL.");
+            return Problem.Bad(
+                "bad-url", $"{(body.Engine is null ? "opNode" : "engine")} must be an http, https, ws or wss URL.");
         if (body.Rpc is not null && !NodeSetup.TryReadUrl(body.Rpc, out _))
-            return Problem.Bad("bad-url", "rpc is an http, https, ws or wss URL.");
+            return Problem.Bad("bad-url", "rpc must be an http, https, ws or wss URL.");
         string? head = body.Head == "newest" ? null : body.Head;
         if (head is not null && (body.Engine is null || !NodeFollowDistance.TryParse(head, out _)))
             return Problem.Bad(
-                "bad-head", "head, only with engine, is newest, safe, finalized, or a time up to 30 days such as 1h.");
+                "bad-head", "head requires engine, and must be newest, safe, finalized, or a delay of up to 30 days such as 1h.");
         if (body.Driver is not (null or NodeSetup.Supernode or NodeSetup.SoleDriver)
             || body is { Driver: not null, Engine: null })
             return Problem.Bad("bad-driver", $"driver requires engine, and is {NodeSetup.SoleDriver} or {NodeSetup.Supernode}.");
         JwtSecret? secret = null;
         if (body.JwtSecret is not null && !JwtSecret.TryParse(body.JwtSecret, out secret))
-            return Problem.Bad("bad-secret", "jwtSecret needs what the secret file of the client holds: 64 hex digits.");
+            return Problem.Bad("bad-secret", "jwtSecret must be the content of the client's JWT secret file: 64 hex digits.");
         if (SyncModeText.Find(body.SyncMode ?? "consensus-layer") is not { } mode)
-            return Problem.Bad("bad-mode", "syncMode is consensus-layer or execution-layer.");
+            return Problem.Bad("bad-mode", "syncMode must be consensus-layer or execution-layer.");
         if (await FindAsync(body.Name, grains) is { IsConfigured: true }) return Configured();
         if (!await grains.GetNodeRegistry().Add(body.Name))
-            return Problem.Conflict("too-many", $"A service has {INodeRegistryGrain.NodesMax} nodes at most.");
+            return Problem.Conflict("too-many", $"The limit of {INodeRegistryGrain.NodesMax} nodes is reached.");
         NodeReport report = await grains.GetNode(body.Name).Configure(new NodeSetup
         {
             ChainId = chain.ChainId,
@@ -118,8 +119,8 @@ internal static class NodeEndpoints
         node is null ? NoNode(name) : TypedResults.Ok(node);
 
     public static IResult NoNode(string name) =>
-        Problem.NotFound("no-such-node", $"There is no node '{CallerText.Short(name)}'.");
+        Problem.NotFound("no-such-node", $"Node '{CallerText.Short(name)}' not found.");
 
     private static IResult Configured() =>
-        Problem.Conflict("node-configured", "The configuration names this node; change it there.");
+        Problem.Conflict("node-configured", "This node is defined in the configuration. Change it there.");
 }

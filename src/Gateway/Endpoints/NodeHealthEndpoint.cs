@@ -23,34 +23,35 @@ internal static class NodeHealthEndpoint
         routes.MapGet("/nodes/{node}/health", ShowAsync).RequireAuthorization(Policies.Read)
             .Produces<string>(StatusCodes.Status200OK, "text/plain")
             .Produces<string>(StatusCodes.Status503ServiceUnavailable, "text/plain").WithProblems(400, 404)
-            .WithTags("nodes").WithName("showNodeHealth").WithSummary("200 while a node is fresh, for load balancers.");
+            .WithTags("nodes").WithName("showNodeHealth")
+            .WithSummary("Returns 200 while a node's head is recent, for load balancers.");
         routes.MapGet("/nodes/{node}/alive", ShowAliveAsync).RequireAuthorization(Policies.Read)
             .Produces<string>(StatusCodes.Status200OK, "text/plain")
             .Produces<string>(StatusCodes.Status503ServiceUnavailable, "text/plain").WithProblems(404)
             .WithTags("nodes").WithName("showNodeAlive")
-            .WithSummary("503 if a client is to be restarted: it is stuck on a block that others have passed. One at a time.");
+            .WithSummary("Returns 503 if a client is stuck on a block that others have passed. Only one client at a time.");
     }
 
     private static async Task<IResult> ShowAliveAsync(string node, NodeStatusCache statusCache) =>
         await statusCache.FindAsync(node) is not { } report ? NodeEndpoints.NoNode(node)
         : await statusCache.MustRestartAsync(report)
-            ? ToResult(false, "It is stuck on a block that others have passed: restart it.")
-        : ToResult(true, report.IsStuck ? "It is stuck. Its turn to be restarted has yet to come." : "It needs no restart.");
+            ? ToResult(false, "The client is stuck on a block that others have passed: restart it.")
+        : ToResult(true, report.IsStuck ? "The client is stuck, but must not be restarted yet." : "The client needs no restart.");
 
     private static async Task<IResult> ShowAsync(
         string node, [Range(0, LagMax)] double? maxLag, [Range(0, long.MaxValue)] long? maxBehind, NodeStatusCache statusCache)
     {
         if (maxLag is < 0 or > LagMax or double.NaN)
-            return Problem.Bad("bad-lag", $"maxLag is a number of seconds from 0 to {LagMax}.");
-        if (maxBehind < 0) return Problem.Bad("bad-behind", "maxBehind is a number of blocks.");
+            return Problem.Bad("bad-lag", $"maxLag must be a number of seconds from 0 to {LagMax}.");
+        if (maxBehind < 0) return Problem.Bad("bad-behind", "maxBehind must not be negative.");
         if (await statusCache.FindAsync(node) is not { } report) return NodeEndpoints.NoNode(node);
-        (bool isFresh, string text) = await statusCache.IsRestartingAsync(node) ? (false, "It is restarted in turn.")
+        (bool isFresh, string text) = await statusCache.IsRestartingAsync(node) ? (false, "The node is in a rolling restart.")
             : Evaluate(report, maxLag, maxBehind);
         return ToResult(isFresh, text);
     }
 
-    private static IResult ToResult(bool isWell, string text) => TypedResults.Text(
-        text + "\n", "text/plain", statusCode: isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+    private static IResult ToResult(bool isHealthy, string text) => TypedResults.Text(
+        text + "\n", "text/plain", statusCode: isHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 
     /// <summary>
     /// Returns whether a node is fresh, and why. Without explicit limits, lag is measured against the node's target, so a node
@@ -60,14 +61,14 @@ internal static class NodeHealthEndpoint
     /// <param name="behindMax">Maximum number of blocks behind; null for no limit.</param>
     internal static (bool IsFresh, string Text) Evaluate(NodeReport node, double? lagMax, long? behindMax)
     {
-        if (node.IsSilent) return (false, "It does not answer.");
+        if (node.IsSilent) return (false, "The node is unreachable.");
         (double? lag, double? limit) = lagMax is null && behindMax is null
             ? (node.LateSeconds, LateMax) : (node.LagSeconds, lagMax);
         if ((limit is not null && lag is null) || (behindMax is not null && node.Behind is null))
-            return (false, "Where it stands is not known.");
+            return (false, "The node's head is unknown.");
         string text = string.Create(
             CultureInfo.InvariantCulture,
-            $"Its newest block is {node.LagSeconds ?? 0:F0} s old, and it is {node.Behind ?? 0} blocks behind.");
+            $"The node's head is {node.LagSeconds ?? 0:F0} s old and {node.Behind ?? 0} blocks behind.");
         return (!(lag > limit) && !(node.Behind > (ulong?)behindMax), text);
     }
 }

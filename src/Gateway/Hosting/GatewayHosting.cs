@@ -96,7 +96,7 @@ public static class GatewayHosting
         services.ConfigureHttpJsonOptions(static o =>
         {
             // As strict as the generated code: a misspelled member is an error, not a default.
-            o.SerializerOptions.TypeInfoResolverChain.Insert(0, GatewayJson.Default);
+            o.SerializerOptions.TypeInfoResolverChain.Insert(0, RedactedJson.Resolver);
             o.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
             o.SerializerOptions.NumberHandling = JsonNumberHandling.Strict;
             o.SerializerOptions.RespectNullableAnnotations = true;

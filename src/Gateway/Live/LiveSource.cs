@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using System.Text.Json;
 using OpSync.Contracts.Nodes;
 using OpSync.Contracts.Peers;
 using OpSync.Contracts.Ranges;
@@ -67,7 +66,7 @@ internal sealed class LiveSource(
             const string key = "verdict/all";
             known.Add(key);
             if (await healthCache.FindAsync() is { } health)
-                log.Set(key, "verdict", JsonSerializer.SerializeToUtf8Bytes(health, GatewayJson.Default.HealthSummary));
+                log.Set(key, "verdict", RedactedJson.Serialize(health));
         }
 
         log.Retain(known);
@@ -81,7 +80,7 @@ internal sealed class LiveSource(
 
         // Head age and free space change on every poll and should not trigger an event.
         ChainJson chainJson = view.Chain with { Lag = null, Store = null };
-        log.Set(key, "chain", JsonSerializer.SerializeToUtf8Bytes(chainJson, GatewayJson.Default.ChainJson));
+        log.Set(key, "chain", RedactedJson.Serialize(chainJson));
         known.Add(key);
         Reorg[] reorgs = view.Heads?.Reorganisations ?? [];
         foreach (Reorg reorg in reorgs.Where(f => f.At > reorgs[^1].At - ReorgReplayWindow))
@@ -89,7 +88,7 @@ internal sealed class LiveSource(
             ReorganisationJson json = JsonMapper.Reorg(chain.Name, reorg);
             log.Set(
                 $"reorganisation/{chain.ChainId}/{reorg.Sequence}", LiveEvent.Reorg,
-                JsonSerializer.SerializeToUtf8Bytes(json, GatewayJson.Default.ReorganisationJson));
+                RedactedJson.Serialize(json));
         }
 
         // Items beyond the live limits still exist and must not be reported as removed.
@@ -108,7 +107,7 @@ internal sealed class LiveSource(
     private static string Set(LiveLog log, RangeReport report)
     {
         string key = RangeKey(report.ChainId, report.RangeId);
-        log.Set(key, "range", JsonSerializer.SerializeToUtf8Bytes(report, GatewayJson.Default.RangeReport));
+        log.Set(key, "range", RedactedJson.Serialize(report));
         return key;
     }
 
@@ -119,10 +118,10 @@ internal sealed class LiveSource(
         string key = NodeKey(report.Name);
         // Growing lag alone is not a change.
         NodeReport update = report.HeadAt is null ? report : report with { LagSeconds = null };
-        log.Set(key, "node", JsonSerializer.SerializeToUtf8Bytes(update, GatewayJson.Default.NodeReport));
+        log.Set(key, "node", RedactedJson.Serialize(update));
         return key;
     }
 
     private static void Set(LiveLog log, PeerReport report) =>
-        log.Set(PeerKey(report.PeerId), "peer", JsonSerializer.SerializeToUtf8Bytes(report, GatewayJson.Default.PeerReport));
+        log.Set(PeerKey(report.PeerId), "peer", RedactedJson.Serialize(report));
 }

@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using OpSync.Codec.Primitives;
 using OpSync.Gateway.Json;
 
 namespace OpSync.Gateway.Problems;
@@ -39,6 +40,7 @@ internal static class Problem
         response.StatusCode = status;
         response.ContentType = ContentType;
         response.Headers.ContentEncoding = default;   // may be left over from a response that failed before starting
+        detail = Redactor.Redact(detail);
         ProblemJson body =
             new() { Type = $"urn:opsync:problem:{code}", Title = TitleOf(status), Status = status, Code = code, Detail = detail };
         byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(body, Readable.ProblemJson);

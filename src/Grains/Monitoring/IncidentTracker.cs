@@ -1,3 +1,4 @@
+using OpSync.Codec.Primitives;
 using OpSync.Contracts.Monitoring;
 
 namespace OpSync.Grains.Monitoring;
@@ -138,7 +139,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     {
         Level = finding.Level,
         Range = finding.Range,
-        Text = finding.Text.Length > TextMax ? finding.Text[..TextMax] + "…" : finding.Text,
+        Text = Redactor.Redact(finding.Text) is var text && text.Length > TextMax ? text[..TextMax] + "…" : text,
         Advice = finding.Advice,
     };
 

@@ -36,11 +36,11 @@ internal sealed class FleetGrain(
     private long? _polledAt;
     private IReadOnlyDictionary<string, Instant> _stored = null!;   // restarts as last persisted
     private Instant? _pauseEnd;
-    private (RemoteRestarts Turn, Instant At) _remote = (new RemoteRestarts(), default);   // on the other instance
+    private (RemoteRestarts Restarts, Instant At) _remote = (new RemoteRestarts(), default);   // on the other instance
 
     private Instant Now => _steady.Now;
 
-    private RemoteRestarts Remote => Now - _remote.At < RemoteRestartsTtl ? _remote.Turn : new RemoteRestarts();
+    private RemoteRestarts Remote => Now - _remote.At < RemoteRestartsTtl ? _remote.Restarts : new RemoteRestarts();
 
     /// <summary>Keeps the grain active during a fleet-wide pause, so that newly added nodes are paused too.</summary>
     protected override (string Name, bool IsNeeded)? Reminder => ("turn", Document.Pause is not null);
@@ -73,9 +73,9 @@ internal sealed class FleetGrain(
             Patience = Seconds(post.Patience) ?? defaults.Patience,
         })
         { IsFromStart = post.Anew };
-        string? refusal = !_isFleetComplete ? "Not all nodes can be asked how they stand. Try again in a moment."
+        string? refusal = !_isFleetComplete ? "The status of some nodes is unavailable. Try again in a moment."
             : Remote.IsIdle() ? _controller.Begin(spec, _fleet, Now)
-            : "The second service of this fleet restarts nodes. Try again when that is over.";
+            : "The other instance of the HA pair is restarting nodes. Try again when it has finished.";
         if (refusal is null) await AdvanceAsync();
         return BuildReport() with { Refusal = refusal };
     }
@@ -83,7 +83,7 @@ internal sealed class FleetGrain(
     public async Task<RollingRestartReport> StepRollingRestart(RollingRestartStepPost step)
     {
         if (!_controller.OnHeartbeat(step.Command, step.Scripts, Now))
-            return BuildReport() with { Refusal = "Another command has taken over, or there is no such turn." };
+            return BuildReport() with { Refusal = "No such rolling restart, or another command has taken it over." };
         if (step.Ends) _controller.Leave(step.Command);
         await AdvanceAsync();
         return BuildReport();

@@ -38,10 +38,10 @@ internal sealed class PairGrain(
     // Set on activation, once the document is loaded.
     private PairDecisionReplica _replica = null!;
     private long _stored = -1;
-    private (PairSyncMessage News, Instant At)? _lastReceived;
+    private (PairSyncMessage Message, Instant At)? _lastReceived;
     private (Task<(PairSyncMessage? Answer, string? Problem)> Answer, PairEntry[] Sent)? _pendingSend;
-    private string? _problem = "it has not answered yet";
-    private (string Verdict, string[] Told) _localStatus = ("", []);
+    private string? _problem = "it has not responded yet";
+    private (string Health, string[] Reported) _localStatus = ("", []);
 
     private Instant Now => _steady.Now;
 
@@ -84,7 +84,7 @@ internal sealed class PairGrain(
     public Task<PairReport?> ExchangeStatus(string healthText, string[] reported)
     {
         _localStatus = (healthText, reported);
-        PairSyncMessage? received = _lastReceived is { } last && Now - last.At < MessageTtl ? last.News : null;
+        PairSyncMessage? received = _lastReceived is { } last && Now - last.At < MessageTtl ? last.Message : null;
         return Task.FromResult(link.Address is not { } address ? null : new PairReport
         {
             Address = address,
@@ -114,7 +114,7 @@ internal sealed class PairGrain(
 
     private async Task HandleResponseAsync((PairSyncMessage? Answer, string? Problem) end, PairEntry[] sent)
     {
-        _problem = end.Answer?.Run == _runId ? "it is this service itself: correct pair.url" : end.Problem;
+        _problem = end.Answer?.Run == _runId ? "pair.url points to this instance itself" : end.Problem;
         if (end.Answer is not { } response || _problem is not null) return;
         await OnMessageAsync(response);
         foreach (PairEntry entry in sent) _acknowledged[entry.Key] = (entry.Own, entry.Others);
@@ -123,8 +123,8 @@ internal sealed class PairGrain(
     private async Task OnMessageAsync(PairSyncMessage message)
     {
         // The other instance restarted and may have lost its state.
-        if (_lastReceived?.News.Run != message.Run) _acknowledged.Clear();
-        bool isIdle = message.Turn.IsIdle() && _lastReceived?.News.Turn.IsIdle() != false;
+        if (_lastReceived?.Message.Run != message.Run) _acknowledged.Clear();
+        bool isIdle = message.Turn.IsIdle() && _lastReceived?.Message.Turn.IsIdle() != false;
         _lastReceived = (message, Now);
         if (!isIdle) await GrainFactory.GetFleet().SetRemoteRestarts(message.Turn with { IsFirst = IsFirst(message) });
     }
@@ -221,8 +221,8 @@ internal sealed class PairGrain(
                 Stuck = restart.Stuck,
                 IsHeld = restart is { IsHeld: true, IsOver: false },
             },
-            Told = _localStatus.Told,
-            Verdict = _localStatus.Verdict,
+            Told = _localStatus.Reported,
+            Verdict = _localStatus.Health,
         };
     }
 

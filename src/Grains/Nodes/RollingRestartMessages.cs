@@ -10,18 +10,18 @@ internal static class RollingRestartMessages
         ?.Nodes.FirstOrDefault(static n => n.HasFailed) switch
     {
         { Stage: RollingRestartStage.Failed } failed =>
-            $"The script of {failed.Name} ended with {failed.ExitCode}. Mend that, and call the command again: it goes on with "
+            $"The script for {failed.Name} exited with code {failed.ExitCode}. Fix the cause and run the command again to retry "
                 + $"{failed.Name}.{SkipHint(state)}",
         { } absent =>
-            $"{absent.Name} does not come back to the tip: 'opsync nodes show {absent.Name}' says why. Mend it, and call the "
-                + $"command again: once {absent.Name} is back, it goes on with the next.{SkipHint(state)}",
-        null when wait is { Least: 0 } => $"{wait.Node} is paused. It is restarted once somebody has resumed it.",
+            $"{absent.Name} did not return to the tip; see 'opsync nodes show {absent.Name}'. Fix it and run the "
+                + $"command again, which continues once {absent.Name} has recovered.{SkipHint(state)}",
+        null when wait is { Least: 0 } => $"{wait.Node} is paused. It will be restarted after it is resumed.",
         null when wait is not null =>
-            $"{wait.Node} waits until {wait.Least} others are at the tip. {wait.AtTip} are; "
-            + $"not {Incidents.FormatNames(wait.Late)}.",
+            $"{wait.Node} waits until {wait.Least} other nodes are at the tip (now {wait.AtTip}). "
+            + $"Not at the tip: {Incidents.FormatNames(wait.Late)}.",
         null => null,
     };
 
     private static string SkipHint(RollingRestartState? state) =>
-        state is { IsAll: true } ? " To go on without it, pause it." : "";
+        state is { IsAll: true } ? " To skip the node, pause it." : "";
 }

@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using OpSync.Codec.Primitives;
 
 namespace OpSync.Hosting.Configuration;
 
@@ -337,6 +338,7 @@ internal sealed partial class SettingValues
     /// <summary>Normalizes and validates a value in any of the formats that users and tools write.</summary>
     private void Add(Setting setting, string path, IReadOnlyList<string> given, string source)
     {
+        foreach (string value in given) Redactor.RegisterUrlsIn(value);   // in any setting, since a URL may be misplaced
         IReadOnlyList<string> items = setting.Kind switch
         {
             SettingKind.List => ValueParser.Items(given),

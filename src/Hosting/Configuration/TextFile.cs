@@ -91,6 +91,10 @@ internal static class TextFile
     public static bool TryReadTrimmed(string path, [NotNullWhen(true)] out string? value, [NotNullWhen(false)] out string? error)
     {
         value = TryRead(path, out ReadOnlyMemory<byte> text, out error) ? Encoding.UTF8.GetString(text.Span).Trim() : null;
+
+        // A long name without an extension is probably the secret itself, pasted in place of its file.
+        if (error == Missing && Path.GetFileName(path) is { Length: >= 32 } name && !Path.HasExtension(name))
+            Redactor.Register(name);
         if (value is not { Length: 0 }) return value is not null;
         error = Empty;
         return false;

@@ -30,10 +30,15 @@ internal sealed record CallProblem(
     /// <summary>True if the remote message contains the phrase, ignoring case.</summary>
     public bool Mentions(string phrase) => RemoteMessage.Contains(phrase, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The remote message, truncated and on one line.</summary>
-    public string ShortRemoteMessage =>
-        PlainText.Clean(
-            RemoteMessage.Length > RemoteMessageLengthMax ? RemoteMessage[..RemoteMessageLengthMax] : RemoteMessage, ' ').Trim();
+    /// <summary>The remote message, without secrets, truncated and on one line.</summary>
+    public string ShortRemoteMessage
+    {
+        get
+        {
+            string text = Redactor.Redact(RemoteMessage);   // first, because part of a secret would not be recognized
+            return PlainText.Clean(text[..Math.Min(text.Length, RemoteMessageLengthMax)], ' ').Trim();
+        }
+    }
 
     /// <summary>Returns the description and the remote message on one line.</summary>
     public string ForLog() => RemoteMessage.Length == 0 ? Text : $"{Text}: {ShortRemoteMessage}";

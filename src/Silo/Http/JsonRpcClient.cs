@@ -4,6 +4,7 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using OpSync.Codec.Json;
+using OpSync.Codec.Primitives;
 using OpSync.Contracts;
 using OpSync.Libp2p.Protocols.RequestResponse;
 using OpSync.Sync.Heads;
@@ -69,6 +70,7 @@ internal sealed class JsonRpcClient(
         SourceEndpoint endpoint, ReadOnlyMemory<byte> body, int bytesMax, IReadBudget? budget, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
+        Redactor.Register(endpoint.Url);   // the server may repeat it in an error, and not all URLs come from the configuration
         using CancellationTokenSource deadline = new(timeout, time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try

@@ -273,7 +273,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         Assert.Contains("http://10.0.0.1:8545", copy, StringComparison.Ordinal);
         Assert.Contains("chains[0].endpoints[0], postgress", missing, StringComparison.Ordinal);
         Assert.Equal("", Copy(config[..^5], out missing));   // it is being written
-        Assert.Contains("opsync.json, which has a mistake", missing, StringComparison.Ordinal);
+        Assert.Contains("opsync.json, which is invalid", missing, StringComparison.Ordinal);
 
         string Copy(string text, out string missing)
         {
@@ -329,7 +329,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         // What is in the directory is from before.
         await chains.ImportMainnetAsync(_temp["data"]);
         Opsync.Result partly = await Opsync.RunBehindAsync(here, ["backup", _temp["backup"], "--data-dir", _temp["data"]]);
-        Assert.Contains("Not copied: what lies in PostgreSQL", partly.ExpectExit(0).Error, StringComparison.Ordinal);
+        Assert.Contains("Not copied: the data in PostgreSQL", partly.ExpectExit(0).Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -391,7 +391,7 @@ public sealed class BackupTests(SharedChains chains) : IDisposable
         foreach (string name in (string[])["payloads", "SHA256SUMS"])
             Directory.Move(_temp[$"usb/{name}"], _temp[$"usb/.partial/{name}"]);
         string[] restore = ["restore", _temp["usb"], "--data-dir", _temp["target"]];
-        Assert.Contains("only a part", (await Opsync.RunAsync(restore)).ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Contains("incomplete backup", (await Opsync.RunAsync(restore)).ExpectExit(1).Error, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_temp["target"]));
 
         // As the text says.

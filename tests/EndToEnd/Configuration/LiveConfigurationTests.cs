@@ -46,7 +46,7 @@ public sealed class LiveConfigurationTests : IDisposable
         await TestTime.UntilAsync(
             async () => (await Opsync.RunAsync(["nodes", "show", "n1", "--json", .. remote])).ExpectExit(0).Json,
             static n => (bool)n["configured"]!);
-        Assert.Contains("The configuration names this node", (await Opsync.RunAsync(
+        Assert.Contains("is defined in the configuration", (await Opsync.RunAsync(
             ["nodes", "remove", "n1", .. remote])).ExpectExit(1).Error, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.Unauthorized, (await AskAsync(service, "one")).StatusCode);
 

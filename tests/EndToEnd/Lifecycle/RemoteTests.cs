@@ -70,7 +70,7 @@ public sealed class RemoteTests : IDisposable
         {
             RemoteException e = await Assert.ThrowsAsync<RemoteException>(
                 () => client.GetAsync<StatusJson>("/v1/status", Token));
-            Assert.Contains("its answer has no end", e.Message, StringComparison.Ordinal);
+            Assert.Contains("its response is too large", e.Message, StringComparison.Ordinal);
         }
 
         await answering;
@@ -103,7 +103,7 @@ public sealed class RemoteTests : IDisposable
         await TestTime.UntilAsync(() => Task.FromResult(console.Error), static e => e.Length > 0, static e => e);
         await stop.CancelAsync();
 
-        Assert.Contains("The service at http://127.0.0.1:1/ does not answer: ", console.Error, StringComparison.Ordinal);
+        Assert.Contains("The service at http://127.0.0.1:1/ is not responding: ", console.Error, StringComparison.Ordinal);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watching);
     }
 
@@ -130,7 +130,7 @@ public sealed class RemoteTests : IDisposable
 
         Opsync.Result result = (await Opsync.RunAsync("status", "--gateway", $"http://{listener.LocalEndpoint}")).ExpectExit(1);
 
-        Assert.Contains("is no OpSync gateway", result.Error, StringComparison.Ordinal);
+        Assert.Contains("is not an OpSync gateway", result.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", result.Error, StringComparison.Ordinal);
         await asked;
     }
@@ -156,7 +156,7 @@ public sealed class RemoteTests : IDisposable
         Assert.Contains(expected, (await Opsync.RunAsync(arguments)).ExpectExit(exitCode).Error, StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("two\nlines", "characters that no token has")]
+    [InlineData("two\nlines", "Invalid token")]
     [InlineData(" \n", "is empty")]
     public async Task A_token_that_cannot_be_one_is_told_so(string token, string expected)
     {

@@ -225,13 +225,13 @@ public sealed class NodeTests : IDisposable
 
         Task<Opsync.Result> first = Opsync.RunAsync(turn);
         await UntilScriptRunsAsync();
-        Assert.Equal("It is restarted in turn.\n", await UntilHealthAsync(HttpStatusCode.ServiceUnavailable));
+        Assert.Equal("The node is in a rolling restart.\n", await UntilHealthAsync(HttpStatusCode.ServiceUnavailable));
         a.IsUp = false;
         await File.WriteAllTextAsync(log + ".go", "", Token);
         await UntilAsync(service, "a", "unreachable");
         a.IsUp = true;
         Opsync.Result stopped = (await first).ExpectExit(1);
-        Assert.Contains("The script of b ended with 1.", stopped.Error, StringComparison.Ordinal);
+        Assert.Contains("The script for b exited with code 1.", stopped.Error, StringComparison.Ordinal);
         Assert.Equal(["done", "failed", "waiting"], stopped.Json["nodes"]!.AsArray().Select(static n => (string)n!["stage"]!));
 
         File.Delete(fault);

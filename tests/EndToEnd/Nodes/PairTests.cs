@@ -55,7 +55,7 @@ public sealed class PairTests : IDisposable
             Assert.Contains(turns, static t => t.ExitCode == 0);
             Assert.All(
                 turns.Where(static t => t.ExitCode != 0),
-                static t => Assert.Contains("second service", t.Error, StringComparison.Ordinal));
+                static t => Assert.Contains("other instance", t.Error, StringComparison.Ordinal));
             Assert.Equal(turns.Count(static t => t.ExitCode == 0), File.ReadLines(_temp["done"]).Count());
 
             // One is killed. The other one goes on alone, and tells it afterwards what was decided.
