@@ -1,76 +1,7 @@
-# Alerts for Prometheus; "description" says what to do. The copy for its operator, k8s/components/monitoring/alerts.yaml, is made
-# from this file: OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/K8s --filter AlertTests
+# Alert rules for Prometheus. After a change, regenerate the last group and the copy for the Prometheus operator:
+# OPSYNC_WRITE_DOCS=1 dotnet test -c Release tests/Conventions --filter ConditionTests
 groups:
-  # Several gateways tell the same of a chain or a node, and one that has just started may know less: the best answer counts.
-  - name: opsync-fleet
-    rules:
-      - alert: OpSyncNodeDown
-        expr: (max by (job, namespace, chain, node) (opsync_node_state) >= 5) < 8
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.chain }} takes no blocks."
-          description: "`opsync nodes list` says why."
-      # Not one that catches up, and none while the chain itself is late.
-      - alert: OpSyncNodeLags
-        expr: |
-          min by (job, namespace, chain, node) (opsync_node_lag_seconds) > 60
-          and min by (job, namespace, chain, node) (opsync_node_lag_seconds)
-            > 0.9 * min by (job, namespace, chain, node) (opsync_node_lag_seconds offset 10m)
-          unless max by (job, namespace, chain, node) (opsync_node_state) >= 5
-          unless on (job, namespace, chain) (max by (job, namespace, chain) (opsync_chain_state) > 0) < 4
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.chain }} is {{ $value | humanizeDuration }} behind, and stays so."
-          description: "`opsync nodes list` says what it waits for. If it only works slowly, look at its disk and its log."
-  - name: opsync-chain
-    rules:
-      - alert: OpSyncChainStandsStill
-        expr: |
-          min by (job, namespace, chain) (opsync_chain_lag_seconds) > 120
-          and max by (job, namespace, chain) (opsync_chain_state) > 0
-        for: 3m
-        labels: { severity: critical }
-        annotations:
-          summary: "Nobody has had a new block of {{ $labels.chain }} for {{ $value | humanizeDuration }}."
-          description: "`opsync status` says whether that is the sequencer or your side. If a block explorer has newer blocks, check the peers, the trusted source and the network."
-      # The least within ten minutes: of a chain with five blocks a second a few are always on their way.
-      - alert: OpSyncChainBehind
-        expr: |
-          min by (job, namespace, chain) (min_over_time(opsync_chain_missing[10m])) > 10
-          and min by (job, namespace, chain) (opsync_chain_missing)
-            >= min by (job, namespace, chain) (opsync_chain_missing offset 10m)
-        for: 5m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $value }} blocks of {{ $labels.chain }} are missing here, and they do not get fewer."
-          description: "`opsync status` says what is missing and what it waits for: mostly peers, or room on the disk."
-      - alert: OpSyncSourceSilent
-        expr: max by (job, namespace, chain) (opsync_chain_source_answers) == 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The trusted source of {{ $labels.chain }} does not answer."
-          description: "Start it, or correct chains[].source. Until then nodes hear of no new safe and finalized blocks."
-      - alert: OpSyncStalled
-        expr: |
-          max by (job, namespace) (opsync_chain_ranges) > 0
-          unless sum by (job, namespace) (increase(opsync_silo_store_blocks_total[5m])) > 0
-        for: 10m
-        labels: { severity: critical }
-        annotations:
-          summary: "Ranges are open, and no block was stored for a quarter of an hour."
-          description: "`opsync ranges` and `opsync ranges --own` say what each range waits for."
-      - alert: OpSyncNoPeers
-        expr: |
-          max by (job, namespace, chain) (opsync_chain_peers_usable) == 0
-          and max by (job, namespace, chain) (opsync_chain_ranges) > 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "Chain {{ $labels.chain }} has open ranges and no peer that can be asked."
-          description: "`opsync peers list` says why each peer is not used."
+  # Problems that OpSync cannot report as incidents, and capacity warnings.
   - name: opsync-service
     rules:
       - alert: OpSyncDown
@@ -78,29 +9,15 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} does not answer."
-          description: "Look at its log, on Kubernetes at its events."
-      - alert: OpSyncStoreFull
-        expr: max by (job, namespace) (opsync_troubles{code="storeFull"}) > 0
-        for: 1m
+          summary: "{{ or $labels.pod $labels.instance }} cannot be scraped."
+          description: "Check the process and its log. On Kubernetes, check the pod's events."
+      - alert: OpSyncHealthUnknown
+        expr: max by (job, namespace) (opsync_gateway_uptime_seconds) unless max by (job, namespace) (opsync_verdict)
+        for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "A store is full and takes no blocks."
-          description: "`opsync blocks prune` frees room while the service runs; or give it a larger disk. It goes on by itself."
-      - alert: OpSyncDiskFills
-        expr: min by (job, namespace, chain) (opsync_silo_store_days) < 7
-        for: 30m
-        labels: { severity: warning }
-        annotations:
-          summary: "The disk with chain {{ $labels.chain }} is full in {{ printf \"%.1f\" $value }} days."
-          description: "Let old blocks go with chains[].keep, free room with `opsync blocks prune`, or give it a larger disk."
-      - alert: OpSyncClockOff
-        expr: max by (job, namespace) (opsync_troubles{code="clockOff"}) > 0
-        for: 2m
-        labels: { severity: critical }
-        annotations:
-          summary: "The clock of a machine is off."
-          description: "`opsync status` says by how much. Start a time service, such as chrony: ages of blocks and tokens of nodes depend on it."
+          summary: "The health status is unavailable, so no incident alert can fire."
+          description: "Check the logs of the gateways and silos, and the database."
       - alert: OpSyncSlowStore
         expr: |
           histogram_quantile(
@@ -109,15 +26,15 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "One commit in a hundred takes longer than a second."
-          description: "Give it another disk, or fewer neighbours on it."
+          summary: "The 99th percentile of store commit latency is above 1 s."
+          description: "Use a faster disk, or move other workloads off it."
       - alert: OpSyncBudgetFull
         expr: opsync_silo_budget_used_bytes / opsync_silo_budget_capacity_bytes > 0.9
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} has its byte budget in use all the time."
-          description: "If the store is slow too, that is the cause. Else raise memoryBudgetMib together with the memory limit, or open fewer ranges at a time."
+          summary: "{{ or $labels.pod $labels.instance }} uses more than 90% of its memory budget."
+          description: "If the store is also slow, fix that first. Otherwise raise memoryBudgetMib together with the memory limit, or open fewer ranges at a time."
       - alert: OpSyncCallersRefused
         expr: |
           sum by (job, namespace) (
@@ -128,8 +45,8 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Gateways refuse callers."
-          description: "opsync_gateway_limit_refusals_total names the limit. Raise it in http.limits, or run more gateways."
+          summary: "Gateways are rejecting requests."
+          description: "opsync_gateway_limit_refusals_total shows the limit. Raise it in http.limits, or run more gateways."
       - alert: OpSyncCrowded
         expr: |
           sum by (job, namespace, pod, instance, limit) (
@@ -138,5 +55,184 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} refuses strangers at {{ $labels.limit }}."
-          description: "There are more peers than places, or somebody takes them all. Raise the limit, or keep that network out: `opsync peers block`."
+          summary: "{{ or $labels.pod $labels.instance }} is rejecting inbound peers at the limit {{ $labels.limit }}."
+          description: "Raise the limit. If one network uses all slots, block it with `opsync peers block`."
+  # Generated from src/Contracts/Monitoring/Conditions.cs. OpSync has already applied each incident's grace period, and supplies
+  # the severity label.
+  - name: opsync-incidents
+    rules:
+      - alert: OpSyncNodeDown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeUnreachable"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node is not responding."
+          description: "Check that the node is running and that its URL is correct."
+      - alert: OpSyncNodeDown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeRefusing"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node rejects OpSync's requests or blocks."
+          description: "Run 'opsync nodes list' for the reason. Check the JWT secret, the chain and the client version."
+      - alert: OpSyncNodeDown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeStopped"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}OpSync stopped sending blocks to a node because continuing is unsafe."
+          description: "Run 'opsync nodes list' for the reason and the fix."
+      - alert: OpSyncNodeUnknown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeUnknown"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The status of a node is unavailable."
+          description: "Check OpSync's log, and the database or data directory."
+      - alert: OpSyncNodeLags
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeBehind"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node is behind the tip and its head is not advancing."
+          description: "Run 'opsync nodes list' to see what the node is waiting for, and check the node's log."
+      - alert: OpSyncNodeFailover
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeFailover"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A client's op-node stopped driving it, and OpSync took over."
+          description: "Check the op-node. OpSync returns to standby when it is back. If it was removed on purpose, set nodes[].driver to 'opsync'."
+      - alert: OpSyncNodeCrashLoop
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeCrashLoop"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A node went down and came back at least 3 times in 10 minutes."
+          description: "Check the node's log, memory limit and disk."
+      - alert: OpSyncNodeTooSlow
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeTooSlow"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}An execution client takes longer than the block time to execute a block."
+          description: "Check the client's disk and CPU."
+      - alert: OpSyncNodeTwice
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="nodeTwice"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Two configured nodes are the same execution client."
+          description: "Correct the URL of one node, or remove it."
+      - alert: OpSyncForkUnknown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="forkUnknown"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Nodes are not configured for the next hardfork."
+          description: "Upgrade the nodes before the hardfork activates."
+      - alert: OpSyncForkTimeMismatch
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="forkTimeMismatch"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Nodes plan a hardfork at a time that is not in the chain's schedule."
+          description: "If the hardfork was postponed or canceled, upgrade the nodes or remove their override. Otherwise update OpSync or its rollup config."
+      - alert: OpSyncChainStandsStill
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="chainSilent"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}No new blocks are arriving."
+          description: "If a block explorer shows newer blocks, check the peers, the trusted source and the network. Otherwise the sequencer has stopped."
+      - alert: OpSyncChainBehind
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="chainBehind"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Blocks below the tip are missing, and the backfill is not progressing."
+          description: "Run 'opsync status' to see what the backfill is waiting for, usually peers or disk space."
+      - alert: OpSyncUnreadable
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="unreadable"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The status of a chain is unavailable."
+          description: "Check OpSync's log, and the database or data directory."
+      - alert: OpSyncTipUnknown
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="tipUnknown"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The tip of a chain is unknown."
+          description: "Configure a trusted source, or the sequencer's signer address and gossip peers."
+      - alert: OpSyncSafeHeadStalled
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="safeHeadStalled"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The safe head is behind the tip by more than 40% of the sequencing window."
+          description: "Check the chain's batcher and the trusted source's L1 endpoint. Unsafe blocks are reorged out when the window ends."
+      - alert: OpSyncFinalityStalled
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="finalityStalled"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The finalized head is behind the safe head by more than 40% of the sequencing window."
+          description: "Check that L1 is finalizing, and that the trusted source's L1 endpoint reports finalized blocks."
+      - alert: OpSyncSourceSilent
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceSilent"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source is not responding."
+          description: "Start the source, or correct chains[].source."
+      - alert: OpSyncSourceStopped
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceStopped"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source responds, but its heads are not advancing."
+          description: "Check the source's L1 endpoint and its log."
+      - alert: OpSyncSourceLate
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceLate"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source is minutes behind the others."
+          description: "Check the source's L1 endpoint and its load."
+      - alert: OpSyncSourceElsewhere
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourceElsewhere"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A trusted source is on a different branch than the majority."
+          description: "Check whether the source missed a hardfork, and upgrade it."
+      - alert: OpSyncSourcesDiffer
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="sourcesDiffer"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The trusted sources diverge from each other or from the sequencer."
+          description: "Run 'opsync status' for the block at which they diverge. Check whether a source missed a hardfork."
+      - alert: OpSyncNoPeers
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="noPeers"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}Blocks are needed, but no peer or RPC endpoint is usable."
+          description: "Run 'opsync peers list' to see why each peer is unusable."
+      - alert: OpSyncPeerUnreachable
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="peerUnreachable"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configured peer or RPC endpoint is unusable."
+          description: "Run 'opsync peers show ID' for details."
+      - alert: OpSyncStalled
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="rangeStalled"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A requested range is receiving no blocks."
+          description: "Run 'opsync ranges' to see what each range is waiting for."
+      - alert: OpSyncRangeFailed
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="rangeFailed"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A requested range failed."
+          description: "Run 'opsync ranges' for the reason, then request the range again."
+      - alert: OpSyncStateStalled
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="stateStalled"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A state sync is not progressing."
+          description: "Add a peer or execution client that serves the state of that block."
+      - alert: OpSyncStateFailed
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="stateFailed"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A state sync failed."
+          description: "Start the state sync again at a more recent block."
+      - alert: OpSyncConfigurationMistake
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="configurationMistake"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A configuration reload failed. The previous configuration stays in use."
+          description: "Fix the file; it is reloaded when saved. 'opsync config check' lists the errors."
+      - alert: OpSyncConfigurationFileMissing
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="configurationFileMissing"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A file that the configuration refers to is missing."
+          description: "Restore the file, or mount its volume."
+      - alert: OpSyncStoreFull
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="storeFull"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The block store cannot accept blocks."
+          description: "Free space with 'opsync blocks prune', or enlarge the disk. OpSync resumes automatically."
+      - alert: OpSyncClockOff
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="clockOff"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The system clock is skewed."
+          description: "Run a time service such as chrony. Block validation and Engine API tokens depend on the clock."
+      - alert: OpSyncDiskFills
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="diskFills"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The disk will be full within 7 days."
+          description: "Set a retention limit with --keep, free space with 'opsync blocks prune', or enlarge the disk."
+      - alert: OpSyncCertificateEnds
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="certificateEnds"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}A TLS certificate has expired or expires soon."
+          description: "Renew the certificate. Connections fail once it has expired."
+      - alert: OpSyncPairSilent
+        expr: max by (job, namespace, code, severity, chain, node) (max_over_time(opsync_incidents{code="pairSilent"}[1m]))
+        annotations:
+          summary: "{{ with $labels.chain }}{{ . }}: {{ end }}{{ with $labels.node }}{{ . }}: {{ end }}The other instance of the HA pair is unreachable."
+          description: "Check the other instance and the network. The instances resynchronize when they reconnect."

@@ -13,16 +13,16 @@ internal static class Metrics
         "opsync.devp2p.discovery.refusals", "{refusal}", "Packets and records dropped at a limit, by limit.");
 
     private static readonly Counter<long> s_found = s_meter.CreateCounter<long>(
-        "opsync.devp2p.discovery.found", "{record}", "Records handed on that passed the filter.");
+        "opsync.devp2p.discovery.found", "{record}", "Discovered node records that passed the filter.");
 
     private static readonly Gauge<long> s_nodes = s_meter.CreateGauge<long>(
-        "opsync.devp2p.discovery.nodes", "{node}", "Nodes in the table that have answered.");
+        "opsync.devp2p.discovery.nodes", "{node}", "Responsive nodes in the discovery table.");
 
     private static readonly Counter<long> s_ends = s_meter.CreateCounter<long>(
-        "opsync.devp2p.connection.ends", "{connection}", "Connections that ended, or did not come about, by cause.");
+        "opsync.devp2p.connection.ends", "{connection}", "Closed or failed connections, by cause.");
 
     private static readonly Counter<long> s_responses = s_meter.CreateCounter<long>(
-        "opsync.devp2p.answers", "{message}", "Answers to requests of execution clients, by message.");
+        "opsync.devp2p.answers", "{message}", "Responses to requests from execution clients, by message.");
 
     public static void Refused(string limit) => s_refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));
 

@@ -6,16 +6,15 @@ namespace OpSync.Hosting;
 /// <summary>Every log message of the command line; event ids 7000 to 7999.</summary>
 internal static partial class LogMessages
 {
-    [LoggerMessage(
-        7001, LogLevel.Error,
-        "The configured anchor {Number} {Hash} of {Chain} is refused: {Other} of equal or higher rank stands there")]
+    [LoggerMessage(7001, LogLevel.Error,
+        "Rejected the configured anchor {Number} {Hash} of {Chain}: block {Other} at that height has an equal or higher "
+            + "trust rank")]
     public static partial void AnchorRefused(ILogger logger, ulong number, Hash32 hash, string chain, Hash32 other);
 
-    [LoggerMessage(
-        7002, LogLevel.Error, "The configured peer {Peer} of {Chain} is left out: what is stored of it cannot be read")]
+    [LoggerMessage(7002, LogLevel.Error, "Skipped the configured peer {Peer} of {Chain}: its stored state is unreadable")]
     public static partial void PeerSkipped(ILogger logger, string peer, string chain, Exception reason);
 
-    [LoggerMessage(7003, LogLevel.Error, "The configured node {Node} is left out: what is stored of it cannot be read")]
+    [LoggerMessage(7003, LogLevel.Error, "Skipped the configured node {Node}: its stored state is unreadable")]
     public static partial void NodeSkipped(ILogger logger, string node, Exception reason);
 
     [LoggerMessage(7004, LogLevel.Information, "{Text}")]
@@ -27,6 +26,9 @@ internal static partial class LogMessages
     [LoggerMessage(7006, LogLevel.Critical, "{Text}")]
     public static partial void Ended(ILogger logger, string text, Exception? fault);
 
-    [LoggerMessage(7007, LogLevel.Debug, "The service could not be told of certificates that run out")]
+    [LoggerMessage(7020, LogLevel.Information, "Shutting down: received a stop signal")]
+    public static partial void Stopping(ILogger logger);
+
+    [LoggerMessage(7007, LogLevel.Debug, "Failed to report expiring certificates to the health monitor")]
     public static partial void CertificateReportFailed(ILogger logger, Exception reason);
 }

@@ -98,6 +98,7 @@ internal static class ServerHost
             lost = LostAsync(stores, cancellationToken);
         Task<string> first = await Task.WhenAny(end, lost);
         if (first.IsCompletedSuccessfully && !cancellationToken.IsCancellationRequested) failed.SetResult(await first);
+        else LogMessages.Stopping(app.Services.GetRequiredService<ILogger<ServiceConfig>>());
         await StopAsync(app);
     }
 

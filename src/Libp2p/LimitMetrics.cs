@@ -23,16 +23,16 @@ internal static class LimitMetrics
 
     private static readonly Counter<long> s_refusals =
         s_meter.CreateCounter<long>(
-            "opsync.libp2p.limit.refusals", "{refusal}", "What was refused, reset or closed at a limit, by limit.");
+            "opsync.libp2p.limit.refusals", "{refusal}", "Connections, streams and messages rejected at a limit, by limit.");
 
     private static readonly ConcurrentDictionary<ILimitSource, bool> s_sources = [];
 
     static LimitMetrics()
     {
         s_meter.CreateObservableGauge(
-            "opsync.libp2p.limit.used", () => Observe(static use => use.Used), null, "Present use, by limit.");
+            "opsync.libp2p.limit.used", () => Observe(static use => use.Used), null, "Current usage, by limit.");
         s_meter.CreateObservableGauge(
-            "opsync.libp2p.limit.max", () => Observe(static use => use.Max), null, "Configured value, by limit.");
+            "opsync.libp2p.limit.max", () => Observe(static use => use.Max), null, "Configured maximum, by limit.");
     }
 
     public static void Refused(string limit) => s_refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));

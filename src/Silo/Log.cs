@@ -7,107 +7,108 @@ namespace OpSync.Silo;
 /// <summary>Every log message of the silo; event ids 5000 to 5999.</summary>
 internal static partial class Log
 {
-    [LoggerMessage(5001, LogLevel.Warning, "Delivering {Items} to a grain failed, attempt {Attempt}")]
+    [LoggerMessage(5001, LogLevel.Warning, "Failed to deliver {Items} to a grain, attempt {Attempt}")]
     public static partial void DeliveryFailed(ILogger logger, string items, int attempt, Exception exception);
 
-    [LoggerMessage(5003, LogLevel.Debug, "Peer {PeerId} sent a malformed answer for height {Number}: {Fault}")]
+    [LoggerMessage(5003, LogLevel.Debug, "Peer {PeerId} sent a malformed response for height {Number}: {Fault}")]
     public static partial void Malformed(ILogger logger, string peerId, ulong number, string fault);
 
-    [LoggerMessage(5004, LogLevel.Debug, "Dialling {PeerId} failed: {Problem}")]
+    [LoggerMessage(5004, LogLevel.Debug, "Failed to dial peer {PeerId}: {Problem}")]
     public static partial void DialFailed(ILogger logger, string peerId, string problem);
 
-    [LoggerMessage(5009, LogLevel.Debug, "Peer {PeerId} gave no block {Number}: {Outcome}")]
+    [LoggerMessage(5009, LogLevel.Debug, "Peer {PeerId} did not return block {Number}: {Outcome}")]
     public static partial void NoBlock(ILogger logger, string peerId, ulong number, string outcome);
 
-    [LoggerMessage(5010, LogLevel.Error, "Asking {PeerId} for headers failed unexpectedly")]
+    [LoggerMessage(5010, LogLevel.Error, "Header request to peer {PeerId} failed unexpectedly")]
     public static partial void HeadersFailed(ILogger logger, string peerId, Exception exception);
 
-    [LoggerMessage(5011, LogLevel.Warning, "{Count} {Items} messages never reached their grains; deadlines make up for them")]
+    [LoggerMessage(5011, LogLevel.Warning, "Dropped {Count} {Items} messages to grains; timeouts will recover the affected work")]
     public static partial void ReportsDropped(ILogger logger, string items, long count);
 
-    [LoggerMessage(5012, LogLevel.Warning, "The cluster does not say whom it keeps out; known bans stay: {Problem}")]
+    [LoggerMessage(5012, LogLevel.Warning, "Failed to read the cluster's ban list; known bans stay in effect: {Problem}")]
     public static partial void ClusterNotReached(ILogger logger, string problem);
 
-    [LoggerMessage(5013, LogLevel.Information, "The cluster says again whom it keeps out")]
+    [LoggerMessage(5013, LogLevel.Information, "The cluster's ban list is available again")]
     public static partial void ClusterReached(ILogger logger);
 
-    [LoggerMessage(5005, LogLevel.Error, "The store takes no blocks: {Problem}")]
+    [LoggerMessage(5005, LogLevel.Error, "The block store is not accepting blocks: {Problem}")]
     public static partial void StoreStalled(ILogger logger, string problem);
 
     [LoggerMessage(5051, LogLevel.Error, "{Problem}")]
     public static partial void StoreFull(ILogger logger, string problem);
 
-    [LoggerMessage(5006, LogLevel.Information, "The store takes blocks again")]
+    [LoggerMessage(5006, LogLevel.Information, "The block store is accepting blocks again")]
     public static partial void StoreResumed(ILogger logger);
 
-    [LoggerMessage(
-        5007, LogLevel.Warning, "Height {Number} is re-pointed from {Replaced} to {Hash}: the new block has the higher rank")]
+    [LoggerMessage(5007, LogLevel.Warning,
+        "Replaced canonical block {Replaced} at height {Number} with {Hash}, which has a higher trust rank")]
     public static partial void Repointed(ILogger logger, ulong number, Hash32 replaced, Hash32 hash);
 
     [LoggerMessage(5008, LogLevel.Error, "Handling a block failed unexpectedly")]
     public static partial void BlockHandlingFailed(ILogger logger, Exception exception);
 
-    [LoggerMessage(5014, LogLevel.Debug, "The cluster gives no tokens for a peer; a small local bucket does: {Problem}")]
+    [LoggerMessage(5014, LogLevel.Debug,
+        "Failed to lease rate limit tokens for a peer from the cluster; using a small local bucket: {Problem}")]
     public static partial void LeaseFailed(ILogger logger, string problem);
 
-    [LoggerMessage(5015, LogLevel.Warning, "The trusted source {Source} of chain {ChainId} does not answer: {Problem}")]
+    [LoggerMessage(5015, LogLevel.Warning, "Trusted source {Source} of chain {ChainId} is not responding: {Problem}")]
     public static partial void SourceFailed(ILogger logger, string source, ulong chainId, string problem);
 
-    [LoggerMessage(
-        5016, LogLevel.Information, "The trusted source {Source} of chain {ChainId} answers: safe {Safe}, finalized {Finalized}")]
+    [LoggerMessage(5016, LogLevel.Information,
+        "Trusted source {Source} of chain {ChainId} is responding: safe {Safe}, finalized {Finalized}")]
     public static partial void SourceResponding(ILogger logger, string source, ulong chainId, ulong? safe, ulong? finalized);
 
     [LoggerMessage(5046, LogLevel.Warning,
-        "The trusted source {Source} is no op-supernode. Other chains can make blocks of chain {ChainId} invalid that it calls "
-            + "safe: name an op-supernode, or let the node follow one with --l2.follow.source")]
+        "Trusted source {Source} is not an op-supernode. Interop can invalidate blocks of chain {ChainId} that it reports "
+            + "as safe. Configure an op-supernode, or make the node follow one with --l2.follow.source")]
     public static partial void NoSupernode(ILogger logger, string source, ulong chainId);
 
-    [LoggerMessage(5017, LogLevel.Warning, "The signer of chain {ChainId} cannot be read from {Endpoint}: {Problem}")]
+    [LoggerMessage(5017, LogLevel.Warning, "Failed to read the signer of chain {ChainId} from {Endpoint}: {Problem}")]
     public static partial void SignerNotRead(ILogger logger, string endpoint, ulong chainId, string problem);
 
-    [LoggerMessage(5018, LogLevel.Debug, "Peer {PeerId} sent a block of chain {ChainId} that is not taken: {Rule}")]
+    [LoggerMessage(5018, LogLevel.Debug, "Rejected a gossiped block of chain {ChainId} from peer {PeerId}: {Rule}")]
     public static partial void GossipRejected(ILogger logger, string peerId, ulong chainId, GossipRule rule);
 
-    [LoggerMessage(5019, LogLevel.Warning, "The endpoint {Endpoint} of chain {ChainId} cannot be asked for blocks: {Problem}")]
+    [LoggerMessage(5019, LogLevel.Warning, "RPC endpoint {Endpoint} of chain {ChainId} is unusable: {Problem}")]
     public static partial void EndpointFailed(ILogger logger, string endpoint, ulong chainId, string problem);
 
-    [LoggerMessage(5020, LogLevel.Information, "The endpoint {Endpoint} gives blocks of chain {ChainId}: {Agent}")]
+    [LoggerMessage(5020, LogLevel.Information, "RPC endpoint {Endpoint} serves blocks of chain {ChainId}: {Agent}")]
     public static partial void EndpointResponding(ILogger logger, string endpoint, ulong chainId, string agent);
 
-    [LoggerMessage(5021, LogLevel.Debug, "The endpoint {Endpoint} gave no block: {Problem}")]
+    [LoggerMessage(5021, LogLevel.Debug, "RPC endpoint {Endpoint} returned no block: {Problem}")]
     public static partial void EndpointReturnedNoBlock(ILogger logger, string endpoint, string problem);
 
-    [LoggerMessage(5022, LogLevel.Warning, "A block of an endpoint cannot be read: number {Number}, {Problem}")]
+    [LoggerMessage(5022, LogLevel.Warning, "Failed to decode block {Number} from an RPC endpoint: {Problem}")]
     public static partial void BlockNotRead(ILogger logger, ulong number, string problem);
 
-    [LoggerMessage(5040, LogLevel.Information, "The endpoint {Endpoint} proves no account: {Problem}")]
+    [LoggerMessage(5040, LogLevel.Information, "RPC endpoint {Endpoint} returned no account proof: {Problem}")]
     public static partial void EndpointProofFailed(ILogger logger, string endpoint, string problem);
 
-    [LoggerMessage(5041, LogLevel.Information, "Found {Peer} of chain {ChainId}")]
+    [LoggerMessage(5041, LogLevel.Information, "Discovered peer {Peer} of chain {ChainId}")]
     public static partial void PeerFound(ILogger logger, string peer, ulong chainId);
 
     [LoggerMessage(5042, LogLevel.Warning,
-        "Discovery and execution clients need a secp256k1 identity, not one of another kind: 'opsync key new' makes one")]
+        "Discovery and devp2p require a secp256k1 identity. Generate one with 'opsync key new'")]
     public static partial void NoNodeKey(ILogger logger);
 
-    [LoggerMessage(5043, LogLevel.Warning, "{Receiver} does not take {Notes}: {Problem}")]
+    [LoggerMessage(5043, LogLevel.Warning, "Failed to send {Notes} to {Receiver}: {Problem}")]
     public static partial void WebhookFailed(ILogger logger, string receiver, string notes, string problem);
 
-    [LoggerMessage(5044, LogLevel.Information, "{Receiver} takes {Notes} again")]
+    [LoggerMessage(5044, LogLevel.Information, "{Receiver} accepts {Notes} again")]
     public static partial void WebhookRecovered(ILogger logger, string receiver, string notes);
 
-    [LoggerMessage(5047, LogLevel.Information, "The node {Node} is new: {Host} has its address")]
+    [LoggerMessage(5047, LogLevel.Information, "Added node {Node}: {Host} resolves to its address")]
     public static partial void NodeFound(ILogger logger, string node, string host);
 
-    [LoggerMessage(5048, LogLevel.Information, "The node {Node} is forgotten: {Host} does not have its address any more")]
+    [LoggerMessage(5048, LogLevel.Information, "Removed node {Node}: {Host} no longer resolves to its address")]
     public static partial void NodeRemoved(ILogger logger, string node, string host);
 
-    [LoggerMessage(5049, LogLevel.Warning, "The nodes of '{Group}' stay as they are for now: {Problem}")]
+    [LoggerMessage(5049, LogLevel.Warning, "DNS discovery for '{Group}' failed; its nodes are unchanged: {Problem}")]
     public static partial void NodesNotFound(ILogger logger, string group, string problem);
 
-    [LoggerMessage(5050, LogLevel.Error, "{Part} has failed, and begins again")]
+    [LoggerMessage(5050, LogLevel.Error, "{Part} failed and is restarting")]
     public static partial void Failed(ILogger logger, string part, Exception exception);
 
-    [LoggerMessage(5045, LogLevel.Warning, "An incident was not told to the webhook at {Receiver}: {Problem}")]
+    [LoggerMessage(5045, LogLevel.Warning, "The webhook at {Receiver} rejected an incident notification: {Problem}")]
     public static partial void IncidentNotDelivered(ILogger logger, string receiver, string problem);
 }

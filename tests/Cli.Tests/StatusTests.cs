@@ -53,13 +53,13 @@ public sealed class StatusTests
         Assert.All(lines, l => Assert.True(width is null || l.Length <= width, l));
         Assert.True(text.IndexOf("engine-1", StringComparison.Ordinal) < text.IndexOf("samples", StringComparison.Ordinal));
         Assert.Contains(
-            "One thing is not well. node-2: It does not answer: connection refused. Start it, or correct its address. "
+            "Unhealthy: 1 problem. node-2: It does not answer: connection refused. Start it, or correct its address. "
             + "(for 4 min 0 s) "
             + "engine-1: It catches up: about 12 min left.", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void All_that_is_well_ends_so() => Assert.Equal("All is well.", Draw(80, Behind)[^1]);
+    public void All_that_is_well_ends_so() => Assert.Equal("Healthy.", Draw(80, Behind)[^1]);
 
     [Fact]
     public void Doctor_says_what_the_service_says_and_what_is_well()

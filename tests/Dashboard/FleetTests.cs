@@ -29,19 +29,19 @@ public sealed class FleetTests(Browser browser)
             await tab.SeeAsync($"[data-node={name}] .chip", "at the tip");
         }
 
-        await tab.SeeAsync("#verdict-title", "All is well.");
+        await tab.SeeAsync("#verdict-title", "Healthy.");
         await tab.SeeAsync("#verdict-more", "All 2 nodes are at the tip.");
         await tab.SeeAsync("[data-node=second] .day[aria-label^='Lag of second']");
         await tab.ShootAsync("fleet");
 
         second.IsUp = false;
-        await tab.SeeAsync("#verdict-title", "One thing is not well.");
+        await tab.SeeAsync("#verdict-title", "Unhealthy: 1 problem.");
         await tab.SeeAsync("#troubles a", "second");
         await tab.SeeAsync("#nodes tbody:nth-of-type(1) .name", "second");
         await tab.ShootAsync("fleet-down");
 
         second.IsUp = true;
-        await tab.SeeAsync("#verdict-title", "All is well.");
+        await tab.SeeAsync("#verdict-title", "Healthy.");
         await tab.SeeAsync("[data-node=second]", "ago, for");
         await tab.SeeAsync("#past", "second");
         await tab.ShootAsync("fleet-back");

@@ -54,10 +54,10 @@ public sealed class MiddlewareTests
     }
 
     [Theory]
-    [InlineData("POST", false, false, "local caller () did POST /v1/some: 200")]
+    [InlineData("POST", false, false, "Audit: local caller () called POST /v1/some: 200")]
     [InlineData("GET", false, false, null)]
     [InlineData("POST", true, false, null)]
-    [InlineData("POST", true, true, "local caller () did POST /v1/some admin_one opp2p_two: 200")]
+    [InlineData("POST", true, true, "Audit: local caller () called POST /v1/some admin_one opp2p_two: 200")]
     public async Task Only_what_may_have_changed_something_is_logged(string method, bool isRpc, bool changed, string? line)
     {
         Lines<AuditLog> log = new();

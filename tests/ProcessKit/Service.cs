@@ -48,7 +48,8 @@ internal sealed class Service : IAsyncDisposable
     /// <summary>Starts it in another role: a silo or a gateway of a cluster.</summary>
     public static async Task<Service> StartAsAsync(string role, params string[] arguments)
     {
-        Process process = Opsync.Start([role, "--log-level", "error", .. arguments]);
+        string[] quiet = arguments.Contains("--log-level") ? [] : ["--log-level", "error"];
+        Process process = Opsync.Start([role, .. quiet, .. arguments]);
         string? address = await process.StandardOutput.ReadLineAsync().WaitAsync(TestTime.Max);
         if (address is null) Assert.Fail($"{role} ended: " + await process.StandardError.ReadToEndAsync());
         return new Service(process, address);

@@ -1,4 +1,4 @@
-# Alerts that only Kubernetes can give, from kube-state-metrics.
+# Alerts based on kube-state-metrics.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -15,4 +15,4 @@ spec:
           labels: { severity: critical }
           annotations:
             summary: "{{ $labels.pod }} is not ready."
-            description: "Its /readyz/reads says what is missing: the silos, a store, the membership of the cluster. If all are unready at once, it is PostgreSQL. A restart does not help while /healthz is well."
+            description: "GET /readyz/reads shows the failing check: the silos, a store or cluster membership. If all pods are unready, check PostgreSQL. A restart does not help while /healthz succeeds."

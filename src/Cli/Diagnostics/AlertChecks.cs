@@ -8,7 +8,7 @@ namespace OpSync.Cli.Diagnostics;
 /// <summary>Sends a test notification to each alert receiver.</summary>
 internal static class AlertChecks
 {
-    public const string Advice = "Correct alerts.webhook, or nobody hears what is not well.";
+    public const string Advice = "Correct alerts.webhook, otherwise incident notifications are lost.";
 
     public static async Task<IReadOnlyList<CheckResult>> RunAsync(
         SiloSettings settings, TimeProvider time, CancellationToken cancellationToken) =>
@@ -19,8 +19,8 @@ internal static class AlertChecks
     {
         string about = $"webhook {url.Host}";
         using HttpMessageInvoker http = new(new OutboundHttpHandler(time));
-        WebhookReceiver receiver = new(url, settings.Keys, NotificationKind.Incidents, http, time, NullLogger.Instance);
-        byte[][] note = IncidentPayload.CreateTest(settings.Webhooks, time.GetUtcNow()).Write();
+        WebhookReceiver receiver = new(url, settings.Keys, http, time, NullLogger.Instance);
+        byte[][] note = IncidentPayload.WriteTest(settings.Webhooks, time.GetUtcNow());
         return await receiver.TryAsync(note, cancellationToken) is { } problem
             ? new CheckResult(about, Severity.Critical, $"It did not take a trial message: {problem}.", Advice)
             : new CheckResult(about, null, "It took a trial message.");

@@ -14,7 +14,7 @@ internal static class CheckPrinter
         int bad = checks.Count(static t => t.NeedsAction);
         string text = bad switch
         {
-            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "All is well." : "Nothing has to be changed."),
+            0 => healthyText ?? (checks.All(static t => t.Level is null) ? "Healthy." : "Nothing has to be changed."),
             1 => "One thing is to be changed.",
             _ => $"{bad} things are to be changed.",
         };

@@ -26,7 +26,7 @@ internal static class ServiceChecks
             chains.Add(await client.GetAsync<ChainDetailJson>(path, cancellationToken));
         }
 
-        return (Evaluate(status, nodes, chains), status.Verdict?.Text ?? "Whether all is well cannot be told now.");
+        return (Evaluate(status, nodes, chains), status.Verdict?.DisplayText ?? "The health status is unavailable.");
     }
 
     /// <summary>Returns the service's problems, most severe first, followed by the remaining components.</summary>

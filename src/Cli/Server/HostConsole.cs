@@ -13,10 +13,25 @@ internal sealed class HostConsole : IHostConsole
 {
     public static HostConsole Instance { get; } = new();
 
+    /// <summary>
+    /// True if standard error is connected to journald. systemd sets JOURNAL_STREAM to that stream's DEVICE:INODE. Child
+    /// processes inherit the variable even if their output is redirected, so the inode must match.
+    /// </summary>
+    public static bool IsJournal => Environment.GetEnvironmentVariable("JOURNAL_STREAM")?.Split(':') is [_, var inode]
+        && new FileInfo("/proc/self/fd/2").LinkTarget?.EndsWith($":[{inode}]", StringComparison.Ordinal) == true;
+
+    public static void ConfigureJson(JsonConsoleFormatterOptions options) =>
+        (options.UseUtcTimestamp, options.TimestampFormat) = (true, "yyyy-MM-ddTHH:mm:ss.fffZ");
+
     public void AddLogging(ILoggingBuilder logging, bool json)
     {
-        if (json) logging.AddJsonConsole(o => (o.UseUtcTimestamp, o.TimestampFormat) = (true, "yyyy-MM-ddTHH:mm:ss.fffZ"));
-        else if (Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}")
+        if (json && IsJournal)
+        {
+            logging.AddConsole(static o => o.FormatterName = JournalJsonFormatter.FormatterName)
+                .AddConsoleFormatter<JournalJsonFormatter, ConsoleFormatterOptions>();
+        }
+        else if (json) logging.AddJsonConsole(ConfigureJson);
+        else if (IsJournal || Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}")
             logging.AddSystemdConsole();   // includes priorities that the journal can filter by
         else if (Terminal.ErrorWidth is not null)
         {

@@ -106,7 +106,7 @@ internal sealed class StatusView(int? width, bool isColored)
             Add($"{text} (for {since})", AnsiColors.ToneOf(problem.Level), indent: 2);
         }
 
-        if (health.Ok) Add(health.Text, health.State == HealthState.Well ? Tone.Good : Tone.Busy);
+        if (health.Ok) Add(health.DisplayText, health.State == HealthState.Well ? Tone.Good : Tone.Busy);
     }
 
     /// <summary>Returns the prefix that identifies the nodes or chain affected by a group of problems.</summary>

@@ -39,6 +39,15 @@ public static class Conditions
         "Run 'opsync nodes list' to see what the node is waiting for, and check the node's log.")
     { Alert = "OpSyncNodeLags" });
 
+    public static readonly Condition NodeFailover = Add(new(
+        "nodeFailover", Warning, "A client's op-node stopped driving it, and OpSync took over.",
+        "Check the op-node. OpSync returns to standby when it is back. If it was removed on purpose, set nodes[].driver to "
+            + "'opsync'."));
+
+    public static readonly Condition NodeCrashLoop = Add(new(
+        "nodeCrashLoop", Warning, "A node went down and came back at least 3 times in 10 minutes.",
+        "Check the node's log, memory limit and disk."));
+
     public static readonly Condition NodeTooSlow = Add(new(
         "nodeTooSlow", Warning, "An execution client takes longer than the block time to execute a block.",
         "Check the client's disk and CPU."));
@@ -70,6 +79,12 @@ public static class Conditions
         "Upgrade the nodes before the hardfork activates.")
     { CriticalWhen = "the hardfork is less than 2 days away" });
 
+    public static readonly Condition ForkTimeMismatch = Add(new(
+        "forkTimeMismatch", Warning, "Nodes plan a hardfork at a time that is not in the chain's schedule.",
+        "If the hardfork was postponed or canceled, upgrade the nodes or remove their override. Otherwise update OpSync or its "
+            + "rollup config.")
+    { CriticalWhen = "the schedules diverge in less than 2 days" });
+
     public static readonly Condition ForkUntold = Add(new(
         "forkUntold", Notice, "A client does not report whether it is ready for the next hardfork.",
         "Compare the client's version with its release notes."));
@@ -97,6 +112,16 @@ public static class Conditions
     public static readonly Condition TipUnknown = Add(new(
         "tipUnknown", Warning, "The tip of a chain is unknown.",
         "Configure a trusted source, or the sequencer's signer address and gossip peers."));
+
+    public static readonly Condition SafeHeadStalled = Add(new(
+        "safeHeadStalled", Warning, "The safe head is behind the tip by more than 40% of the sequencing window.",
+        "Check the chain's batcher and the trusted source's L1 endpoint. Unsafe blocks are reorged out when the window ends.")
+    { CriticalWhen = "it is behind by more than 75% of the window", IsShared = true });
+
+    public static readonly Condition FinalityStalled = Add(new(
+        "finalityStalled", Warning, "The finalized head is behind the safe head by more than 40% of the sequencing window.",
+        "Check that L1 is finalizing, and that the trusted source's L1 endpoint reports finalized blocks.")
+    { CriticalWhen = "it is behind by more than 75% of the window", IsShared = true });
 
     public static readonly Condition BlocksLate = Add(new(
         "blocksLate", Notice, "New blocks arrive late.",

@@ -15,7 +15,11 @@ public sealed record HealthSummary
     /// <summary>Maximum number of problems listed.</summary>
     public const int ProblemsMax = 256;
 
+    /// <summary>The CLI of earlier releases reads any other text without problems as "catching up".</summary>
     private const string HealthyText = "All is well.";
+
+    /// <summary>True if JSON was read whose <c>state</c> is not <c>catchingUp</c>, so that its text describes no delay.</summary>
+    [NonSerialized] private readonly bool _hasNoDelay;
 
     /// <summary>
     /// False while any problem has severity warning or higher. Catching up is not a problem: see <see cref="State"/>.
@@ -28,7 +32,7 @@ public sealed record HealthSummary
     public HealthState State
     {
         get => Count > 0 ? HealthState.NotWell : Delay is null ? HealthState.Well : HealthState.CatchingUp;
-        init { }
+        init => _hasNoDelay = value != HealthState.CatchingUp;
     }
 
     /// <summary>The same as human-readable text.</summary>
@@ -38,11 +42,14 @@ public sealed record HealthSummary
         get => Count switch
         {
             0 => Delay ?? HealthyText,
-            1 => "One thing is not well.",
-            _ => string.Create(CultureInfo.InvariantCulture, $"{Count} things are not well."),
+            1 => "Unhealthy: 1 problem.",
+            _ => string.Create(CultureInfo.InvariantCulture, $"Unhealthy: {Count} problems."),
         };
-        init => Delay = value == HealthyText ? null : value;
+        init => Delay = value;
     }
+
+    /// <summary>The text that user interfaces and notifications display.</summary>
+    [JsonIgnore] public string DisplayText => State == HealthState.Well ? "Healthy." : Text;
 
     /// <summary>Number of problems, excluding notices. Problems with the same cause count once.</summary>
     [Id(0), JsonRequired] public int Count { get; init; }
@@ -54,7 +61,7 @@ public sealed record HealthSummary
     [Id(3), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] public PairReport? Pair { get; init; }
 
     /// <summary>If there are no problems: one sentence on what is still catching up. Null if nothing is.</summary>
-    [Id(2), JsonIgnore] public string? Delay { get; init; }
+    [Id(2), JsonIgnore] public string? Delay { get => _hasNoDelay ? null : field; init; }
 }
 
 /// <summary>Overall health state.</summary>

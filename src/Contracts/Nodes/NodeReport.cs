@@ -129,6 +129,9 @@ public sealed record NodeReport
     /// <summary>True if the node's regular JSON-RPC endpoint is also configured.</summary>
     [Id(26), JsonIgnore] public bool HasRpc { get; init; }
 
+    /// <summary>True while the client reports progress in execution-layer sync, during which its head does not move.</summary>
+    [Id(40), JsonIgnore] public bool IsElSyncAdvancing { get; init; }
+
     /// <summary>
     /// True if the node is reachable but one call has been pending for so long that only a restart will end it.
     /// </summary>

@@ -62,8 +62,16 @@ internal static class FleetEndpoints
             ? ToResult(await grains.GetFleet().BeginRollingRestart(body)) : Problem.Bad("bad-turn", errors[0].ErrorMessage!);
     }
 
-    private static async Task<IResult> SyncPairAsync(PairSyncMessage body, IGrainFactory grains)
+    private static async Task<IResult> SyncPairAsync(PairSyncMessage body, IGrainFactory grains, HttpContext context)
     {
+        // The JSON reader sets omitted members to null, regardless of their initializers.
+        if (body is not { Run: not null, Decisions: not null, Told: not null, Verdict: not null }
+            || body.Turn is not { Out: not null, Alone: not null }
+            || body.Decisions.Any(static d => d is not { Key: not null, Value: not null }))
+        {
+            return Problem.Bad("bad-pair", "Incomplete pair message. Expected run, decisions, turn, told and verdict.");
+        }
+
         List<ValidationResult> errors = [];
         foreach (object part in body.Decisions.Prepend<object>(body))
         {
@@ -71,12 +79,21 @@ internal static class FleetEndpoints
                 return Problem.Bad("bad-pair", errors[0].ErrorMessage!);
         }
 
+        // Most messages carry no decision, and one arrives every 2 seconds.
+        if (body.Decisions.Length > 0) context.Items[RpcReadsByPost.Changed] = body.Decisions.Select(Describe).ToList();
         return await grains.GetPair().Exchange(body) is { } response ? TypedResults.Ok(response)
             : Problem.Conflict("no-pair", "This instance is not configured as part of an HA pair.");
     }
 
+    /// <summary>Formats a decision for the audit log. The value for a node is only a fingerprint of its setup.</summary>
+    private static string Describe(PairEntry decision) => PlainText.Clean(
+        decision.Key.StartsWith("node/", StringComparison.Ordinal)
+            ? $"{decision.Key}={(decision.Value.Length > 0 ? "added" : "removed")}"
+            : $"{decision.Key}={(decision.Value.StartsWith("paused", StringComparison.Ordinal) ? "paused" : "resumed")}");
+
     private static async Task<IResult> StepAsync(RollingRestartStepPost body, IGrainFactory grains) =>
-        ToResult(await grains.GetFleet().StepRollingRestart(body));
+        body is { Command: not null, Scripts: not null } ? ToResult(await grains.GetFleet().StepRollingRestart(body))
+            : Problem.Bad("bad-turn", "Incomplete step. Expected command and scripts.");
 
     private static async Task<IResult> PauseAsync(
         [Range(1, PauseMax)] int? seconds, string? why, IGrainFactory grains, GrainReportReader reports, TimeProvider time)

@@ -5,16 +5,16 @@ namespace OpSync.Gateway.Rpc;
 /// <summary>Log messages of JSON-RPC; event ids 6200 to 6299.</summary>
 internal static partial class RpcLog
 {
-    [LoggerMessage(6201, LogLevel.Error, "The call of {Method} on chain {ChainId} failed")]
+    [LoggerMessage(6201, LogLevel.Error, "JSON-RPC call {Method} on chain {ChainId} failed")]
     public static partial void CallFailed(ILogger logger, string method, ulong chainId, Exception exception);
 
     [LoggerMessage(6204, LogLevel.Debug, "Block {Number} {Hash} was posted to chain {ChainId}: {Verdict}")]
     public static partial void Posted(ILogger logger, ulong number, string hash, ulong chainId, string verdict);
 
-    [LoggerMessage(6205, LogLevel.Debug, "Chain {ChainId} could not be told of its trusted source; this is tried again")]
+    [LoggerMessage(6205, LogLevel.Debug, "Failed to register the trusted source of chain {ChainId}; retrying")]
     public static partial void SourceNotOffered(ILogger logger, ulong chainId, Exception exception);
 
-    [LoggerMessage(
-        6206, LogLevel.Warning, "New heads of chain {ChainId} could not be read; subscribers hear of them once they can")]
+    [LoggerMessage(6206, LogLevel.Warning,
+        "Failed to read new heads of chain {ChainId}; subscribers will receive them after recovery")]
     public static partial void HeadsFailed(ILogger logger, ulong chainId, Exception exception);
 }

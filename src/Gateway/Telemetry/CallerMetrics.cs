@@ -13,13 +13,13 @@ internal sealed class CallerMetrics : IDisposable
     public CallerMetrics()
     {
         _refusals = _meter.CreateCounter<long>(
-            "opsync.gateway.limit.refusals", "{refusal}", "Requests and calls refused or ended at a limit, by limit.");
+            "opsync.gateway.limit.refusals", "{refusal}", "Requests and calls rejected or aborted at a limit, by limit.");
         _meter.CreateObservableGauge(
             "opsync.gateway.limit.used", () => _watched.Select(static w => Labelled(w.Used(), w.Limit)),
-            null, "Present use, by limit.");
+            null, "Current usage, by limit.");
         _meter.CreateObservableGauge(
             "opsync.gateway.limit.max", () => _watched.Select(static w => Labelled(w.Max(), w.Limit)), null,
-            "Configured value, by limit.");
+            "Configured maximum, by limit.");
     }
 
     public void Refused(string limit) => _refusals.Add(1, new KeyValuePair<string, object?>("limit", limit));

@@ -32,12 +32,16 @@ internal static class ExportedMeters
     private static readonly string[] SiloLabels = ["silo", "Destination"];
 
     /// <summary>Subscribes a meter provider to the exported meters.</summary>
-    public static MeterProviderBuilder AddExportedMeters(this MeterProviderBuilder builder) =>
-        builder.AddMeter(Names).AddView(StreamOf);
+    public static MeterProviderBuilder AddExportedMeters(this MeterProviderBuilder builder)
+    {
+        BuildInfo.Register();
+        return builder.AddMeter(Names).AddView(StreamOf);
+    }
 
     private static MetricStreamConfiguration StreamOf(Instrument instrument) => new()
     {
         CardinalityLimit = instrument.Name == "http.server.request.duration" ? RequestSeriesMax
+            : instrument.Name == FleetMetrics.IncidentsName ? NodeSeriesMax
             : instrument.Name.StartsWith(FleetMetrics.NodePrefix, StringComparison.Ordinal) ? NodeSeriesMax : SeriesMax,
         ExcludedTagKeys = instrument.Meter.Name == Orleans ? SiloLabels : null,
     };

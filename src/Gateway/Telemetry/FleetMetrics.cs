@@ -15,6 +15,12 @@ internal sealed class FleetMetrics : IDisposable
     /// <summary>Instruments with a series for each node.</summary>
     public const string NodePrefix = "opsync.node.";
 
+    /// <summary>The instrument on which the Prometheus rules for incidents are based.</summary>
+    public const string IncidentsName = "opsync.incidents";
+
+    /// <summary>A node that lags by less than this is at the tip, regardless of its driver.</summary>
+    private const double AtTipLagSecondsMax = 10;
+
     private readonly Meter _meter = new("OpSync.Gateway");
     private readonly GatewayChains _chains;
     private readonly GrainReportReader _reports;
@@ -25,35 +31,47 @@ internal sealed class FleetMetrics : IDisposable
     public FleetMetrics(GatewayChains chains, GrainReportReader reports, HealthSummaryCache healthCache)
     {
         (_chains, _reports, _healthCache) = (chains, reports, healthCache);
-        Node("lag", "s", "Age of the node's newest block.", static n => n.LagSeconds);
-        Node("behind", "{block}", "Blocks between the node's newest one and the newest one known.", static n => n.Behind);
-        Node("block.duration", "s", "Time that the client takes to execute a block, lately.", static n => n.BlockSeconds);
+        Node("lag", "s", "Age of the node's head block.", static n => n.LagSeconds);
+        Node("behind", "{block}", "Blocks between the node's head and the latest known block.", static n => n.Behind);
+        Node("block.duration", "s", "The client's recent execution time per block.", static n => n.BlockSeconds);
         Node(
             "state", null,
             "0 starting, 1 syncing, 2 at the tip, 3 ahead, 4 waiting, 5 unreachable, 6 refusing, 7 stopped, 8 paused, 9 standby.",
             static n => (int)n.State);
+        Node(
+            "at_tip", null, "1 if the node is at the tip, whether OpSync or its own op-node drives it, otherwise 0.",
+            static n => IsAtTip(n) ? 1 : 0);
+        _meter.CreateObservableCounter(
+            NodePrefix + "failovers", () => _nodes.Select(n => Of(n, n.Failover?.Count ?? 0)),
+            "{failover}", "Times that OpSync took over from the client's other driver.");
+        _meter.CreateObservableCounter(
+            NodePrefix + "failbacks",
+            () => _nodes.Select(n => Of(n, n.Failover is { } f ? f.Count - (f.FailbackAt is null ? 1 : 0) : 0)),
+            "{failback}", "Times that OpSync returned to standby because the client's other driver was back.");
         _meter.CreateObservableCounter(
             NodePrefix + "calls.failed", () => _nodes.Select(n => Of(n, n.FailedCalls)),
-            "{call}", "Calls that the node did not answer.");
+            "{call}", "Calls to the node that got no response or an HTTP error.");
         _meter.CreateObservableGauge(
             "opsync.chain.nodes",
             () => _nodes.CountBy(static n => (n.ChainId, n.State)).Select(n => new Measurement<int>(
                 n.Value, LabelsOf(n.Key.ChainId, "state", EnumText<NodeState>.Of(n.Key.State)))),
-            "{node}", "Nodes that are kept at the tip, by state.");
+            "{node}", "Number of nodes, by state.");
         _meter.CreateObservableGauge(
             "opsync.ok",
             () => _health is { } health ? [new Measurement<int>(health.Ok ? 1 : 0)] : Array.Empty<Measurement<int>>(),
-            null, "1 while nothing is wrong, else 0.");
+            null, "1 if no warning or critical incident is open, otherwise 0.");
         _meter.CreateObservableGauge(
             "opsync.verdict",
             () => _health is { } health ? [new Measurement<int>((int)health.State)]
                 : Array.Empty<Measurement<int>>(),
-            null, "0 all is well, 1 it catches up, 2 something is not well.");
+            null, "Health status: 0 healthy, 1 catching up, 2 unhealthy.");
         _meter.CreateObservableGauge(
             "opsync.troubles",
             () => (_health?.Troubles ?? []).CountBy(static t => (t.Level, t.Code)).Select(static t => new Measurement<int>(
                 t.Value, new("level", EnumText<Severity>.Of(t.Key.Level)), new("code", t.Key.Code))),
-            "{trouble}", "What is not well, by level and code.");
+            "{trouble}", "Open incidents, by severity (level) and code.");
+        _meter.CreateObservableGauge<int>(
+            IncidentsName, MeasureIncidents, "{incident}", "Open incidents, by code, severity, chain and node.");
     }
 
     /// <summary>Refreshes the values for subsequent measurements.</summary>
@@ -64,6 +82,24 @@ internal sealed class FleetMetrics : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
+
+    private static bool IsAtTip(NodeReport node) => node.State is NodeState.AtTip or NodeState.Ahead
+        || node is { State: NodeState.Standby or NodeState.Syncing or NodeState.Waiting, LateSeconds: < AtTipLagSecondsMax };
+
+    private IEnumerable<Measurement<int>> MeasureIncidents()
+    {
+        // The health status is cached, so it may still list a node that was just removed.
+        HashSet<string> names = [.. _nodes.Select(static n => n.Name)];
+        IEnumerable<Incident> open = (_health?.Troubles ?? []).Where(i => i.Node is null || names.Contains(i.Node));
+        foreach (var (key, count) in open.CountBy(static i => (i.Code, i.Level, i.ChainId, i.Node)))
+        {
+            List<KeyValuePair<string, object?>> labels =
+                [new("code", key.Code), new("severity", EnumText<Severity>.Of(key.Level))];
+            if (key.ChainId is { } id) labels.AddRange(ChainLabels.Of(id, _chains.Find(id)?.Name ?? $"{id}"));
+            if (key.Node is { } node) labels.Add(new("node", node));
+            yield return new Measurement<int>(count, labels);
+        }
+    }
 
     /// <summary>Creates a gauge with a series for each node whose value is known.</summary>
     private void Node(string name, string? unit, string description, Func<NodeReport, double?> value) =>

@@ -17,6 +17,7 @@ internal sealed class GatewayMetrics : IDisposable
     private readonly FleetMetrics _fleet;
     private volatile ChainJson[] _chains = [];
     private volatile Measurement<int>[] _open = [], _stalled = [];
+    private volatile Measurement<long>[] _reorgs = [];
 
     public GatewayMetrics(
         BlockStream streams, CallerBudget budget, LiveFeeds feeds,
@@ -24,33 +25,35 @@ internal sealed class GatewayMetrics : IDisposable
     {
         (_reports, _fleet) = (reports, fleet);
         _meter.CreateObservableGauge(
-            "opsync.gateway.streams", () => streams.Open, "{stream}", "Streams of blocks that are open.");
-        _meter.CreateObservableGauge("opsync.gateway.block.bytes", () => budget.Used, "By", "Blocks on their way to callers.");
+            "opsync.gateway.streams", () => streams.Open, "{stream}", "Open block streams.");
+        _meter.CreateObservableGauge(
+            "opsync.gateway.block.bytes", () => budget.Used, "By", "Bytes of blocks being sent to callers.");
         _meter.CreateObservableGauge(
             "opsync.gateway.subscribers", () => feeds.Slots.Used, "{subscriber}", "Subscribers of live events.");
         _meter.CreateObservableGauge(
             "opsync.gateway.uptime", () => clock.Uptime.TotalSeconds, "s", "Time since the gateway started.");
         Chain("opsync.chain.blocks", "{block}", "Blocks stored.", static c => c.Blocks);
         Chain("opsync.chain.height", "{block}", "Height of the highest block stored.", static c => c.Stored?.Number ?? 0);
-        _meter.CreateObservableGauge("opsync.chain.ranges", () => _open, "{range}", "Ranges that have not ended.");
-        Chain("opsync.chain.state", null, "Towards the tip: 0 off, 1 waiting, 2 behind, 3 caught up, 4 live.", StateOf);
-        Chain("opsync.chain.unsafe.height", "{block}", "Newest block that somebody vouches for.", static c => c.Unsafe?.Number);
-        Chain("opsync.chain.safe.height", "{block}", "Newest block derived from L1.", static c => c.Safe?.Number);
-        Chain("opsync.chain.finalized.height", "{block}", "Newest block derived from finalized L1 blocks.",
+        _meter.CreateObservableGauge("opsync.chain.ranges", () => _open, "{range}", "Open ranges.");
+        Chain("opsync.chain.state", null, "Sync state: 0 off, 1 waiting, 2 behind, 3 caught up, 4 live.", StateOf);
+        Chain("opsync.chain.unsafe.height", "{block}", "Height of the unsafe head.", static c => c.Unsafe?.Number);
+        Chain("opsync.chain.safe.height", "{block}", "Height of the safe head.", static c => c.Safe?.Number);
+        Chain("opsync.chain.finalized.height", "{block}", "Height of the finalized head.",
             static c => c.Finalized?.Number);
-        Chain("opsync.chain.source.answers", null, "1 while the trusted source answers, else 0.",
+        Chain("opsync.chain.source.answers", null, "1 if a trusted source is responding, otherwise 0.",
             static c => c.SourceAnswers is { } answers ? (answers ? 1 : 0) : null);
         _meter.CreateObservableGauge<int>(
-            "opsync.source.counts", MeasureSources, null, "1 while the word of a trusted source counts, else 0.");
-        Chain("opsync.chain.missing", "{block}", "Blocks that a chain that is followed lacks up to its newest.",
+            "opsync.source.counts", MeasureSources, null, "1 if the trusted source is included in the quorum, otherwise 0.");
+        Chain("opsync.chain.missing", "{block}", "Blocks missing below the unsafe head of a followed chain.",
             static c => c.Missing);
-        Chain("opsync.chain.lag", "s", "Age of the newest block that somebody vouches for.", static c => c.Lag);
-        Chain("opsync.chain.states.done", null, "Part that is here of the state that is being fetched, or else of the last one.",
+        Chain("opsync.chain.lag", "s", "Age of the unsafe head.", static c => c.Lag);
+        Chain("opsync.chain.states.done", null, "Progress of the current or last state sync, from 0 to 1.",
             static c => c.StateSync?.ShareDone);
         _meter.CreateObservableGauge(
-            "opsync.chain.ranges.stalled", () => _stalled, "{range}", "Ranges that do not move, by reason.");
-        Chain("opsync.chain.peers", "{peer}", "Peers that are known.", static c => c.Peers);
-        Chain("opsync.chain.peers.usable", "{peer}", "Peers that can be asked now.", static c => c.UsablePeers);
+            "opsync.chain.ranges.stalled", () => _stalled, "{range}", "Stalled ranges, by reason.");
+        _meter.CreateObservableCounter("opsync.chain.reorgs", () => _reorgs, "{reorg}", "Reorgs of the canonical chain.");
+        Chain("opsync.chain.peers", "{peer}", "Known peers.", static c => c.Peers);
+        Chain("opsync.chain.peers.usable", "{peer}", "Peers that can currently serve requests.", static c => c.UsablePeers);
     }
 
     /// <summary>Refreshes all chains for subsequent measurements. An unreadable chain has no series.</summary>
@@ -58,9 +61,13 @@ internal sealed class GatewayMetrics : IDisposable
     {
         _chains = [.. (await views.ListAsync(chains.All)).Where(static c => c.Problem is null)];
         List<Measurement<int>> all = [], stalled = [];
+        List<Measurement<long>> reorgs = [];
         foreach (ChainJson chain in _chains)
         {
-            string[] open = [.. (await views.GetAsync(chains.Find(chain.ChainId)!)).Report.OpenRangeIds];
+            ChainView view = await views.GetAsync(chains.Find(chain.ChainId)!);
+            if (view.Heads is { Reorganisations: var latest })
+                reorgs.Add(new(latest is [.., var last] ? last.Sequence : 0, ChainLabels.Of(chain.ChainId, chain.Name)));
+            string[] open = [.. view.Report.OpenRangeIds];
             all.Add(new Measurement<int>(open.Length, ChainLabels.Of(chain.ChainId, chain.Name)));
             RangeReport[] reports = await Task.WhenAll(open.Select(id => _reports.OfRangeAsync(chain.ChainId, id)));
             stalled.AddRange(reports.Where(static r => r.IsStalled).CountBy(static r => r.Obstacle!.Code).Select(
@@ -68,7 +75,7 @@ internal sealed class GatewayMetrics : IDisposable
                     reason.Value, ChainLabels.Of(chain.ChainId, chain.Name, "reason", reason.Key))));
         }
 
-        (_open, _stalled) = ([.. all], [.. stalled]);
+        (_open, _stalled, _reorgs) = ([.. all], [.. stalled], [.. reorgs]);
         await _fleet.RefreshAsync();
     }
 

@@ -17,10 +17,10 @@ internal sealed class ThreadPoolCounters : IDisposable
     {
         _meter.CreateObservableCounter(
             "dotnet.thread_pool.queue.length", static () => ThreadPool.PendingWorkItemCount,
-            "{work_item}", "The same as dotnet_thread_pool_queue_length.");
+            "{work_item}", "Legacy alias of dotnet_thread_pool_queue_length.");
         _meter.CreateObservableCounter(
             "dotnet.thread_pool.thread.count", static () => (long)ThreadPool.ThreadCount,
-            "{thread}", "The same as dotnet_thread_pool_thread_count.");
+            "{thread}", "Legacy alias of dotnet_thread_pool_thread_count.");
     }
 
     public void Dispose() => _meter.Dispose();

@@ -18,7 +18,7 @@ internal sealed class HealthSummaryCache(IGrainFactory grains, GrainReportReader
         try
         {
             return await reports.QueryAsync<HealthSummary?>(
-                "how all stands", async () => await grains.GetHealthMonitor().Evaluate().WaitAsync(QueryTimeout, time),
+                "health monitor", async () => await grains.GetHealthMonitor().Evaluate().WaitAsync(QueryTimeout, time),
                 static () => null);
         }
         catch (TimeoutException)

@@ -20,7 +20,7 @@ internal static class CatchUpEstimator
         if (pending.Where(static f => f.Level > Severity.Notice && !f.IsDelay).MaxBy(static f => f.Level) is { } worst)
         {
             string? nodes = Incidents.FormatNames(pending.Where(f => f.Cause == worst.Cause).Select(static f => f.Node));
-            return $"Not all is well yet: {(nodes is null ? "" : $"{nodes}: ")}{FirstSentence(worst.Text)}";
+            return $"Possible problem: {(nodes is null ? "" : $"{nodes}: ")}{FirstSentence(worst.Text)}";
         }
 
         string[] late = [.. chains.SelectMany(static c => c.Nodes).Where(IsLate).Select(static n => n.Name)];
@@ -39,7 +39,7 @@ internal static class CatchUpEstimator
             ? $"Catching up: {Incidents.FormatNames(late)} {(late.Length == 1 ? "is" : "are")} not at the tip yet."
             : pending.FirstOrDefault(
                 static f => f.Level > Severity.Notice && f.Condition != Conditions.RangeStalled) is { } delay
-                ? $"Not all is well yet: {FirstSentence(delay.Text)}"
+                ? $"Possible problem: {FirstSentence(delay.Text)}"
             : null;
     }
 

@@ -36,13 +36,13 @@ internal sealed class CertificateExpiryRules
         if (expiring.Length == 0) return [];
         string list = string.Join("; ", expiring.Select(c => string.Create(
             CultureInfo.InvariantCulture,
-            $"{c.Subject}, which {(c.ExpiresAt < now ? "ended" : "ends")} on {c.ExpiresAt.UtcDateTime:yyyy-MM-dd}")));
+            $"{c.Subject} {(c.ExpiresAt < now ? "expired" : "expires")} on {c.ExpiresAt.UtcDateTime:yyyy-MM-dd}")));
         return
         [
             new HealthFinding(
                 Conditions.CertificateEnds,
-                expiring.Length == 1 ? $"A certificate runs out: that of {list}."
-                    : $"{expiring.Length} certificates run out: {list}.")
+                expiring.Length == 1 ? $"The certificate of {list}."
+                    : $"{expiring.Length} certificates need renewal: {list}.")
             {
                 IsUrgent = expiring[0].ExpiresAt - now < Urgent,
                 GracePeriod = TimeSpan.Zero,

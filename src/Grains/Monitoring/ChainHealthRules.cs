@@ -28,8 +28,8 @@ internal static class ChainHealthRules
     {
         if (snapshot is not { Chain: { } chain, Heads: { } heads })
         {
-            string reason = snapshot.Store?.Problem ?? "The log says why.";
-            return [new HealthFinding(Conditions.Unreadable, $"It cannot be asked how it stands. {reason}")];
+            string reason = snapshot.Store?.Problem ?? "OpSync's log has the cause.";
+            return [new HealthFinding(Conditions.Unreadable, $"The chain's status is unavailable. {reason}")];
         }
 
         // Clock skew makes new blocks appear late, and an unresponsive trusted source hides them.
@@ -38,7 +38,7 @@ internal static class ChainHealthRules
         bool needsPeers = snapshot.Ranges.Any(static r => r.State == RangeState.Running);
         HealthFinding? peers = needsPeers && chain.UsablePeerIds.Length == 0 && tip?.Condition != Conditions.ChainSilent
             ? new HealthFinding(
-                Conditions.NoPeers, $"Blocks are wanted, and nobody can be asked. {ExplainNoPeers(chain)}")
+                Conditions.NoPeers, $"Blocks are needed, but no peer is usable. {ExplainNoPeers(chain)}")
             : null;
 
         // Skip internal ranges: their problems are reported by the tip check.
@@ -83,7 +83,7 @@ internal static class ChainHealthRules
                     }
                     : new HealthFinding(Conditions.ChainCatchingUp, string.Create(
                         CultureInfo.InvariantCulture,
-                        $"It catches up: {heads.Missing:N0} blocks to go, {filling.BlocksPerSecond:N0} a second."))
+                        $"Catching up: {heads.Missing:N0} blocks left, {filling.BlocksPerSecond:N0} per second."))
                     { Advice = null };
             case FollowState.Behind or FollowState.CaughtUp:
                 string cause = chain.UsablePeerIds.Length == 0 ? " " + ExplainNoPeers(chain) : "";
@@ -92,7 +92,7 @@ internal static class ChainHealthRules
                 && newest.Since - snapshot.Spec.TimeOf(newest.Id.Number) is var late && late > PropagationDelayMax:
                 return new HealthFinding(Conditions.BlocksLate, string.Create(
                     CultureInfo.InvariantCulture,
-                    $"New blocks come {late.TotalSeconds:0} s late. The sequencer or the way from it is slow, not the nodes."))
+                    $"New blocks arrive {late.TotalSeconds:0} s late. The nodes are not the cause."))
                 {
                     GracePeriod = StallGracePeriod,
                 };
@@ -118,9 +118,9 @@ internal static class ChainHealthRules
                 string.Join(" ", g.Select(static s => $"{s.Host}: {Sentence(s.Problem!)}")))
             {
                 Advice = g.Key != "sourceSilent" ? null
-                    : !areAllUnresponsive ? "The other sources decide alone what is safe and final. Start it, or take it out."
-                    : (heads.Signer is null ? "No" : "New blocks go on, but no")
-                        + " block becomes safe or final meanwhile. Start it, or name a second source.",
+                    : !areAllUnresponsive ? "The other sources determine the safe and finalized heads. Start or remove it."
+                    : (heads.Signer is null ? "No" : "New blocks still arrive, but no")
+                        + " block becomes safe or finalized. Start the source, or configure a second one.",
             };
 
             // The outage started at the last response, not when it was detected.
@@ -135,8 +135,8 @@ internal static class ChainHealthRules
             new HealthFinding(Conditions.StoreFull, problem) { Advice = null, GracePeriod = TimeSpan.Zero },
         { DaysLeft: < DaysLeftMin and var days } => new HealthFinding(
             Conditions.DiskFills,
-            $"The disk is full in {(days < 1 ? "less than a day" : days < 2 ? "a day" : $"{(int)days} days")}, at the chain's "
-                + "pace.")
+            $"The disk will be full in {(days < 1 ? "less than a day" : days < 2 ? "a day" : $"{(int)days} days")} "
+                + "at the chain's current growth rate.")
         {
             IsUrgent = days < 1,
         },
@@ -152,7 +152,7 @@ internal static class ChainHealthRules
         if (stalled.Length == 0) return null;
         RangeReport one = stalled.GroupBy(static r => r.Stall).MaxBy(static g => g.Count())!.First();
         string what = stalled.Length == 1
-            ? $"The range of {FormatBlocks(one)} gets none." : $"{stalled.Length} ranges get no blocks.";
+            ? $"The range of {FormatBlocks(one)} is stalled." : $"{stalled.Length} ranges are stalled.";
         return new HealthFinding(Conditions.RangeStalled, $"{what} {one.StallText}")
         {
             Range = one.Id,
@@ -166,7 +166,7 @@ internal static class ChainHealthRules
         bool hasFailed = range.State is RangeState.AnchorMismatch or RangeState.DoesNotAttach or RangeState.DeadlinePassed;
         return hasFailed && range.Ended > now - FailureShown
             ? new HealthFinding(
-                Conditions.RangeFailed, $"The range of {FormatBlocks(range)} has failed. {range.StallText}")
+                Conditions.RangeFailed, $"The range of {FormatBlocks(range)} failed. {range.StallText}")
             {
                 Range = range.Id,
                 Since = range.Ended,
@@ -180,17 +180,17 @@ internal static class ChainHealthRules
 
     private static HealthFinding? CheckStateSync(StateReport state, DateTimeOffset now)
     {
-        string which = $"The state of block {state.Number}";
+        string which = $"The state sync at block {state.Number}";
         if (state is { State: StateSyncState.Running, ItemsPerSecond: 0, Note: { } reason })
         {
-            return new HealthFinding(Conditions.StateStalled, $"{which} does not come. {reason}")
+            return new HealthFinding(Conditions.StateStalled, $"{which} is stalled. {reason}")
             {
                 GracePeriod = StallGracePeriod,
             };
         }
 
         return state.State == StateSyncState.Failed && state.Ended > now - FailureShown
-            ? new HealthFinding(Conditions.StateFailed, $"{which} could not be fetched. {state.Note}")
+            ? new HealthFinding(Conditions.StateFailed, $"{which} failed. {state.Note}")
             {
                 Since = state.Ended,
                 GracePeriod = TimeSpan.Zero,
@@ -205,15 +205,15 @@ internal static class ChainHealthRules
             {
                 Peer = t.PeerId,
                 GracePeriod = StallGracePeriod,
-                Advice = $"'opsync peers show {t.PeerId}' says more.",
+                Advice = $"Run 'opsync peers show {t.PeerId}' for details.",
             });
 
     private static string ExplainNoPeers(ChainReport chain)
     {
-        if (chain.PeerIds.Length == 0) return "No peer is known: name one with 'opsync peers add ADDRESS'.";
+        if (chain.PeerIds.Length == 0) return "No peer is known. Add one with 'opsync peers add ADDRESS'.";
         string named = string.Join("; ", (chain.PeerProblems ?? []).Select(static t => $"{t.PeerId} {t.Problem}"));
-        return chain.PeerIds.Length == 1 ? $"The only peer cannot be asked: {named}."
-            : $"None of its {chain.PeerIds.Length} peers can be asked: {named}.";
+        return chain.PeerIds.Length == 1 ? $"The only peer is unusable: {named}."
+            : $"None of the {chain.PeerIds.Length} peers is usable: {named}.";
     }
 
     private static string Sentence(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..].TrimEnd('.')}.";

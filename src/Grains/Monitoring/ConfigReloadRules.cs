@@ -10,7 +10,7 @@ internal sealed class ConfigReloadRules
 
     private const int Max = 256;
 
-    private readonly SortedDictionary<string, (ConfigReloadStatus News, TimeSpan At)> _reports = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (ConfigReloadStatus Status, TimeSpan At)> _reports = new(StringComparer.Ordinal);
 
     /// <param name="clock">Monotonic time.</param>
     public void Record(ConfigReloadStatus status, TimeSpan clock)
@@ -22,14 +22,13 @@ internal sealed class ConfigReloadRules
     public IEnumerable<HealthFinding> Evaluate(TimeSpan clock)
     {
         foreach ((string process, _) in _reports.Where(t => clock - t.Value.At > ReportTtl).ToArray()) _reports.Remove(process);
-        ConfigReloadStatus[] all = [.. _reports.Values.Select(static t => t.News)];
+        ConfigReloadStatus[] all = [.. _reports.Values.Select(static t => t.Status)];
         if (Join(all, static n => n.Error) is { } error)
         {
             yield return new HealthFinding(
                 Conditions.ConfigurationMistake,
-                $"The configuration was changed and has a mistake, so the former one stays in use. {error}")
+                $"Configuration reload failed; the previous configuration stays in use. {error}")
             {
-                Advice = "Mend the file: it counts as soon as it is saved. 'opsync config check' says what is wrong.",
                 GracePeriod = TimeSpan.Zero,
             };
         }
@@ -38,7 +37,6 @@ internal sealed class ConfigReloadRules
         {
             yield return new HealthFinding(Conditions.ConfigurationFileMissing, files)
             {
-                Advice = "Put it there again, or mount its disk.",
                 GracePeriod = TimeSpan.Zero,
             };
         }
@@ -46,9 +44,8 @@ internal sealed class ConfigReloadRules
         if (Join(all, static n => n.Restart is [] ? null : string.Join(", ", n.Restart)) is { } settings)
         {
             yield return new HealthFinding(
-                Conditions.RestartNeeded, $"These settings were changed and count after a restart: {settings}.")
+                Conditions.RestartNeeded, $"These changed settings require a restart: {settings}.")
             {
-                Advice = "Restart the service when it suits you.",
                 GracePeriod = TimeSpan.Zero,
             };
         }

@@ -7,7 +7,7 @@ using OpSync.Sync.Nodes;
 namespace OpSync.Grains.Monitoring;
 
 /// <summary>
-/// Warns in advance about nodes that are not ready for the chain's next hardfork and would diverge when it activates.
+/// Warns in advance about nodes that would diverge because their hardfork times differ from the chain's.
 /// </summary>
 internal static class HardforkReadinessRules
 {
@@ -18,22 +18,57 @@ internal static class HardforkReadinessRules
 
     public static IEnumerable<HealthFinding> Evaluate(ChainSpec chain, IReadOnlyCollection<NodeReport> nodes, DateTimeOffset now)
     {
-        if (FindNext(chain, nodes, (ulong)Math.Max(0, now.ToUnixTimeSeconds())) is not { } fork) yield break;
-        TimeSpan remaining = DateTimeOffset.FromUnixTimeSeconds((long)fork.Time) - now;
+        PlannedFork[] schedule = FindSchedule(chain, nodes, (ulong)Math.Max(0, now.ToUnixTimeSeconds()));
+        ILookup<ulong?, NodeReport> byOwnTime = nodes.ToLookup(n => FindUnscheduledTime(chain, n, schedule, now));
+        HealthFinding? mismatch = CheckUnscheduled(byOwnTime, schedule, now);
+        IEnumerable<HealthFinding> readiness = schedule is [var next, ..] ? CheckReadiness([.. byOwnTime[null]], next, now) : [];
+        return readiness.Concat(mismatch is null ? [] : [mismatch]).Select(f => f with { ChainId = chain.ChainId });
+    }
+
+    /// <summary>Reports nodes that would activate a hardfork earlier or later than the chain, or one that was canceled.</summary>
+    private static HealthFinding? CheckUnscheduled(
+        ILookup<ulong?, NodeReport> byOwnTime, PlannedFork[] schedule, DateTimeOffset now)
+    {
+        IGrouping<ulong?, NodeReport>[] groups = [.. byOwnTime.Where(static g => g.Key is not null).OrderBy(static g => g.Key)];
+        if (groups.Length == 0) return null;
+        IEnumerable<string> own = groups.Select(static g =>
+            $"{Incidents.FormatNames(g.Select(static n => n.Name))} {(g.Count() == 1 ? "plans" : "plan")} a hardfork at "
+                + FormatTime(g.Key!.Value));
+        string expected = schedule is [var next, ..]
+            ? $"The chain's next hardfork is {next.Name} at {FormatTime(next.Time)}." : "The chain has no hardfork scheduled.";
+        return new HealthFinding(Conditions.ForkTimeMismatch, $"{string.Join("; ", own)}. {expected}")
+        {
+            IsUrgent = groups.Any(g => g.Any(n => DivergesIn(n, g.Key!.Value, schedule, now) < Urgent)),
+        };
+    }
+
+    /// <summary>Returns a node's earliest future hardfork time that the chain does not have, if it matters soon.</summary>
+    private static ulong? FindUnscheduledTime(ChainSpec chain, NodeReport node, PlannedFork[] schedule, DateTimeOffset now)
+    {
+        // An op-node's times are all the numbers in its rollup config, which include the chain id and values that mean "never".
+        ulong? own = (node.ForkTimes ?? []).Where(t => t != chain.ChainId && t < RollupConfig.TimeMax && TimeOf(t) > now)
+            .Except(schedule.Select(static f => f.Time)).Select(static t => (ulong?)t).Min();
+        return own is { } time && DivergesIn(node, time, schedule, now) <= Soon ? own : null;
+    }
+
+    /// <summary>Returns the time until a node activates its own hardfork or misses the chain's, whichever is first.</summary>
+    private static TimeSpan DivergesIn(NodeReport node, ulong own, PlannedFork[] schedule, DateTimeOffset now) =>
+        TimeOf(schedule.Where(f => IsReadyFor(node, f) == false).Select(static f => f.Time).Append(own).Min()) - now;
+
+    private static IEnumerable<HealthFinding> CheckReadiness(NodeReport[] nodes, PlannedFork fork, DateTimeOffset now)
+    {
+        TimeSpan remaining = TimeOf(fork.Time) - now;
         if (remaining > Soon) yield break;
-        string begins = string.Create(CultureInfo.InvariantCulture, $"{fork.Name} begins {FormatRemaining(remaining)}.");
+        string begins = $"{fork.Name} activates {FormatRemaining(remaining)}.";
         NodeReport[] reporting = [.. nodes.Where(n => IsReadyFor(n, fork) is not null)];
         string[] notReady = [.. reporting.Where(n => IsReadyFor(n, fork) == false).Select(static n => n.Name)];
         if (notReady.Length > 0)
         {
-            yield return new HealthFinding(
-                Conditions.ForkUnknown, string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{begins} {reporting.Length - notReady.Length} of {reporting.Length} nodes know it; "
-                        + $"{Incidents.FormatNames(notReady)} "
-                        + $"{(notReady.Length == 1 ? "does" : "do")} not: upgrade {(notReady.Length == 1 ? "it" : "them")}."))
+            yield return new HealthFinding(Conditions.ForkUnknown, string.Create(
+                CultureInfo.InvariantCulture,
+                $"{begins} {reporting.Length - notReady.Length} of {reporting.Length} nodes are ready; "
+                    + $"{Incidents.FormatNames(notReady)} {(notReady.Length == 1 ? "is" : "are")} not."))
             {
-                ChainId = chain.ChainId,
                 IsUrgent = remaining < Urgent,
             };
             yield break;
@@ -44,32 +79,28 @@ internal static class HardforkReadinessRules
         foreach (IGrouping<bool, NodeReport> unknown in nodes.Where(n => n.Head is not null && IsReadyFor(n, fork) is null)
             .GroupBy(static n => n.HasRpc || n.ForkTimes is not null))
         {
-            string subject =
-                $"{Incidents.FormatNames(unknown.Select(static n => n.Name))} {(unknown.Count() == 1 ? "knows" : "know")} it";
+            string text = $"{begins} The readiness of {Incidents.FormatNames(unknown.Select(static n => n.Name))} is unknown:";
             yield return unknown.Key
-                ? new HealthFinding(
-                    Conditions.ForkUntold,
-                    $"{begins} Whether {subject}, the RPC does not say: "
-                        + $"it gives no eth_config, or one with the upgrades of L1 only.")
-                {
-                    Advice = "Compare the version with the release notes.",
-                    ChainId = chain.ChainId,
-                }
-                : new HealthFinding(Conditions.ForkUnasked, $"{begins} Whether {subject}, only the ordinary RPC tells.")
-                {
-                    Advice = "Name it as nodes[].rpc.",
-                    ChainId = chain.ChainId,
-                };
+                ? new HealthFinding(Conditions.ForkUntold, $"{text} eth_config is unsupported or lists only L1 hardforks.")
+                : new HealthFinding(Conditions.ForkUnasked, $"{text} only the regular JSON-RPC endpoint reports it.");
         }
     }
 
     /// <summary>
-    /// Returns the next hardfork known to OpSync or reported by a node. L1 may announce one before an OpSync release includes it.
+    /// Returns the future hardforks, earliest first. They include those announced on L1, which may precede an OpSync release.
     /// </summary>
-    private static PlannedFork? FindNext(ChainSpec chain, IEnumerable<NodeReport> nodes, ulong now) =>
-        nodes.SelectMany(static n => n.Announced).Select(static a => new PlannedFork(a.Name, a.Time))
-            .Concat(PlannedFork.After(now, chain) is { } known ? [known] : [])
-            .Where(f => f.Time > now).OrderBy(static f => f.Time).Select(static f => (PlannedFork?)f).FirstOrDefault();
+    private static PlannedFork[] FindSchedule(ChainSpec chain, IEnumerable<NodeReport> nodes, ulong now)
+    {
+        List<PlannedFork> all =
+            [.. nodes.SelectMany(static n => n.Announced).Select(static a => new PlannedFork(a.Name, a.Time))];
+        for (ulong time = now; PlannedFork.After(time, chain) is { } fork; time = fork.Time) all.Add(fork);
+        return [.. all.Where(f => f.Time > now && f.Time <= RollupConfig.TimeMax).Distinct().OrderBy(static f => f.Time)];
+    }
+
+    private static DateTimeOffset TimeOf(ulong seconds) => DateTimeOffset.FromUnixTimeSeconds((long)seconds);
+
+    private static string FormatTime(ulong seconds) =>
+        string.Create(CultureInfo.InvariantCulture, $"{TimeOf(seconds):yyyy-MM-dd HH:mm:ss} UTC ({seconds})");
 
     /// <summary>
     /// Returns whether a node is ready for a hardfork; null if it does not report that. op-geth lists only L1 hardforks, so an

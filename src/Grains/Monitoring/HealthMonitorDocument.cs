@@ -14,6 +14,9 @@ internal sealed class HealthMonitorDocument : IDocument
     /// <summary>Ids of the incidents whose alerts are suppressed because the other instance of the HA pair sends them.</summary>
     public long[] Held { get; set; } = [];
 
+    /// <summary>Ids of the resolved incidents whose resolution some receiver has not accepted yet.</summary>
+    public long[] Undelivered { get; set; } = [];
+
     /// <summary>The last assigned incident id.</summary>
     public long LastId { get; set; }
 

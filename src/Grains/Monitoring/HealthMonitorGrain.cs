@@ -21,8 +21,8 @@ internal sealed class HealthMonitorGrain(
     /// <summary>Number of most recently ended ranges that are checked for failure.</summary>
     private const int EndedShown = 4;
 
-    /// <summary>A node that is missing more blocks than this is logged again when it returns to the tip.</summary>
-    private const ulong FarBehind = 100;
+    /// <summary>How long the resolution of an incident is offered to a receiver that does not accept it.</summary>
+    private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromDays(1);
 
     /// <summary>How long an evaluation result is cached for all callers.</summary>
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(1);
@@ -32,7 +32,7 @@ internal sealed class HealthMonitorGrain(
 
     private readonly Dictionary<(ulong Chain, string Range), RangeReport> _ended = [];
     private readonly Dictionary<ulong, (BlockId Stored, long At)> _stored = [];
-    private readonly HashSet<string> _loggedAtTip = [];   // nodes already logged as at the tip
+    private readonly HealthEventLog _events = new(log);
     private readonly HeartbeatSchedule _heartbeat = new();
     private readonly CertificateExpiryRules _certificates = new();
     private readonly ConfigReloadRules _configuration = new();
@@ -55,15 +55,16 @@ internal sealed class HealthMonitorGrain(
         if (_evaluatedAt is { } at && time.GetElapsedTime(at) < AgeMax) return _health;
         _rollingRestart = await TryCallAsync(GrainFactory.GetFleet().GetReport());
         string[] alertedKeys = notifier.HasReceivers ? _deduplicator.GetAlertedKeys(Document.Incidents) : [];
-        PairReport? other = await TryCallAsync(GrainFactory.GetPair().ExchangeStatus(_health.Text, alertedKeys));
+        PairReport? other = await TryCallAsync(GrainFactory.GetPair().ExchangeStatus(_health.DisplayText, alertedKeys));
         (string Name, NodeReport? Report)[]? fleet = await GetNodeReportsAsync();
         NodeReport[] nodes = [.. (fleet ?? []).Select(static n => n.Report).OfType<NodeReport>()];
         ChainSnapshot[] chains = await Task.WhenAll(
             stores.ChainIds.Select(id => GetSnapshotAsync(id, [.. nodes.Where(n => n.ChainId == id)])));
         DateTimeOffset now = time.GetUtcNow();
+        HashSet<long> wereOpen = [.. Document.Incidents.Where(static i => i.Ended is null).Select(static i => i.Id)];
         List<Incident> update = _tracker.Update(
             [
-                .. chains.SelectMany(c => EvaluateChain(c, now)),
+                .. chains.SelectMany(c => EvaluateChain(c, now, isPaired: other is not null)),
                 .. fleet is null ? [NodeHealthRules.AllStatusUnavailable] : EvaluateOrphanedNodes(fleet),
                 .. _certificates.Evaluate(now, time.GetElapsedTime(0)),
                 .. _configuration.Evaluate(time.GetElapsedTime(0)), .. PairHealthRules.Evaluate(other),
@@ -71,24 +72,14 @@ internal sealed class HealthMonitorGrain(
             now, time.GetElapsedTime(0));
         _health = _tracker.Summary with { Delay = CatchUpEstimator.Describe(chains, _tracker.Pending), Pair = other };
         _evaluatedAt = time.GetTimestamp();
-        if (update.Count > 0) await TryAsync(WriteAsync());
-
-        // Send alerts even if the write failed, since the store may be the problem, but never from a replaced activation.
+        await NotifyAsync(update, wereOpen, other);
         if (!Epoch.IsLost)
         {
-            List<Incident> due = _deduplicator.Filter(update, other, time.GetElapsedTime(0));
-            if (!_deduplicator.Suppressed.SequenceEqual(Document.Held))
-            {
-                Document.Held = _deduplicator.Suppressed;
-                await TryAsync(WriteAsync());
-            }
-
-            foreach (var some in due.GroupBy(static i => i.Ended is null).SelectMany(Incidents.GroupByCause)) Notify(some);
             bool hasNodeReports = fleet is not null && (fleet.Length == 0 || nodes.Length > 0);
             if (hasNodeReports && _heartbeat.IsDue(chains, time.GetElapsedTime(0))) notifier.SendHeartbeat();
         }
 
-        if (fleet is not null) LogNodesAtTip(fleet);
+        if (fleet is not null) _events.LogNodeChanges(nodes, fleet.Select(static n => n.Name));
         await Task.WhenAll(chains.Select(RecordHistoryAsync));
         return _health;
     }
@@ -107,14 +98,17 @@ internal sealed class HealthMonitorGrain(
 
     public Task<Incident[]> GetIncidents() => Task.FromResult(_tracker.List(time.GetUtcNow()));
 
-    private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now)
+    private IEnumerable<HealthFinding> EvaluateChain(ChainSnapshot chain, DateTimeOffset now, bool isPaired)
     {
         bool isLate = chain.Heads is not { State: FollowState.Live or FollowState.Off };
-        return ChainHealthRules.Evaluate(chain, now).Select(f => f with { ChainId = chain.Spec.ChainId })
+        NodeReport[] inService = [.. chain.Nodes.Where(n => _rollingRestart?.Restarts(n.Name) != true)];
+        return ChainHealthRules.Evaluate(chain, now).Concat(HeadAgeRules.Evaluate(chain, now))
+            .Select(f => f with { ChainId = chain.Spec.ChainId })
             .Concat(chain.Nodes.Select(n => _rollingRestart?.Restarts(n.Name) == true
                 ? NodeHealthRules.InRollingRestart(n)
-                : NodeHealthRules.Evaluate(n, isLate))
+                : NodeHealthRules.Evaluate(n, isLate, chain.Ranges))
                 .OfType<HealthFinding>())
+            .Concat(inService.SelectMany(n => NodeStabilityRules.Evaluate(n, now, isPaired)))
             .Concat(NodeHealthRules.FindDuplicates(chain.Nodes))
             .Concat(HardforkReadinessRules.Evaluate(chain.Spec, chain.Nodes, now))
             .Concat(SlowNodeRules.Evaluate(chain.Spec, chain.Nodes));
@@ -133,30 +127,31 @@ internal sealed class HealthMonitorGrain(
         where found is not null
         select found with { ChainId = null };
 
-    /// <summary>Logs once when a node reaches the tip, and again after it has been far behind.</summary>
-    private void LogNodesAtTip((string Name, NodeReport? Report)[] fleet)
+    /// <summary>Persists and logs the changes of an evaluation, and publishes the resulting state to the receivers.</summary>
+    private async Task NotifyAsync(List<Incident> changed, HashSet<long> wereOpen, PairReport? other)
     {
-        foreach (NodeReport node in fleet.Select(static n => n.Report).OfType<NodeReport>())
-        {
-            if (node.Missing > FarBehind) _loggedAtTip.Remove(node.Name);
-            else if (node is { State: NodeState.AtTip, Head: { } head } && _loggedAtTip.Add(node.Name))
-                Log.AtTip(log, node.Name, head.Number);
-        }
+        ILookup<bool, Incident> isNewSeverity = changed.ToLookup(i => i.Ended is null && wereOpen.Contains(i.Id));
+        List<Incident> due = _deduplicator.Filter([.. isNewSeverity[false]], other, time.GetElapsedTime(0));
+        long[] held = _deduplicator.Suppressed;
+        bool hasChanged = changed.Count > 0 || !held.SequenceEqual(Document.Held);
+        Document.Held = held;
+        Document.Undelivered = [.. Document.Undelivered, .. due.Where(static i => i.Ended is not null).Select(static i => i.Id)];
+        if (hasChanged) await TryAsync(WriteAsync());
 
-        _loggedAtTip.IntersectWith(fleet.Select(static n => n.Name));
-    }
-
-    /// <summary>Sends and logs a notification for incidents with the same cause.</summary>
-    private void Notify(IReadOnlyList<Incident> group)
-    {
-        Incident incident = group[0];
-        string subject = Incidents.FormatNodes(group) is { } nodes ? $"{(group.Count == 1 ? "node" : "nodes")} {nodes}"
-            : incident.ChainId is { } id ? $"chain {id}" : "the service";
-        notifier.Notify(group, _health);
-        if (incident.Level == Severity.Notice) return;
-        if (incident.Ended is { } ended)
-            Log.IncidentResolved(log, subject, incident.Code, TimeSpan.FromSeconds((long)(ended - incident.Began).TotalSeconds));
-        else Log.IncidentOpened(log, subject, incident.Text, incident.Advice ?? "");
+        // Notify even if the write failed, since the store may be the problem, but never from a replaced activation.
+        if (Epoch.IsLost) return;
+        foreach (Incident incident in due) _events.LogIncident(incident);
+        foreach (Incident incident in isNewSeverity[true].Where(i => !held.Contains(i.Id))) _events.LogSeverityChange(incident);
+        DateTimeOffset oldest = time.GetUtcNow() - DeliveryTimeout;
+        IReadOnlySet<long> pending = notifier.Publish(
+            [
+                .. Document.Incidents.Where(
+                    i => i.Ended is null ? !held.Contains(i.Id) : i.Ended > oldest && Document.Undelivered.Contains(i.Id)),
+            ],
+            _health);
+        if (Document.Undelivered.All(pending.Contains)) return;
+        Document.Undelivered = [.. Document.Undelivered.Where(pending.Contains)];
+        await TryAsync(WriteAsync());
     }
 
     /// <summary>Returns all nodes with their reports; null if the node registry is unavailable.</summary>

@@ -11,11 +11,12 @@ public interface IIncidentNotifier
     bool HasReceivers => true;
 
     /// <summary>
-    /// Sends a notification that incidents with the same cause have opened or resolved. Notifications may be duplicated.
+    /// Sets the state that all receivers must converge to. Called after each evaluation. Notifications may be duplicated.
     /// </summary>
-    /// <param name="incidents">At least one.</param>
+    /// <param name="incidents">The open incidents, and the resolved ones that may not have been delivered yet.</param>
     /// <param name="health">Current health status.</param>
-    void Notify(IReadOnlyList<Incident> incidents, HealthSummary health);
+    /// <returns>Ids of the incidents that at least one receiver has not accepted yet.</returns>
+    IReadOnlySet<long> Publish(IReadOnlyList<Incident> incidents, HealthSummary health);
 
     /// <summary>Sends a heartbeat to show that the instance is working. Called once a minute.</summary>
     void SendHeartbeat();

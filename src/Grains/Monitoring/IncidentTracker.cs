@@ -23,6 +23,9 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// <summary>An incident whose finding recurs within this time stays open.</summary>
     private static readonly TimeSpan ResolveDelay = TimeSpan.FromMinutes(1);
 
+    /// <summary>An incident stays critical this long, so that a value near the threshold does not notify repeatedly.</summary>
+    private static readonly TimeSpan DowngradeDelay = TimeSpan.FromMinutes(10);
+
     private static readonly TimeSpan AgeMax = TimeSpan.FromDays(7);
 
     /// <summary>
@@ -55,7 +58,7 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
     /// <summary>Applies the findings of an evaluation.</summary>
     /// <param name="now">Wall-clock time, for display.</param>
     /// <param name="clock">Monotonic time, for measuring durations.</param>
-    /// <returns>The incidents that opened or resolved as a result.</returns>
+    /// <returns>The incidents that opened, changed severity or resolved as a result.</returns>
     public List<Incident> Update(IEnumerable<HealthFinding> findings, DateTimeOffset now, TimeSpan clock)
     {
         _evaluatedAt = clock;
@@ -79,11 +82,18 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         foreach ((IncidentKey key, HealthFinding finding) in seen)
         {
             TrackedProblem problem = _problems[key];
+            if (finding.Level == Severity.Critical) problem.CriticalAt = clock;
+            if (problem.Incident is not { } known)
+            {
+                if (lasting.Contains(finding.Cause) && EnsureCapacity(now)) changed.Add(Begin(problem, finding));
+                continue;
+            }
 
             // Clamp a start time in the future, which was recorded by a clock that was ahead.
-            if (problem.Incident is { } known)
-                Replace(problem, WithFinding(known.Began > now ? known with { Began = now } : known, finding));
-            else if (lasting.Contains(finding.Cause) && EnsureCapacity(now)) changed.Add(Begin(problem, finding));
+            Incident current = WithFinding(known.Began > now ? known with { Began = now } : known, finding);
+            if (clock - problem.CriticalAt < DowngradeDelay) current = current with { Level = Severity.Critical };
+            Replace(problem, current);
+            if (current.Level != known.Level) changed.Add(current);
         }
 
         Pending = [.. seen.Where(s => _problems[s.Key].Incident is null).Select(static s => s.Value)];
@@ -195,6 +205,8 @@ internal sealed class IncidentTracker(HealthMonitorDocument document)
         public TimeSpan BeganAt { get; init; }
 
         public TimeSpan SeenLast { get; set; }
+
+        public TimeSpan? CriticalAt { get; set; }
 
         /// <summary>Null during the grace period.</summary>
         public Incident? Incident { get; set; }

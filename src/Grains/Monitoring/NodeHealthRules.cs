@@ -1,6 +1,7 @@
 using System.Globalization;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
+using OpSync.Contracts.Ranges;
 
 namespace OpSync.Grains.Monitoring;
 
@@ -21,15 +22,13 @@ internal static class NodeHealthRules
 
     /// <summary>The finding for when the node registry cannot be read.</summary>
     public static HealthFinding AllStatusUnavailable { get; } =
-        new(Conditions.NodeUnknown, "No node can be asked how it stands. They may get no blocks.")
-        {
-            Advice = "Look at the log, and at the database or the data directory.",
-        };
+        new(Conditions.NodeUnknown, "The node registry is unavailable. Nodes may not be receiving blocks.");
 
     /// <param name="isChainLate">
     /// True if the chain itself is lagging, in which case the problem is reported for the chain.
     /// </param>
-    public static HealthFinding? Evaluate(NodeReport node, bool isChainLate)
+    /// <param name="ranges">The chain's ranges, one of which may backfill the blocks that the node is waiting for.</param>
+    public static HealthFinding? Evaluate(NodeReport node, bool isChainLate, IReadOnlyList<RangeReport>? ranges = null)
     {
         string note = node.Note ?? "";
         HealthFinding? found = node.State switch
@@ -38,26 +37,32 @@ internal static class NodeHealthRules
             NodeState.Refusing => Down(Conditions.NodeRefusing, note),
             NodeState.Stopped => Down(Conditions.NodeStopped, note) with { GracePeriod = TimeSpan.Zero },
             NodeState.Paused => new HealthFinding(
-                Conditions.NodePaused, $"It gets no blocks, since somebody has paused it. {note}".TrimEnd())
+                Conditions.NodePaused, $"The node is paused and receives no blocks. {note}".TrimEnd())
             {
-                Advice = $"'opsync nodes resume {node.Name}' goes on.",
+                Advice = $"Resume it with 'opsync nodes resume {node.Name}'.",
                 GracePeriod = TimeSpan.Zero,
             },
-            NodeState.Syncing or NodeState.Standby
+            NodeState.Syncing or NodeState.Standby or NodeState.Waiting
                 when node.LateSeconds > LateSecondsMin && node.BlocksPerSecond > 0 => new HealthFinding(
                 Conditions.NodeCatchingUp, string.Create(
                     CultureInfo.InvariantCulture,
-                    $"It catches up: {node.Missing:N0} blocks to go, {node.BlocksPerSecond:N0} a second."))
+                    $"Catching up: {node.Missing:N0} blocks left, {node.BlocksPerSecond:N0} per second."))
                 { Advice = null },
+            NodeState.Waiting when node.LateSeconds > LateSecondsMin && IsBackfillAdvancing(node, ranges ?? []) =>
+                isChainLate ? null : CatchingUp("OpSync is backfilling the blocks that the node needs."),
+            NodeState.Syncing when node.LateSeconds > LateSecondsMin && node.IsElSyncAdvancing =>
+                CatchingUp("the client is in execution-layer sync, and its head advances when that completes."),
             NodeState.Syncing when node.LateSeconds > LateSecondsMin =>
                 Behind(node, note) with { GracePeriod = SlowCallGracePeriod },
             NodeState.Waiting or NodeState.Starting when node.LateSeconds > LateSecondsMin && !isChainLate => Behind(node, note),
             NodeState.Waiting or NodeState.Starting when node.Head is null && !isChainLate => new HealthFinding(
-                Conditions.NodeBehind, $"It gets no blocks. {note}".TrimEnd())
+                Conditions.NodeBehind, $"The node receives no blocks. {note}".TrimEnd())
             { GracePeriod = UnknownHeadGracePeriod },
             _ => null,
         };
         return found is null ? null : found with { ChainId = node.ChainId, Node = node.Name };
+
+        static HealthFinding CatchingUp(string how) => new(Conditions.NodeCatchingUp, $"Catching up: {how}") { Advice = null };
 
         HealthFinding Down(Condition condition, string reason) =>
             new(condition, reason) { Advice = null, Since = node.Since, GracePeriod = RestartGracePeriod };
@@ -65,15 +70,15 @@ internal static class NodeHealthRules
 
     /// <summary>Returns the finding for a node whose status is unavailable.</summary>
     public static HealthFinding StatusUnavailable(string node) =>
-        new(Conditions.NodeUnknown, "It cannot be asked how it stands. The log says why.")
+        new(Conditions.NodeUnknown, "The node's status is unavailable. OpSync's log has the cause.")
         {
-            Advice = $"If its settings are gone, add it again, or take it out: 'opsync nodes remove {node}'.",
+            Advice = $"If its settings are lost, add it again or run 'opsync nodes remove {node}'.",
             Node = node,
         };
 
     /// <summary>Returns the finding for a node in a rolling restart.</summary>
     public static HealthFinding InRollingRestart(NodeReport node) =>
-        new(Conditions.NodeInTurn, "It is restarted in turn.")
+        new(Conditions.NodeInTurn, "The node is in a rolling restart.")
         {
             Advice = null,
             ChainId = node.ChainId,
@@ -91,17 +96,23 @@ internal static class NodeHealthRules
         where duplicate is { Server: not null, State: NodeState.Standby }
         let first = nodes.FirstOrDefault(n => n.Server == duplicate.Server && n.Name != duplicate.Name)
         where first is not null
-        select new HealthFinding(Conditions.NodeTwice, $"It is the same client as '{first.Name}'.")
+        select new HealthFinding(Conditions.NodeTwice, $"The node is the same client as '{first.Name}'.")
         {
-            Advice = "Correct the URL of one of them, or take it out.",
             ChainId = duplicate.ChainId,
             Node = duplicate.Name,
         };
 
+    /// <summary>A backfill runs from the tip downward, so the node's head does not move until it completes.</summary>
+    private static bool IsBackfillAdvancing(NodeReport node, IReadOnlyList<RangeReport> ranges) =>
+        node.Head?.Number + 1 is { } next && ranges.Any(r => r.State == RangeState.Running && r.First <= next && next <= r.Last
+            && (r.BlocksPerSecond > 0
+                || r.Stall == StallReason.WaitingForOtherRange && ranges.Any(static other => other.BlocksPerSecond > 0)));
+
     private static HealthFinding Behind(NodeReport node, string note) => new(
         Conditions.NodeBehind,
         string.Create(
-            CultureInfo.InvariantCulture, $"It is {node.Missing:N0} blocks behind, and its head does not move. {note}").TrimEnd())
+            CultureInfo.InvariantCulture, $"The node is {node.Missing:N0} blocks behind, and its head is not advancing. {note}")
+            .TrimEnd())
     {
         IsDelay = true,
     };

@@ -21,7 +21,7 @@ internal sealed class PairAlertDeduplicator(IEnumerable<Incident> suppressed, Ti
     /// <summary>The primary evaluates health every 5 s, and its grace period may end slightly later.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(15);
 
-    private readonly Dictionary<long, (Incident Incident, TimeSpan Since, TimeSpan? ToldAt)> _suppressed =
+    private readonly Dictionary<long, (Incident Incident, TimeSpan Since, TimeSpan? AlertedAt)> _suppressed =
         suppressed.ToDictionary(static i => i.Id, i => (i, start, (TimeSpan?)null));
 
     /// <summary>Ids of the suppressed incidents.</summary>

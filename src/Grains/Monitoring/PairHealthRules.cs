@@ -11,10 +11,7 @@ internal static class PairHealthRules
         [
             new HealthFinding(
                 Conditions.PairSilent,
-                $"The second service at {other.Address} cannot be told anything: {problem}. Each looks after the nodes alone, "
-                    + "and pauses, turns and new nodes hold at one of them only.")
-            {
-                Advice = "Once they reach each other, both know again what was decided meanwhile.",
-            },
+                $"The other instance of the HA pair at {other.Address} is unreachable: {problem}. Each instance drives the nodes "
+                    + "alone, and pauses, rolling restarts and new nodes are not shared."),
         ];
 }

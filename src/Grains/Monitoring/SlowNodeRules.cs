@@ -28,14 +28,13 @@ internal static class SlowNodeRules
         {
             double executionTime = node.BlockSeconds!.Value, others = Median(known.Where(n => n != node));
             string? text = executionTime > blockTime
-                ? $"It takes {FormatSeconds(executionTime)} a block, and one comes every {FormatSeconds(blockTime)}: "
-                    + $"it cannot keep pace with its chain."
+                ? $"Block execution takes {FormatSeconds(executionTime)}, but the block time is {FormatSeconds(blockTime)}: "
+                    + $"the client cannot keep up."
                 : node.Version == slow && slow is not null
-                ? $"It takes {FormatSeconds(executionTime)} a block, as all nodes with {slow}; those with other versions take "
+                ? $"Block execution takes {FormatSeconds(executionTime)}, as on all nodes with {slow}; other versions take "
                     + $"{FormatSeconds(Median(known.Where(n => n.Version != slow)))}."
                 : executionTime > ClientFactor * others && executionTime > others + ExcessSecondsMin
-                ? $"It takes {FormatSeconds(executionTime)} a block, the others {FormatSeconds(others)}: "
-                    + $"look at its disk and its processor."
+                ? $"Block execution takes {FormatSeconds(executionTime)}; other nodes take {FormatSeconds(others)}."
                 : null;
             if (text is not null)
                 yield return new HealthFinding(executionTime > blockTime ? Conditions.NodeTooSlow : Conditions.NodeSlow, text)

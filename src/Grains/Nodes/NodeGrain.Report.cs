@@ -70,6 +70,7 @@ internal sealed partial class NodeGrain
                 ? version : null,
             ForkTimes = _driver?.Software?.ForkTimes,
             Announced = [.. (_driver?.Software?.Announced ?? []).Select(static f => new AnnouncedUpgrade(f.Name, f.Time))],
+            IsElSyncAdvancing = _driver is EngineDriver engine && engine.IsElSyncAdvancing(Now),
             HasRpc = Document.Rpc is not null,
             BlockSeconds = _executionTime.Seconds,
             Facts = _driver is { } known ? NodeFactsMapper.Map(known.Facts, _steady.ClockAdjustment) : null,

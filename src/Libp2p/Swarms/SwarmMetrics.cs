@@ -8,20 +8,20 @@ internal static class SwarmMetrics
     private static readonly Meter s_meter = new("OpSync.Libp2p");
 
     private static readonly Counter<long> s_opened =
-        s_meter.CreateCounter<long>("opsync.libp2p.connections.opened", "{connection}", "Connections that became ready.");
+        s_meter.CreateCounter<long>("opsync.libp2p.connections.opened", "{connection}", "Established connections.");
 
     private static readonly Counter<long> s_closed =
-        s_meter.CreateCounter<long>("opsync.libp2p.connections.closed", "{connection}", "Connections that ended, by reason.");
+        s_meter.CreateCounter<long>("opsync.libp2p.connections.closed", "{connection}", "Closed connections, by reason.");
 
     private static readonly Counter<long> s_handshakesFailed =
         s_meter.CreateCounter<long>(
-            "opsync.libp2p.handshakes.failed", "{handshake}", "Inbound connections that were let in and came to nothing.");
+            "opsync.libp2p.handshakes.failed", "{handshake}", "Inbound connections whose handshake failed.");
 
     private static readonly Counter<long> s_dials =
         s_meter.CreateCounter<long>("opsync.libp2p.dials", "{dial}", "Dials, by outcome.");
 
     private static readonly Counter<long> s_inbound =
-        s_meter.CreateCounter<long>("opsync.libp2p.streams.inbound", "{stream}", "Streams opened by others, by outcome.");
+        s_meter.CreateCounter<long>("opsync.libp2p.streams.inbound", "{stream}", "Streams opened by peers, by outcome.");
 
     public static void Opened(bool isInbound) =>
         s_opened.Add(1, new KeyValuePair<string, object?>("direction", isInbound ? "inbound" : "outbound"));

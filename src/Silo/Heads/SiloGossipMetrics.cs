@@ -9,7 +9,7 @@ internal static class SiloGossipMetrics
     private static readonly Meter Meter = new("OpSync.Silo");
 
     private static readonly Counter<long> Blocks = Meter.CreateCounter<long>(
-        "opsync.gossip.blocks", "{block}", "Gossiped blocks by the rule that decided on them; 'accepted' if they broke none.");
+        "opsync.gossip.blocks", "{block}", "Gossiped blocks by the validation rule that they failed, or 'accepted'.");
 
     private static readonly Histogram<double> Storing = Meter.CreateHistogram<double>(
         "opsync.gossip.store.duration",

@@ -20,20 +20,21 @@ internal sealed class SiloMetrics : IHostedService, IDisposable
             "opsync.silo.budget.used", () => budget.Used, "By",
             "Payloads in memory: read, in quarantine, or waiting for the store.");
         _meter.CreateObservableGauge(
-            "opsync.silo.budget.capacity", () => budget.Capacity, "By", "Most bytes of payloads in memory.");
+            "opsync.silo.budget.capacity", () => budget.Capacity, "By", "Memory budget for payloads.");
         _meter.CreateObservableCounter(
             "opsync.silo.store.commits", () => writer.Commits, "{commit}", "Commits of the store writer.");
         _meter.CreateObservableCounter(
             "opsync.silo.store.blocks", () => writer.Blocks, "{block}", "Blocks that the store writer made durable.");
         _meter.CreateObservableCounter("opsync.silo.served", () => serve.Served, "{block}", "Blocks sent to peers.");
         _meter.CreateObservableCounter(
-            "opsync.silo.refused", () => serve.Refused, "{request}", "Requests of peers answered with an error code.");
+            "opsync.silo.refused", () => serve.Refused, "{request}", "Peer requests that got an error response.");
         _meter.CreateObservableCounter(
             "opsync.silo.reports.dropped", () => reports.Dropped, "{report}",
-            "Outcomes of requests that never reached their range or peer.");
-        Gauge("opsync.silo.store.size", "By", "Payloads that a chain's store holds.", static r => r.Bytes);
-        Gauge("opsync.silo.store.free", "By", "What a chain's store can still take.", static r => r.Free);
-        Gauge("opsync.silo.store.days", "d", "Days until the disk is full at the chain's pace; absent if it never is.",
+            "Request outcomes that were not delivered to their range or peer grain.");
+        Gauge("opsync.silo.store.size", "By", "Size of the payloads in a chain's store.", static r => r.Bytes);
+        Gauge("opsync.silo.store.free", "By", "Free space in a chain's store.", static r => r.Free);
+        Gauge(
+            "opsync.silo.store.days", "d", "Days until the disk is full at the current growth rate; absent if it is not filling.",
             static r => r.DaysLeft);
 
         void Gauge(string name, string unit, string text, Func<StoreReport, double?> value) => _meter.CreateObservableGauge(

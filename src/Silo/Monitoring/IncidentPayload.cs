@@ -26,7 +26,7 @@ internal sealed record IncidentPayload(
             ?? (first.ChainId is { } id ? settings.Chains.GetValueOrDefault(id, $"chain {id}") : null);
         string about = subject is null ? first.Text : $"{subject}: {first.Text}";
         string text = first.Ended is { } ended
-            ? $"{settings.Service}, over after {TextOf(ended - first.Began)}: {WithoutQuestions(about)} {health.Text}"
+            ? $"{settings.Service}, resolved after {TextOf(ended - first.Began)}: {WithoutQuestions(about)} {health.DisplayText}"
             : $"{settings.Service}, {EnumText<Severity>.Of(first.Level)}: {about} {first.Advice}".TrimEnd();
         if (settings.Page is { } page) text += $" {page}";
         return new IncidentPayload(Escape(text), settings.Service, first, incidents, EnumText<HealthState>.Of(health.State));
@@ -39,10 +39,10 @@ internal sealed record IncidentPayload(
         return rest.Length == 0 ? text : string.Join(". ", rest).TrimEnd('.') + ".";
     }
 
-    /// <summary>Creates a test notification.</summary>
-    public static IncidentPayload CreateTest(WebhookSettings settings, DateTimeOffset now)
+    /// <summary>Returns a test notification in every supported format.</summary>
+    public static byte[][] WriteTest(WebhookSettings settings, DateTimeOffset now)
     {
-        const string content = "This is a trial message. Incidents come here.";
+        const string content = "This is a test notification. Incidents will be sent here.";
         Incident incident = new()
         {
             Id = 0,
@@ -52,13 +52,17 @@ internal sealed record IncidentPayload(
             Began = now,
             Ended = now,
         };
-        return new IncidentPayload(
+        IncidentPayload payload = new(
             $"{settings.Service}: {content}", settings.Service, incident, [incident], EnumText<HealthState>.Of(HealthState.Well));
+
+        // Alertmanager does not forward an alert that is already resolved.
+        byte[] alert = AlertmanagerPayload.Write([(incident with { Ended = null }, incident.Level)], settings.Service, now);
+        return [.. payload.Write(), alert];
     }
 
     /// <summary>
-    /// Serializes the notification in every supported format: the full payload for programs and most chat services, text only for
-    /// services that reject other fields (such as Google Chat), Discord, and Prometheus Alertmanager.
+    /// Serializes the notification in 3 formats: the full payload for programs and most chat services, text only for
+    /// services that reject other fields (such as Google Chat), and Discord.
     /// </summary>
     public byte[][] Write()
     {
@@ -71,9 +75,6 @@ internal sealed record IncidentPayload(
             JsonSerializer.SerializeToUtf8Bytes(
                 new DiscordPayload(plain.Length > ContentMax ? plain[..ContentMax] : plain, new Mentions([])),
                 WebhookJson.Default.DiscordPayload),
-            JsonSerializer.SerializeToUtf8Bytes(
-                Incidents.SelectMany(i => AlertmanagerPayload.Of(i, Service)).ToArray(),
-                WebhookJson.Default.AlertmanagerPayloadArray),
         ];
     }
 
@@ -100,43 +101,6 @@ internal sealed record ChatPayload(string Text);
 
 /// <summary>The payload for Discord, with mentions disabled.</summary>
 internal sealed record DiscordPayload(string Content, [property: JsonPropertyName("allowed_mentions")] Mentions Allowed);
-
-/// <summary>The payload for Alertmanager's <c>/api/v2/alerts</c>.</summary>
-internal sealed record AlertmanagerPayload(
-    IReadOnlyDictionary<string, string> Labels, IReadOnlyDictionary<string, string> Annotations, DateTimeOffset StartsAt,
-    DateTimeOffset EndsAt)
-{
-    /// <summary>Alertmanager resolves an alert that is not resent within 5 minutes, unless it has an explicit end time.</summary>
-    private static readonly TimeSpan ActiveDurationMax = TimeSpan.FromDays(30), TestDuration = TimeSpan.FromMinutes(5);
-
-    /// <summary>
-    /// Alertmanager identifies an alert by its labels. An incident's severity may have changed since it began, so it is resolved
-    /// for both severities.
-    /// </summary>
-    public static AlertmanagerPayload[] Of(Incident incident, string service) =>
-        incident is { Ended: not null, Level: > Severity.Notice }
-            ? [Of(incident, Severity.Critical, service), Of(incident, Severity.Warning, service)]
-            : [Of(incident, incident.Level, service)];
-
-    private static AlertmanagerPayload Of(Incident incident, Severity level, string service)
-    {
-        Dictionary<string, string> labels = new()
-        {
-            ["alertname"] = incident.Code,
-            ["severity"] = EnumText<Severity>.Of(level),
-            ["service"] = service,
-        };
-        if (incident.ChainId is { } chain) labels["chain"] = string.Create(CultureInfo.InvariantCulture, $"{chain}");
-        if (incident.Node is { } node) labels["node"] = node;
-        if (incident.Peer is { } peer) labels["peer"] = peer;
-        Dictionary<string, string> content = new() { ["summary"] = incident.Text };
-        if (incident.Advice is { } advice) content["description"] = advice;
-        DateTimeOffset end = incident.Id == 0
-            ? incident.Began + TestDuration
-            : incident.Ended ?? incident.Began + ActiveDurationMax;
-        return new AlertmanagerPayload(labels, content, incident.Began, end);
-    }
-}
 
 /// <summary>The mention types that Discord may notify.</summary>
 internal sealed record Mentions(string[] Parse);

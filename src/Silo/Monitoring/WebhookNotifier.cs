@@ -34,35 +34,45 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
         Reload(settings);
     }
 
-    /// <summary>Applies new settings. Receivers that remain configured keep their queued notifications.</summary>
+    /// <summary>Applies new settings. A new receiver gets the open incidents with the next health evaluation.</summary>
     public void Reload(WebhookSettings settings)
     {
-        IEnumerable<(Uri, NotificationKind)> wanted = settings.Urls.Select(static u => (u, NotificationKind.Incidents));
-        if (settings.Heartbeat is { } heartbeat) wanted = wanted.Append((heartbeat, NotificationKind.Heartbeats));
+        IEnumerable<(Uri, bool)> wanted = settings.Urls.Select(static u => (u, false));
+        if (settings.Heartbeat is { } heartbeat) wanted = wanted.Append((heartbeat, true));
         lock (_lock)
         {
             Line[] before = _targets;
             _settings = settings;
-            _targets = [.. wanted.Select(w => Array.Find(before, l => (l.Url, l.Kind) == w) ?? Begin(w))];
+            _targets = [.. wanted.Select(w => Array.Find(before, l => (l.Url, l.Outbox is HeartbeatOutbox) == w) ?? Begin(w))];
             foreach (Line gone in before.Except(_targets)) gone.Stop.Cancel();
         }
     }
 
     /// <inheritdoc/>
-    public bool HasReceivers =>
-        Array.Exists(_targets, static l => l.Kind == NotificationKind.Incidents && l.Receiver.IsResponding);
+    public bool HasReceivers => Array.Exists(_targets, static l => l is { Outbox: IncidentOutbox, Receiver.IsResponding: true });
 
     /// <inheritdoc/>
-    public void Notify(IReadOnlyList<Incident> incidents, HealthSummary health)
+    public IReadOnlySet<long> Publish(IReadOnlyList<Incident> incidents, HealthSummary health)
     {
-        Line[] targets = Array.FindAll(_targets, static l => l.Kind == NotificationKind.Incidents);
-        if (incidents[0].Level < Severity.Warning || targets.Length == 0) return;
-        byte[][] formats = IncidentPayload.Of(incidents, health, _settings).Write();
-        foreach (Line target in targets) target.Receiver.Add(formats);
+        HashSet<long> undelivered = [];
+        foreach (Line target in _targets)
+        {
+            if (target.Outbox is not IncidentOutbox outbox) continue;
+            undelivered.UnionWith(outbox.Update(incidents, health));
+            target.Receiver.Wake();
+        }
+
+        return undelivered;
     }
 
     /// <inheritdoc/>
-    public void SendHeartbeat() => Array.Find(_targets, static l => l.Kind == NotificationKind.Heartbeats)?.Receiver.Add([]);
+    public void SendHeartbeat()
+    {
+        if (Array.Find(_targets, static l => l.Outbox is HeartbeatOutbox) is not { Outbox: HeartbeatOutbox outbox } target)
+            return;
+        outbox.Add();
+        target.Receiver.Wake();
+    }
 
     /// <inheritdoc/>
     public override void Dispose()
@@ -79,15 +89,17 @@ internal sealed class WebhookNotifier : BackgroundService, IIncidentNotifier
         Reload(new WebhookSettings());
     }
 
-    private Line Begin((Uri Url, NotificationKind Kind) wanted)
+    private Line Begin((Uri Url, bool IsHeartbeat) wanted)
     {
-        WebhookReceiver receiver = new(wanted.Url, _keys, wanted.Kind, _http, _time, _log);
+        WebhookReceiver receiver = new(wanted.Url, _keys, _http, _time, _log);
+        IOutbox outbox = wanted.IsHeartbeat ? new HeartbeatOutbox(_time) : new IncidentOutbox(() => _settings, _time);
         CancellationTokenSource stop = new();
         _ = Loop.RunPeriodicAsync(
-            RetryAfter, _time, receiver.RunAsync, e => Log.Failed(_log, nameof(WebhookNotifier), e), stop.Token);
-        return new Line(wanted.Url, wanted.Kind, receiver, stop);
+            RetryAfter, _time, token => receiver.RunAsync(outbox, token),
+            e => Log.Failed(_log, nameof(WebhookNotifier), e), stop.Token);
+        return new Line(wanted.Url, outbox, receiver, stop);
     }
 
-    /// <summary>A receiver and the cancellation source of its delivery loop.</summary>
-    private sealed record Line(Uri Url, NotificationKind Kind, WebhookReceiver Receiver, CancellationTokenSource Stop);
+    /// <summary>A receiver, its outbox and the cancellation source of its delivery loop.</summary>
+    private sealed record Line(Uri Url, IOutbox Outbox, WebhookReceiver Receiver, CancellationTokenSource Stop);
 }

@@ -8,21 +8,22 @@ using OpSync.Silo.Http;
 
 namespace OpSync.Silo.Monitoring;
 
-/// <summary>Delivers notifications to one receiver, in order. A failing notification blocks those behind it.</summary>
+/// <summary>Delivers notifications to one receiver, and retries with exponential backoff.</summary>
 /// <param name="url">The receiver's URL.</param>
 /// <param name="keys">Per-server request headers.</param>
-/// <param name="kind">The type of notification.</param>
 internal sealed class WebhookReceiver(
-    Uri url, ReloadableOptions<ServerHeaders> keys, NotificationKind kind, HttpMessageInvoker http, TimeProvider time,
-    ILogger log)
+    Uri url, ReloadableOptions<ServerHeaders> keys, HttpMessageInvoker http, TimeProvider time, ILogger log)
 {
     /// <summary>Timeout for one request.</summary>
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan BackoffFirst = TimeSpan.FromSeconds(1), BackoffMax = TimeSpan.FromMinutes(5);
+    /// <summary>The maximum is short enough that alerts do not expire in an Alertmanager that missed a request.</summary>
+    private static readonly Backoff s_retry = new(TimeSpan.FromSeconds(1), IncidentOutbox.ResendInterval);
 
-    private readonly Channel<(byte[][] Forms, long ToldAt)> _waiting = Channel.CreateBounded<(byte[][], long)>(
-        new BoundedChannelOptions(kind.WaitingMax) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
+    private static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(5);
+
+    private readonly Channel<bool> _wake =
+        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
     private TimeSpan _backoff;
 
@@ -32,62 +33,58 @@ internal sealed class WebhookReceiver(
     /// <summary>The receiver's scheme and host, without parts that may be secret.</summary>
     private string Name => url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
-    /// <summary>Queues a notification.</summary>
-    /// <param name="formats">
-    /// The notification in every supported format, most complete first; empty for a request without a body.
-    /// </param>
-    public void Add(byte[][] formats) => _waiting.Writer.TryWrite((formats, time.GetTimestamp()));
+    /// <summary>Signals that the outbox may have a notification.</summary>
+    public void Wake() => _wake.Writer.TryWrite(true);
 
     /// <summary>Sends one notification immediately.</summary>
     /// <returns>The error, or null on success.</returns>
     public async Task<string?> TryAsync(byte[][] formats, CancellationToken stop) =>
-        (await SendAsync(formats, stop).ConfigureAwait(false))?.Problem;
+        (await SendAsync(formats, stop).ConfigureAwait(false)).Failure?.Problem;
 
-    /// <summary>Delivers queued notifications until canceled.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    /// <summary>Delivers the notifications of an outbox until canceled.</summary>
+    public async Task RunAsync(IOutbox outbox, CancellationToken stop)
     {
-        await foreach ((byte[][] formats, long queuedAt) in _waiting.Reader.ReadAllAsync(stop).ConfigureAwait(false))
+        while (await _wake.Reader.ReadAsync(stop).ConfigureAwait(false))
         {
-            while (await SendAsync(formats, stop).ConfigureAwait(false) is { } failure)
+            while (outbox.Next() is { } next)
             {
-                bool isFinal = failure.IsFinal && formats.Length > 0;   // the payload itself was rejected
-                TimeSpan delay = isFinal ? default : NextBackoff(failure);
-                if (isFinal || time.GetElapsedTime(queuedAt) + delay > kind.GiveUpAfter)
+                (byte[]? accepted, Refusal? failure) = await SendAsync(next.Formats, stop).ConfigureAwait(false);
+                if (failure is null)
                 {
-                    if (formats.Length > 0) Log.IncidentNotDelivered(log, Name, failure.Problem);
-                    break;
+                    if (_backoff != default) Log.WebhookRecovered(log, Name, outbox.Name);
+                    _backoff = default;
+                    next.OnDone(accepted);
                 }
-
-                await Task.Delay(delay, time, stop).ConfigureAwait(false);
+                else if (failure.IsFinal && next.Formats.Length > 0)   // the payload itself was rejected
+                {
+                    Log.IncidentNotDelivered(log, Name, failure.Problem);
+                    next.OnDone(null);
+                }
+                else
+                {
+                    if (_backoff == default) Log.WebhookFailed(log, Name, outbox.Name, failure.Problem);
+                    _backoff = s_retry.Next(_backoff);
+                    TimeSpan requested = failure.Wait < RetryAfterMax ? failure.Wait : RetryAfterMax;
+                    await Task.Delay(requested > _backoff ? requested : _backoff, time, stop).ConfigureAwait(false);
+                }
             }
         }
     }
 
-    /// <summary>Returns the next retry delay. The backoff doubles until a delivery succeeds.</summary>
-    private TimeSpan NextBackoff(Refusal failure)
-    {
-        if (_backoff == default) Log.WebhookFailed(log, Name, kind.Name, failure.Problem);
-        _backoff = new Backoff(BackoffFirst, BackoffMax).Next(_backoff);
-        return failure.Wait > _backoff ? Shorter(failure.Wait, BackoffMax) : _backoff;
-    }
-
-    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
-
     /// <summary>
     /// Makes one delivery attempt. Some chat services reject unknown fields, so a rejected payload is resent in the next format.
     /// </summary>
-    /// <returns>The failure, or null on success.</returns>
-    private async Task<Refusal?> SendAsync(byte[][] formats, CancellationToken stop)
+    private async Task<(byte[]? Accepted, Refusal? Failure)> SendAsync(byte[][] formats, CancellationToken stop)
     {
         Refusal? first = null;
         foreach (byte[]? body in formats.Length > 0 ? formats : (byte[]?[])[null])
         {
             Refusal? failure = await SendAsync(body, stop).ConfigureAwait(false);
-            if (failure is not { IsFinal: true }) return failure;
+            if (failure is not { IsFinal: true }) return (failure is null ? body : null, failure);
             first ??= failure;
         }
 
-        return first;
+        return (null, first);
     }
 
     private async Task<Refusal?> SendAsync(byte[]? body, CancellationToken stop)
@@ -106,17 +103,14 @@ internal sealed class WebhookReceiver(
         try
         {
             using HttpResponseMessage response = await http.SendAsync(request, either.Token).ConfigureAwait(false);
-            if (!response.IsSuccessStatusCode) return Refusal.Of(response);
-            if (_backoff != default) Log.WebhookRecovered(log, Name, kind.Name);
-            _backoff = default;
-            return null;
+            return response.IsSuccessStatusCode ? null : Refusal.Of(response);
         }
         catch (Exception e) when (
             e is HttpRequestException or IOException or OperationCanceledException && !stop.IsCancellationRequested)
         {
             return new Refusal(
                 deadline.IsCancellationRequested
-                    ? $"no answer within {ResponseTimeout.TotalSeconds:F0} s"
+                    ? $"no response within {ResponseTimeout.TotalSeconds:F0} s"
                     : ConnectionErrorMessages.Describe(e));
         }
     }
@@ -128,8 +122,8 @@ internal sealed class WebhookReceiver(
     private sealed record Refusal(string Problem, bool IsFinal = false, TimeSpan Wait = default)
     {
         public static Refusal Of(HttpResponseMessage response) => new(
-            (int)response.StatusCode is >= 300 and < 400 ? "it has moved: name its new address"
-                : $"it answers with HTTP status {(int)response.StatusCode}",
+            (int)response.StatusCode is >= 300 and < 400 ? "the URL redirects; configure the new URL"
+                : $"HTTP status {(int)response.StatusCode}",
             response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge
                 or HttpStatusCode.UnprocessableEntity,
             response.Headers.RetryAfter?.Delta ?? default);

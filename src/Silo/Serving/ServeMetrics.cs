@@ -13,15 +13,15 @@ internal sealed class ServeMetrics : IDisposable
     /// <param name="measure">Reads the limits: name, present use, configured value.</param>
     public ServeMetrics(Func<IEnumerable<(string Limit, long Used, long Max)>> measure)
     {
-        _responses = _meter.CreateCounter<long>("opsync.serve.answers", "{answer}", "Answers sent, by result code.");
+        _responses = _meter.CreateCounter<long>("opsync.serve.answers", "{answer}", "Responses sent to peers, by result code.");
         _refusals = _meter.CreateCounter<long>(
-            "opsync.serve.limit.refusals", "{refusal}", "Requests refused or ended at a limit, by limit.");
+            "opsync.serve.limit.refusals", "{refusal}", "Requests rejected or aborted at a limit, by limit.");
         _meter.CreateObservableGauge(
             "opsync.serve.limit.used", () => measure().Select(static m => Labelled(m.Used, m.Limit)),
-            null, "Present use, by limit.");
+            null, "Current usage, by limit.");
         _meter.CreateObservableGauge(
             "opsync.serve.limit.max", () => measure().Select(static m => Labelled(m.Max, m.Limit)),
-            null, "Configured value, by limit.");
+            null, "Configured maximum, by limit.");
     }
 
     /// <summary>Records a response.</summary>

@@ -84,6 +84,9 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         return what + warning;
     }
 
+    /// <summary>True if the client reports sync stages, and they have advanced recently.</summary>
+    public bool IsAdvancing(Instant now) => _isStaged && now - _movedAt < StageMax;
+
     /// <summary>What to do next.</summary>
     public NodeStep Next(BlockId top, Instant now)
     {

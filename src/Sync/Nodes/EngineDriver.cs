@@ -60,6 +60,9 @@ public sealed class EngineDriver : NodeDriver
         if (Refused is not null) Reconnects++;   // it may have been mended while nobody looked
     }
 
+    /// <summary>True while the client reports progress in execution-layer sync.</summary>
+    public bool IsElSyncAdvancing(Instant now) => _elSync.IsAdvancing(now);
+
     public override bool IsSoleDriver => _failover.IsSoleDriver;
 
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>

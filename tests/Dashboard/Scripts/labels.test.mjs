@@ -17,11 +17,11 @@ const chains = names => names.map((name, i) => chain(now, { name, chainId: i + 1
 
 test('The head has the verdict of the service, its worst level, and how much of the fleet is at the tip', () => {
   const nodes = [node(now, {}), node(now, { name: 'b' })], down = incident(now, { level: 'critical', node: 'b', began: 60 });
-  assert.deepEqual(headline({ verdict: verdict([]), nodes, chains: chains(['a']) }, live), { tone: 'good', title: 'All is well.',
+  assert.deepEqual(headline({ verdict: verdict([]), nodes, chains: chains(['a']) }, live), { tone: 'good', title: 'Healthy.',
     more: 'All 2 nodes are at the tip. a is live.' });
   nodes[1].state = 'unreachable';
   const told = headline({ verdict: verdict([down]), nodes, chains: chains(['a', 'b', 'c']) }, live);
-  assert.deepEqual(told, { tone: 'bad', title: 'One thing is not well.',
+  assert.deepEqual(told, { tone: 'bad', title: 'Unhealthy: 1 problem.',
     more: '1 of 2 nodes is at the tip. a, b and c are live.' });
   assert.equal(headline({ verdict: verdict([{ ...down, level: 'warning' }]), nodes, chains: [] }, live).tone, 'warn');
   assert.equal(headline({ verdict: verdict([{ ...down, level: 'notice' }]), nodes, chains: [] }, live).tone, 'good');

@@ -42,6 +42,6 @@ public sealed class DamagedPeerTests(SharedChains chains)
         Assert.Equal([ids[1]], known["items"]!.AsArray().Select(static p => (string)p!["peerId"]!));
         Assert.Equal(0, await service.StopAsync());
         Assert.Contains(ids[0], await service.Errors, StringComparison.Ordinal);
-        Assert.Contains("node spoilt is left out", await service.Errors, StringComparison.Ordinal);
+        Assert.Contains("Skipped the configured node spoilt", await service.Errors, StringComparison.Ordinal);
     }
 }

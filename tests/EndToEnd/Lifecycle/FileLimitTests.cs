@@ -58,8 +58,8 @@ public sealed class FileLimitTests(SharedChains chains)
         }
 
         string log = await errors;
-        Assert.Contains("may open 1024 files, so 512 callers", log, StringComparison.Ordinal);
-        Assert.Contains("512 callers are connected, and further ones are refused", log, StringComparison.Ordinal);
+        Assert.Contains("limit of 1024 allows only 512 HTTP connections", log, StringComparison.Ordinal);
+        Assert.Contains("limit of 512 HTTP connections; rejecting new ones", log, StringComparison.Ordinal);
     }
 
     /// <summary>Asks whether the service is ready, and keeps the connection.</summary>

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OpSync.EndToEnd.Kit;
@@ -45,6 +47,27 @@ public sealed partial class LogTests(SharedChains chains)
         Assert.Equal(2, result.ExitCode);
         Assert.Equal(["Warning", "Critical"], lines.Select(static l => (string?)JsonNode.Parse(l)!["LogLevel"]));
         Assert.Contains("interop_time", (string?)JsonNode.Parse(lines[0])!["Message"], StringComparison.Ordinal);
+    }
+
+    [Long]
+    [Theory]
+    [InlineData(false, true, "^<4>.*\n<2>")]
+    [InlineData(true, true, "^<4>\\{.*\n<2>\\{")]
+    [InlineData(true, false, "^\\{.*\n\\{")]   // the variable was inherited, but the output goes elsewhere
+    public async Task Log_lines_have_a_priority_only_if_standard_error_is_the_journal(bool json, bool isJournal, string expected)
+    {
+        Skip.UnlessLinux();
+        using TempDirectory temp = new();
+        using TcpListener taken = new(IPAddress.Loopback, 0);
+        taken.Start();
+        string stream = isJournal ? "$(stat -L -c %d:%i /proc/$$/fd/2)" : "1:1";
+        Opsync.Result result = await Opsync.RunBehindAsync(   // a warning about a hardfork's old name, then a fatal error
+            ["sh", "-c", $"JOURNAL_STREAM={stream} exec \"$@\"", "sh"],
+            [
+                "up", "--rollup", DevnetBlocks.Rollup, "--data-dir", temp["data"], "--p2p-listen", "none",
+                "--http-listen", $"{taken.LocalEndpoint}", "--set", json ? "log.json=true" : "log.json=false",
+            ]);
+        Assert.Matches(expected, result.Error);
     }
 
     [Long]

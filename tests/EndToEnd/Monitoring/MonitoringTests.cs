@@ -58,7 +58,7 @@ public sealed partial class MonitoringTests : IDisposable
         JsonArray groups = (await prometheus.GetAsync("rules"))["groups"]!.AsArray();
         JsonNode[] rules = [.. groups.SelectMany(static g => g!["rules"]!.AsArray())!];
         Assert.True(rules.Length >= 15);
-        string[] panels = [.. await PanelsAsync()];
+        string[] panels = [.. Prometheus.DashboardQueries().Select(static q => q.Query)];
         Assert.True(panels.Length >= 20);
         string[] all = [.. panels.Concat(rules.SelectMany(static r => Needs((string)r["query"]!))).Distinct()];
         await TestTime.UntilAsync(
@@ -92,16 +92,6 @@ public sealed partial class MonitoringTests : IDisposable
         Assert.True(process.ExitCode == 0, output + await errors);
     }
 
-    /// <summary>The expressions of the dashboard, for every chain and node.</summary>
-    private static async Task<IEnumerable<string>> PanelsAsync()
-    {
-        JsonNode dashboard = JsonNode.Parse(
-            await File.ReadAllTextAsync(RepositoryRoot.Combine("deploy", "monitoring", "grafana.json"), Token))!;
-        return dashboard["panels"]!.AsArray().SelectMany(static p => p!["targets"]?.AsArray() ?? []).Select(
-            static t => ((string)t!["expr"]!).Replace("$__rate_interval", "10s", StringComparison.Ordinal)
-                .Replace("$chain", ".+", StringComparison.Ordinal).Replace("$node", ".+", StringComparison.Ordinal));
-    }
-
     /// <summary>Asks for each metric of an alert, with each label that it selects by, and each one that it groups by.</summary>
     private static IEnumerable<string> Needs(string query)
     {
@@ -128,59 +118,4 @@ public sealed partial class MonitoringTests : IDisposable
 
     [GeneratedRegex(@"\b(?:by|on) \(([a-z_, ]+)\)")]
     private static partial Regex Grouping();
-
-    /// <summary>A Prometheus that reads one service every second.</summary>
-    private sealed class Prometheus(Process process, HttpClient http) : IDisposable
-    {
-        public static async Task<Prometheus> StartAsync(string directory, string target)
-        {
-            string config = Path.Combine(directory, "prometheus.yaml"), listen = $"127.0.0.1:{FreePort.Find()}";
-            await File.WriteAllTextAsync(
-                config, $$"""
-                global: { scrape_interval: 1s, evaluation_interval: 1s }
-                rule_files: ["{{RepositoryRoot.Combine("deploy", "monitoring", "alerts.yaml")}}"]
-                scrape_configs: [{ job_name: opsync, static_configs: [{ targets: ["{{target}}"] }] }]
-                """, Token);
-            Process process = Process.Start(
-                "prometheus",
-                [
-                    $"--config.file={config}", $"--storage.tsdb.path={Path.Combine(directory, "prometheus")}",
-                    $"--web.listen-address={listen}", "--log.level=error",
-                ]);
-            Prometheus started = new(process, new HttpClient { BaseAddress = new Uri($"http://{listen}/api/v1/") });
-            await TestTime.UntilAsync(started.IsUpAsync, static isUp => isUp);
-            return started;
-        }
-
-        public async Task<JsonNode> GetAsync(string path)
-        {
-            JsonNode answer = (await http.GetFromJsonAsync<JsonNode>(path, Token))!;
-            return answer["data"]!;
-        }
-
-        /// <summary>The series that an expression gives now.</summary>
-        public async Task<JsonArray> AskAsync(string query) =>
-            (await GetAsync($"query?query={Uri.EscapeDataString(query)}"))["result"]!.AsArray();
-
-        public void Dispose()
-        {
-            http.Dispose();
-            if (!process.HasExited) process.Kill();
-            process.WaitForExit();
-            process.Dispose();
-        }
-
-        private async Task<bool> IsUpAsync()
-        {
-            Assert.False(process.HasExited);
-            try
-            {
-                return (await AskAsync("up == 1")).Count > 0;
-            }
-            catch (HttpRequestException)
-            {
-                return false;
-            }
-        }
-    }
 }

@@ -97,10 +97,10 @@ public sealed class CatchUpEstimatorTests
             new(Conditions.RangeStalled, "One range.") { IsDelay = true },
             new(Conditions.SourceSilent, "10.0.0.7:9545 does not answer. Start it."),
         ];
-        Assert.Equal("Not all is well yet: 10.0.0.7:9545 does not answer.", CatchUpEstimator.Describe([s_behind], begun));
+        Assert.Equal("Possible problem: 10.0.0.7:9545 does not answer.", CatchUpEstimator.Describe([s_behind], begun));
         Assert.Null(CatchUpEstimator.Describe([s_well], begun[..1]));
         HealthFinding unknown = new(Conditions.TipUnknown, "No block of the tip was heard yet.") { IsDelay = true };
-        Assert.Equal("Not all is well yet: No block of the tip was heard yet.", CatchUpEstimator.Describe([s_well], [unknown]));
+        Assert.Equal("Possible problem: No block of the tip was heard yet.", CatchUpEstimator.Describe([s_well], [unknown]));
     }
 
     private static (string, HealthState, bool) Told(string? delay)

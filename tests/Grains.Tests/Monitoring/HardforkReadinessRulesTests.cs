@@ -18,7 +18,7 @@ public sealed class HardforkReadinessRulesTests
         HealthFinding found = Judge(fleet, daysBefore: 14)!;
         Assert.Equal((Severity.Warning, "forkUnknown"), (found.Level, found.Code));
         Assert.Equal(
-            "Lagoon begins in 14 days. 37 of 40 nodes know it; replica-7, replica-9 and replica-12 do not: upgrade them.",
+            "Lagoon activates in 14 days. 37 of 40 nodes are ready; replica-7, replica-9 and replica-12 are not.",
             found.Text);
         Assert.Equal(Severity.Critical, Judge(fleet, daysBefore: 1)!.Level);
         Assert.Null(Judge(fleet, daysBefore: 60));
@@ -31,7 +31,7 @@ public sealed class HardforkReadinessRulesTests
     {
         HealthFinding found = Judge([Node("replica-1", [s_lagoon]), Node("replica-2", null)], daysBefore: 14)!;
         Assert.Equal((Severity.Notice, "forkUnasked"), (found.Level, found.Code));
-        Assert.Contains("Whether replica-2 knows it", found.Text, StringComparison.Ordinal);
+        Assert.Contains("readiness of replica-2 is unknown", found.Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -53,9 +53,26 @@ public sealed class HardforkReadinessRulesTests
         NodeReport node = Node("replica-1", [1, s_lagoon, time]) with { Announced = [new AnnouncedUpgrade("Everest", time)] };
         Assert.Null(Judge([node], daysBefore: 14));
         Assert.Equal(
-            "Everest begins in 13 days. 1 of 2 nodes know it; replica-2 does not: upgrade it.",
+            "Everest activates in 13 days. 1 of 2 nodes are ready; replica-2 is not.",
             Judge([node, Node("replica-2", [1, s_lagoon])], daysBefore: 14)!.Text);
     }
+
+    [Theory]
+    [InlineData(-60 * 24 + 20, 60, Severity.Critical)]   // postponed by 2 months; the node's old time is 20 h away
+    [InlineData(-24, 14, Severity.Warning)]
+    [InlineData(90 * 24, 1, Severity.Critical)]          // the node's time is later, so it misses the chain's
+    [InlineData(20 + 24, -1, Severity.Critical)]         // canceled: the chain has no further hardfork
+    public void Node_with_another_hardfork_time_is_named_with_that_time(int hoursOff, int daysBefore, Severity level)
+    {
+        ulong own = (ulong)((long)s_lagoon + hoursOff * 3_600L);
+        HealthFinding found = Judge([Node("replica-1", [1, s_lagoon]), Node("replica-2", [1, own])], daysBefore)!;
+        Assert.Equal(("forkTimeMismatch", level), (found.Code, found.Level));
+        Assert.Matches($@"^replica-2 plans a hardfork at [-\d]+ [:\d]+ UTC \({own}\)\. The chain", found.Text);
+    }
+
+    [Fact]
+    public void Hardfork_times_that_are_distant_or_mean_never_are_not_reported() =>
+        Assert.Null(Judge([Node("replica-1", [s_lagoon, s_lagoon + 90 * 86_400, ulong.MaxValue])], daysBefore: 1));
 
     private static HealthFinding? Judge(NodeReport[] nodes, int daysBefore) => HardforkReadinessRules.Evaluate(
         Networks.OpMainnet, nodes, DateTimeOffset.FromUnixTimeSeconds((long)s_lagoon).AddDays(-daysBefore)).SingleOrDefault();

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using OpSync.Contracts.Monitoring;
 using OpSync.Contracts.Nodes;
@@ -17,8 +16,7 @@ public sealed class HealthMonitorGrainTests
     [Fact]
     public async Task Trouble_is_told_everywhere_and_outlives_the_silo()
     {
-        ConcurrentQueue<Incident> told = [];
-        Outlet outlet = new(told);
+        Notifier outlet = new();
         await using World world = await World.StartAsync(new WorldOptions
         {
             Services = s => s.AddSingleton<IIncidentNotifier>(outlet),
@@ -30,7 +28,7 @@ public sealed class HealthMonitorGrainTests
             async () => !(await world.Grains.GetHealthMonitor().Evaluate()).Ok, "Nobody sees that the disk is full.");
         Incident full = Assert.Single((await world.Grains.GetHealthMonitor().Evaluate()).Troubles);
         Assert.Equal(("storeFull", "The disk is full.", TestChain.Id), (full.Code, full.Text, full.ChainId));
-        Assert.Equal(full, Assert.Single(told));
+        Assert.Equal(full, Assert.Single(outlet.Published));
         Assert.Equal(1, outlet.Beats);
 
         await world.KillAsync();
@@ -48,8 +46,8 @@ public sealed class HealthMonitorGrainTests
             [new("rpc.example", time.GetUtcNow().AddDays(20)), new("node.example", time.GetUtcNow().AddDays(-1))], time.Elapsed);
         HealthFinding found = Assert.Single(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
         Assert.Equal(
-            (Severity.Critical, "2 certificates run out: node.example, which ended on 2026-11-30; "
-                + "rpc.example, which ends on 2026-12-21."), (found.Level, found.Text));
+            (Severity.Critical, "2 certificates need renewal: node.example expired on 2026-11-30; "
+                + "rpc.example expires on 2026-12-21."), (found.Level, found.Text));
         time.Advance(TimeSpan.FromMinutes(5));
         Assert.Empty(judge.Evaluate(time.GetUtcNow(), time.Elapsed));
 
@@ -124,15 +122,49 @@ public sealed class HealthMonitorGrainTests
         Assert.Equal(0, (await world.Grains.GetHistory(TestChain.Id).Get(1)).BlocksPerSecond[^1]);
     }
 
-    private sealed class Outlet(ConcurrentQueue<Incident> told) : IIncidentNotifier
+    [Fact]
+    public async Task Undelivered_resolution_is_published_after_a_restart_until_it_is_delivered()
+    {
+        ShiftedTime time = new();
+        Notifier notifier = new() { IsDown = true };
+        await using World world = await World.StartAsync(
+            new WorldOptions { Time = time, Services = s => s.AddSingleton<IIncidentNotifier>(notifier) });
+        await world.Grains.GetHealthMonitor().ReportConfiguration(new ConfigReloadStatus("", "Bad.", [], []));
+        await UntilPublishedAsync(static all => all is [{ Ended: null }]);
+        await world.Grains.GetHealthMonitor().ReportConfiguration(new ConfigReloadStatus("", null, [], []));
+        await UntilPublishedAsync(static all => all is [{ Ended: not null }]);
+
+        await world.KillAsync();
+        notifier.Published = [];
+        await world.StartSiloAsync();
+        await UntilPublishedAsync(static all => all is [{ Code: "configurationMistake", Ended: not null }]);
+        notifier.IsDown = false;
+        await UntilPublishedAsync(static all => all is []);
+
+        Task UntilPublishedAsync(Func<IReadOnlyList<Incident>, bool> condition) => World.UntilAsync(
+            async () =>
+            {
+                time.Skip(TimeSpan.FromSeconds(10));
+                await world.Grains.GetHealthMonitor().Evaluate();
+                return condition(notifier.Published);
+            },
+            () => string.Join(", ", notifier.Published));
+    }
+
+    private sealed class Notifier : IIncidentNotifier
     {
         public int Beats { get; private set; }
 
+        public bool IsDown { get; set; }
+
+        public IReadOnlyList<Incident> Published { get; set; } = [];
+
         public void SendHeartbeat() => Beats++;
 
-        public void Notify(IReadOnlyList<Incident> incidents, HealthSummary verdict)
+        public IReadOnlySet<long> Publish(IReadOnlyList<Incident> incidents, HealthSummary health)
         {
-            foreach (Incident incident in incidents) told.Enqueue(incident);
+            Published = incidents;
+            return incidents.Where(_ => IsDown).Select(static i => i.Id).ToHashSet();
         }
     }
 }

@@ -42,7 +42,7 @@ public sealed class HealthRulesTests
 
     [Theory]
     [InlineData(1, null)]
-    [InlineData(9, "New blocks come 9 s late. The sequencer or the way from it is slow, not the nodes.")]
+    [InlineData(9, "New blocks arrive 9 s late. The nodes are not the cause.")]
     public void Blocks_that_come_late_are_no_fault_of_the_nodes(int seconds, string? text)
     {
         L2BlockRef block = new(TestChain.Right.IdAt(9), TestChain.Right[9].ParentHash, TestChain.Right[9].Timestamp, null, 0);
@@ -76,7 +76,7 @@ public sealed class HealthRulesTests
             Ranges = [s_stalled with { StallText = "", BlocksPerSecond = 500 }],
         };
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(look, s_now));
-        Assert.Equal((Severity.Notice, "It catches up: 12,000 blocks to go, 500 a second."), (found.Level, found.Text));
+        Assert.Equal((Severity.Notice, "Catching up: 12,000 blocks left, 500 per second."), (found.Level, found.Text));
     }
 
     /// <summary>The cause stands where the trouble is told.</summary>
@@ -85,7 +85,7 @@ public sealed class HealthRulesTests
     {
         HealthFinding silent = Assert.Single(ChainHealthRules.Evaluate(
             s_well with { Chain = s_alone, Heads = s_live with { State = FollowState.Behind, Text = "It is old." } }, s_now));
-        Assert.Equal("It is old. The only peer cannot be asked: a is away.", silent.Text);
+        Assert.Equal("It is old. The only peer is unusable: a is away.", silent.Text);
         HealthFinding wanted = Assert.Single(
             ChainHealthRules.Evaluate(s_well with { Chain = s_alone, Ranges = [s_stalled] }, s_now));
         Assert.Equal(("noPeers", Severity.Critical), (wanted.Code, wanted.Level));
@@ -109,7 +109,7 @@ public sealed class HealthRulesTests
         };
         HealthFinding[] found = [.. ChainHealthRules.Evaluate(s_well with { Heads = heads }, s_now)];
         Assert.Equal(codes, string.Join(",", found.Select(static f => f.Code)));
-        if (signer is not null) Assert.StartsWith("New blocks go on, but", found[0].Advice, StringComparison.Ordinal);
+        if (signer is not null) Assert.StartsWith("New blocks still arrive, but", found[0].Advice, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class HealthRulesTests
         RangeReport lacking = s_stalled with { Stall = StallReason.NobodyHasHeight, StallText = "Nobody has it." };
         RangeReport waiting = s_stalled with { Stall = StallReason.WaitingForOtherRange, StallText = "Another one does." };
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = [lacking, waiting] }, s_now));
-        Assert.Equal("The range of blocks 1 to 2,000 gets none. Nobody has it.", found.Text);
+        Assert.Equal("The range of blocks 1 to 2,000 is stalled. Nobody has it.", found.Text);
         Assert.Equal(lacking.Id, found.Range);
     }
 
@@ -134,7 +134,7 @@ public sealed class HealthRulesTests
             s_stalled with { Stall = StallReason.StoreSlow, StallText = "The store is slow." },
         ];
         HealthFinding found = Assert.Single(ChainHealthRules.Evaluate(s_well with { Ranges = many }, s_now));
-        Assert.Equal("17 ranges get no blocks. Nobody has block 0.", found.Text);
+        Assert.Equal("17 ranges are stalled. Nobody has block 0.", found.Text);
     }
 
     [Theory]
@@ -186,7 +186,7 @@ public sealed class HealthRulesTests
     public void Node_that_never_said_where_it_stands_is_told_of()
     {
         NodeReport node = s_node with { State = NodeState.Waiting, Head = null, Text = "Why." };
-        Assert.Equal("It gets no blocks. Why.", NodeHealthRules.Evaluate(node, isChainLate: false)?.Text);
+        Assert.Equal("The node receives no blocks. Why.", NodeHealthRules.Evaluate(node, isChainLate: false)?.Text);
     }
 
     /// <summary>A copied entry: the second one stands by for the first.</summary>
@@ -201,6 +201,27 @@ public sealed class HealthRulesTests
             [.. NodeHealthRules.FindDuplicates([first, s_node with { Name = "b", State = state, Server = server }])];
         Assert.Equal(expected, found.Length);
         Assert.All(found, static f => Assert.Equal(("b", true), (f.Node, f.Text.Contains("'a'", StringComparison.Ordinal))));
+    }
+
+    [Theory]
+    [InlineData(1, 500, StallReason.None, "nodeCatchingUp")]
+    [InlineData(1, 0, StallReason.NobodyHasHeight, "nodeBehind")]
+    [InlineData(900, 500, StallReason.None, "nodeBehind")]   // the range does not contain the node's next block
+    public void Waiting_node_is_behind_only_if_its_backfill_does_not_advance(
+        int first, double rate, StallReason stall, string code)
+    {
+        NodeReport node = s_node with { State = NodeState.Waiting, Head = new(0, default), LagSeconds = 4_000 };
+        RangeReport range = s_stalled with { First = (ulong)first, BlocksPerSecond = rate, Stall = stall };
+        Assert.Equal(code, NodeHealthRules.Evaluate(node, isChainLate: false, [range])?.Code);
+    }
+
+    [Theory]
+    [InlineData(true, "nodeCatchingUp")]
+    [InlineData(false, "nodeBehind")]
+    public void Node_in_execution_layer_sync_is_behind_only_if_the_sync_does_not_advance(bool isAdvancing, string code)
+    {
+        NodeReport node = s_node with { State = NodeState.Syncing, LagSeconds = 4_000, IsElSyncAdvancing = isAdvancing };
+        Assert.Equal(code, NodeHealthRules.Evaluate(node, isChainLate: false)?.Code);
     }
 
     [Fact]

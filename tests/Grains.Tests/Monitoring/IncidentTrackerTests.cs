@@ -31,7 +31,7 @@ public sealed class IncidentTrackerTests
             // It is away for half a minute in between.
             news.AddRange(Take(book, second, second is < 200 or > 230 and <= 400 ? [Symptom("late")] : []));
             if (second == 215) Assert.True(book.Summary.Ok);
-            if (second == 300) Assert.Equal("One thing is not well.", book.Summary.Text);
+            if (second == 300) Assert.Equal("Unhealthy: 1 problem.", book.Summary.Text);
         }
 
         Assert.Equal([null, s_start.AddSeconds(400)], news.Select(static i => i.Ended));
@@ -51,7 +51,7 @@ public sealed class IncidentTrackerTests
         Take(book, 0, all);
         Take(book, 60, all);
         Assert.Equal(["c", "b", "a"], book.Summary.Troubles.Select(static t => t.Code));
-        Assert.Equal("2 things are not well.", book.Summary.Text);
+        Assert.Equal("Unhealthy: 2 problems.", book.Summary.Text);
     }
 
     [Fact]
@@ -64,12 +64,12 @@ public sealed class IncidentTrackerTests
         ];
         Assert.Empty(Take(book, 0, all[..1]));
         Assert.Equal(41, Take(book, 30, all).Count);   // 40 of them were seen just now
-        Assert.Equal(("One thing is not well.", HealthState.NotWell), (book.Summary.Text, book.Summary.State));
+        Assert.Equal(("Unhealthy: 1 problem.", HealthState.NotWell), (book.Summary.Text, book.Summary.State));
         Assert.Single(Incidents.GroupByCause(book.Summary.Troubles));
 
         Take(book, 900, [.. all, Symptom("down") with { Node = "late", Text = "late has 0 peers." }]);
         Take(book, 930, [.. all, Symptom("down") with { Node = "late", Text = "late has 0 peers." }]);
-        Assert.Equal("2 things are not well.", book.Summary.Text);   // what begins so much later has a cause of its own
+        Assert.Equal("Unhealthy: 2 problems.", book.Summary.Text);   // what begins so much later has a cause of its own
     }
 
     [Fact]
@@ -180,6 +180,22 @@ public sealed class IncidentTrackerTests
         for (int second = 0; second <= 180; second += 5) Take(book, second, second < 60 ? [Symptom("late")] : []);
         book.Update([Symptom("clockOff")], s_start.AddDays(60), TimeSpan.FromSeconds(185));
         Assert.Equal("late", Assert.Single(book.List(s_start.AddSeconds(190))).Code);
+    }
+
+    [Fact]
+    public void Severity_change_is_reported_once_although_the_value_oscillates_around_the_threshold()
+    {
+        IncidentTracker tracker = new(_document);
+        List<(int Second, Severity Level)> changes = [];
+        for (int second = 0; second <= 1_500; second += 5)
+        {
+            bool isUrgent = second is >= 120 and <= 600 && second / 60 % 2 == 0;
+            HealthFinding finding = new(Conditions.DiskFills, "Soon.") { IsUrgent = isUrgent };
+            changes.AddRange(Take(tracker, second, [finding]).Select(i => (second, i.Level)));
+        }
+
+        Assert.Equal([(30, Severity.Warning), (120, Severity.Critical), (1_200, Severity.Warning)], changes);
+        Assert.Single(_document.Incidents);
     }
 
     private static HealthFinding Symptom(string code, Severity level = Severity.Warning) =>

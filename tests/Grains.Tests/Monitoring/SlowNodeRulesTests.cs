@@ -15,7 +15,7 @@ public sealed class SlowNodeRulesTests
         NodeReport[] fleet = [Node("replica-1", 0.06), Node("replica-2", 0.05), Node("replica-9", 0.41), Node("replica-3", 0.07)];
         HealthFinding found = Assert.Single(Judge(fleet));
         Assert.Equal(("nodeSlow", "replica-9"), (found.Code, found.Node));
-        Assert.Equal("It takes 410 ms a block, the others 60 ms: look at its disk and its processor.", found.Text);
+        Assert.Equal("Block execution takes 410 ms; other nodes take 60 ms.", found.Text);
         Assert.Empty(Judge([Node("replica-1", 0.41)]));
         Assert.Empty(Judge([Node("replica-1", 0.06), Node("replica-2", 0.15), Node("replica-3", null)]));
     }
@@ -27,7 +27,7 @@ public sealed class SlowNodeRulesTests
             [Node("a", 0.06, "Geth 1"), Node("b", 0.07, "Geth 1"), Node("c", 0.41, "Geth 2"), Node("d", 0.5, "Geth 2")];
         HealthFinding[] found = Judge(fleet);
         Assert.Equal(["c", "d"], found.Select(static f => f.Node));
-        Assert.All(found, static f => Assert.Contains("as all nodes with Geth 2", f.Text, StringComparison.Ordinal));
+        Assert.All(found, static f => Assert.Contains("as on all nodes with Geth 2", f.Text, StringComparison.Ordinal));
         Assert.Single(Judge([.. fleet[..3], Node("d", 0.06, "Geth 2")]));
     }
 
@@ -36,7 +36,7 @@ public sealed class SlowNodeRulesTests
     {
         HealthFinding found = Assert.Single(Judge([Node("a", 2.4)]));
         Assert.Equal((Severity.Warning, "nodeTooSlow"), (found.Level, found.Code));
-        Assert.Equal("It takes 2.4 s a block, and one comes every 2 s: it cannot keep pace with its chain.", found.Text);
+        Assert.Equal("Block execution takes 2.4 s, but the block time is 2 s: the client cannot keep up.", found.Text);
     }
 
     [Fact]

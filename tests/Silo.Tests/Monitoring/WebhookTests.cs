@@ -43,22 +43,25 @@ public sealed class WebhookTests
             },
             ServerHeaders.None, time, log, receivers);
         await webhooks.StartAsync(Token);
-        webhooks.Notify([IncidentOf(1)], s_verdict);
-        webhooks.Notify([IncidentOf(2) with { Level = Severity.Notice }], s_verdict);
-        webhooks.Notify([IncidentOf(3)], s_verdict);   // refused for good, which holds up nobody
-        webhooks.Notify([IncidentOf(4) with { Node = null, Level = Severity.Warning }], s_verdict);
-        webhooks.Notify([IncidentOf(1) with { Ended = s_began.AddMinutes(5) }], s_verdict);
-
-        await TestTime.UntilAsync(() => Task.FromResult(receivers.Ids("good.example")), static ids => ids.Length == 4);
+        Incident[] others =
+        [
+            IncidentOf(2) with { Level = Severity.Notice },
+            IncidentOf(3),   // rejected permanently, which must not block the next one
+            IncidentOf(4) with { Node = null, Level = Severity.Warning },
+        ];
+        webhooks.Publish([IncidentOf(1), .. others], s_verdict);
+        await TestTime.UntilAsync(() => Task.FromResult(receivers.Ids("good.example")), static ids => ids.Length == 3);
+        await AdvanceUntilAsync(time, () => webhooks.Publish([IncidentOf(1), .. others], s_verdict).Count == 0);
+        Incident resolved = IncidentOf(1) with { Ended = s_began.AddMinutes(5) };
+        await AdvanceUntilAsync(time, () => webhooks.Publish([resolved, .. others], s_verdict).Count == 0);
         Assert.Equal([1, 3, 4, 1], receivers.Ids("good.example"));
-        await AdvanceUntilAsync(time, () => receivers.Ids("bad.example").Length == 3);
         Assert.Equal([1, 4, 1], receivers.Ids("bad.example"));
         JsonNode[] notes = receivers.Taken("bad.example");
         Assert.Equal(
             [
                 "fleet-1, critical: node-1: It says &lt;!channel&gt; &amp; fails. Start it. https://page.example/",
                 "fleet-1, warning: op-mainnet: It says &lt;!channel&gt; &amp; fails. Start it. https://page.example/",
-                "fleet-1, over after 5 min: node-1: It says &lt;!channel&gt; &amp; fails. All is well. https://page.example/",
+                "fleet-1, resolved after 5 min: node-1: It says &lt;!channel&gt; &amp; fails. Healthy. https://page.example/",
             ],
             notes.Select(static n => (string?)n["text"]));
         JsonNode incident = notes[0]["incident"]!;
@@ -70,32 +73,57 @@ public sealed class WebhookTests
 
         await webhooks.StopAsync(Token);
         Assert.Contains(
-            "https://bad.example does not take incidents: it answers with HTTP status 500", log.All[0], StringComparison.Ordinal);
-        Assert.Contains("takes incidents again", log.All[1], StringComparison.Ordinal);
+            "Failed to send incident notifications to https://bad.example: HTTP status 500",
+            log.All[0], StringComparison.Ordinal);
+        Assert.Contains("accepts incident notifications again", log.All[1], StringComparison.Ordinal);
         Assert.DoesNotContain("SECRET", string.Join('\n', log.All), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Note_that_is_not_taken_within_an_hour_is_given_up_and_the_next_one_has_its_turn()
+    public async Task Receiver_that_was_down_for_hours_gets_the_current_state()
     {
         FakeTime time = new();
-        LogLines<WebhookNotifier> log = new();
         bool isDown = true;
         using Receivers receivers = new((_, _) => Volatile.Read(ref isDown) ? 503 : 200);
         using WebhookNotifier webhooks = new(
-            new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, time, log, receivers);
-        await webhooks.StartAsync(Token);
-        webhooks.Notify([IncidentOf(1)], s_verdict);
-        await AdvanceUntilAsync(time, () => log.All.Any(static l => l.Contains("was not told", StringComparison.Ordinal)));
-        Assert.InRange(receivers.Asked("a.example"), 10, 25);
+            new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, time,
+            new LogLines<WebhookNotifier>(), receivers);
+        await AdvanceUntilAsync(
+            time, () => webhooks.Publish([IncidentOf(1), IncidentOf(2)], s_verdict).Count == 2 && time.Elapsed.TotalHours > 2);
+        Assert.InRange(receivers.Asked("a.example"), 1, 130);
         Assert.False(webhooks.HasReceivers);
 
+        Incident[] current = [IncidentOf(1), IncidentOf(2) with { Ended = s_began.AddHours(1) }];
+        webhooks.Publish(current, s_verdict);
+        int failed = receivers.Asked("a.example");
+        await AdvanceUntilAsync(
+            time, () => webhooks.Publish(current, s_verdict).Count > 0 && receivers.Asked("a.example") > failed + 1);
         Volatile.Write(ref isDown, false);
-        webhooks.Notify([IncidentOf(2)], s_verdict);
-        await TestTime.UntilAsync(() => Task.FromResult(receivers.Ids("a.example")), static ids => ids.Length == 1);
-        Assert.Equal([2], receivers.Ids("a.example"));
-        await TestTime.UntilAsync(() => Task.FromResult(webhooks.HasReceivers), static isHeard => isHeard);
-        await webhooks.StopAsync(Token);
+        await AdvanceUntilAsync(time, () => webhooks.Publish(current, s_verdict).Count == 0);
+        Assert.Equal([2, 1], receivers.Ids("a.example"));
+        Assert.NotNull(receivers.Taken("a.example")[0]["incident"]!["ended"]);
+        Assert.True(webhooks.HasReceivers);
+    }
+
+    [Fact]
+    public async Task Escalation_is_sent_once_and_a_receiver_added_by_a_reload_gets_the_open_incident()
+    {
+        FakeTime time = new();
+        using Receivers receivers = new(static (_, _) => 200);
+        WebhookSettings settings = new() { Urls = [new Uri("http://a.example")] };
+        using WebhookNotifier webhooks = new(settings, ServerHeaders.None, time, new LogLines<WebhookNotifier>(), receivers);
+        await DeliverAsync(Severity.Warning);
+        await DeliverAsync(Severity.Critical);
+        time.Advance(TimeSpan.FromHours(1));
+        webhooks.Reload(settings with { Urls = [.. settings.Urls, new Uri("http://b.example")] });
+        await DeliverAsync(Severity.Critical);
+        Assert.Equal(["warning", "critical"], LevelsAt("a.example"));
+        Assert.Equal(["critical"], LevelsAt("b.example"));
+
+        Task DeliverAsync(Severity level) => TestTime.UntilAsync(
+            () => Task.FromResult(webhooks.Publish([IncidentOf(1) with { Level = level }], s_verdict)),
+            static ids => ids.Count == 0);
+        IEnumerable<string> LevelsAt(string host) => receivers.Taken(host).Select(static n => (string)n["incident"]!["level"]!);
     }
 
     [Fact]
@@ -121,9 +149,9 @@ public sealed class WebhookTests
         using WebhookNotifier webhooks = new(
             new WebhookSettings { Urls = [new Uri(listener.Prefixes.First())] }, ServerHeaders.None, TimeProvider.System, log);
         await webhooks.StartAsync(Token);
-        webhooks.Notify([IncidentOf(1)], s_verdict);
+        webhooks.Publish([IncidentOf(1)], s_verdict);
         await TestTime.UntilAsync(() => Task.FromResult(log.All), static all => all.Length > 0);
-        Assert.Contains("it has moved", log.All[0], StringComparison.Ordinal);
+        Assert.Contains("the URL redirects", log.All[0], StringComparison.Ordinal);
         await webhooks.StopAsync(Token);
         listener.Close();
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -138,8 +166,8 @@ public sealed class WebhookTests
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
             new LogLines<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
-        webhooks.Notify(
-            [.. Enumerable.Range(1, 41).Select(static i => IncidentOf(i) with { Node = $"node-{i}" })],
+        webhooks.Publish(
+            [.. Enumerable.Range(1, 41).Select(static i => IncidentOf(i) with { Node = $"node-{i}", Cause = 1 })],
             new HealthSummary { Count = 1 });
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Ids("a.example")), static ids => ids.Length == 1);
         JsonNode note = Assert.Single(receivers.Taken("a.example"));
@@ -161,40 +189,43 @@ public sealed class WebhookTests
             new WebhookSettings { Urls = [new Uri("http://a.example")] }, ServerHeaders.None, TimeProvider.System,
             new LogLines<WebhookNotifier>(), receivers);
         await webhooks.StartAsync(Token);
-        webhooks.Notify([IncidentOf(1)], s_verdict);
+        webhooks.Publish([IncidentOf(1)], s_verdict);
         await TestTime.UntilAsync(() => Task.FromResult(receivers.Taken("a.example")), static taken => taken.Length == 1);
         Assert.Equal(expected, (string?)receivers.Taken("a.example")[0][field]);
         await webhooks.StopAsync(Token);
     }
 
-    /// <summary>It takes what is not told again for the end, unless the end is given.</summary>
-    [Theory]
-    [InlineData(Severity.Critical)]
-    [InlineData(Severity.Warning)]
-    public async Task Alertmanager_gets_alerts_that_last_until_they_are_over(Severity atTheEnd)
+    [Long]
+    [Fact]
+    public async Task Real_Alertmanager_follows_an_escalation_its_own_restart_and_the_resolution()
     {
-        using Receivers receivers = new(static (_, _) => 200) { TakesAlerts = true };
+        using TempDirectory temp = new();
+        using Alertmanager alertmanager = await Alertmanager.StartAsync(temp.Path);
+        ShiftedTime time = new();
         using WebhookNotifier webhooks = new(
-            new WebhookSettings { Urls = [new Uri("http://a.example/api/v2/alerts")] }, ServerHeaders.None, TimeProvider.System,
-            new LogLines<WebhookNotifier>(), receivers);
-        await webhooks.StartAsync(Token);
-        webhooks.Notify([IncidentOf(1)], s_verdict);
-        webhooks.Notify([IncidentOf(1) with { Ended = s_began.AddMinutes(5), Level = atTheEnd }], s_verdict);
-        await TestTime.UntilAsync(() => Task.FromResult(receivers.Taken("a.example")), static taken => taken.Length == 2);
-        JsonNode[] alerts =
-        [
-            .. receivers.Taken("a.example").Select(
-                static a => Assert.Single(a.AsArray(), static one => (string?)one!["labels"]!["severity"] == "critical")!),
-        ];
+            new WebhookSettings { Urls = [alertmanager.Url] }, ServerHeaders.None, time, new LogLines<WebhookNotifier>());
+        Incident incident = IncidentOf(1) with { Began = time.GetUtcNow().AddHours(-1) };
+        await UntilFiringAsync(incident with { Level = Severity.Warning }, "nodeUnreachable warning");
+        await UntilFiringAsync(incident, "nodeUnreachable critical");
+        JsonNode alert = Assert.Single(await alertmanager.GetAlertsAsync())!;
         Assert.Equal(
-            ("nodeUnreachable", "critical", "10", "node-1", "Start it."),
-            ((string?)alerts[0]["labels"]!["alertname"], (string?)alerts[0]["labels"]!["severity"],
-                (string?)alerts[0]["labels"]!["chain"], (string?)alerts[0]["labels"]!["node"],
-                (string?)alerts[0]["annotations"]!["description"]));
-        Assert.Equal(alerts[0]["labels"]!.ToJsonString(), alerts[1]["labels"]!.ToJsonString());
-        Assert.True((DateTimeOffset)alerts[0]["endsAt"]! > s_began.AddDays(7));
-        Assert.Equal(s_began.AddMinutes(5), (DateTimeOffset)alerts[1]["endsAt"]!);
-        await webhooks.StopAsync(Token);
+            ("10", "node-1", "Start it."),
+            ((string?)alert["labels"]!["chain"], (string?)alert["labels"]!["node"],
+                (string?)alert["annotations"]!["description"]));
+        Assert.True((DateTimeOffset)alert["endsAt"]! < time.GetUtcNow().AddMinutes(5));
+
+        await alertmanager.RestartAsync();
+        time.Skip(IncidentOutbox.ResendInterval);
+        await UntilFiringAsync(incident, "nodeUnreachable critical");
+        await UntilFiringAsync(incident with { Ended = incident.Began.AddMinutes(5), Level = Severity.Warning }, "");
+
+        Task UntilFiringAsync(Incident current, string expected) => TestTime.UntilAsync(
+            () =>
+            {
+                webhooks.Publish([current], s_verdict);
+                return alertmanager.GetFiringAsync();
+            },
+            firing => firing == expected, static firing => firing);
     }
 
     /// <summary>A late sign of life would say that all works now.</summary>
@@ -211,16 +242,16 @@ public sealed class WebhookTests
         webhooks.SendHeartbeat();
         await TestTime.UntilAsync(() => Task.FromResult(log.All), static all => all.Length == 1);
         for (int i = 0; i < 5; i++) webhooks.SendHeartbeat();
-        await AdvanceUntilAsync(time, () => receivers.Asked("b.example") == 4);
+        await AdvanceUntilAsync(time, () => log.All.Length == 2);
         await webhooks.StopAsync(Token);
 
-        Assert.Equal((0, 4), (receivers.Asked("a.example"), receivers.Asked("b.example")));
-        Assert.Equal(2, receivers.Calls);
+        Assert.Equal((0, 3), (receivers.Asked("a.example"), receivers.Asked("b.example")));
+        Assert.Equal(1, receivers.Calls);
         Assert.Equal(2, log.All.Length);
         Assert.Contains(
-            "https://b.example does not take signs of life: it answers with HTTP status 400", log.All[0],
+            "Failed to send heartbeats to https://b.example: HTTP status 400", log.All[0],
             StringComparison.Ordinal);
-        Assert.Contains("https://b.example takes signs of life again", log.All[1], StringComparison.Ordinal);
+        Assert.Contains("https://b.example accepts heartbeats again", log.All[1], StringComparison.Ordinal);
         Assert.DoesNotContain("SECRET", string.Join('\n', log.All), StringComparison.Ordinal);
     }
 
@@ -257,9 +288,6 @@ public sealed class WebhookTests
         /// <summary>Fields that a message may have; the first of them it must have. Null for any.</summary>
         public string[]? Fields { get; init; }
 
-        /// <summary>True if it takes a list of alerts, and nothing else.</summary>
-        public bool TakesAlerts { get; init; }
-
         /// <summary>Calls without a body that were taken.</summary>
         public int Calls => _calls;
 
@@ -278,7 +306,6 @@ public sealed class WebhookTests
             int? status = script(host, _asked.AddOrUpdate(host, 1, static (_, n) => n + 1));
             if (Fields is [var text, ..]
                 && (body is not JsonObject all || !all.ContainsKey(text) || all.Any(f => !Fields.Contains(f.Key)))) status = 400;
-            if (TakesAlerts && body is not JsonArray) status = 400;
             if (status is null) await Task.Delay(Timeout.Infinite, cancellationToken);
             if (status is 0) throw new HttpRequestException(HttpRequestError.ConnectionError, "SECRET");
             if (status is 200 && body is not null) _taken.Enqueue((host, body));

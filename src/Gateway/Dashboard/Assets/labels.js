@@ -201,10 +201,10 @@ export function headline({ verdict, nodes, chains, lagOf = node => node.lag }, c
   if (!verdict)
     return {
       tone: 'plain',
-      title: 'Whether all is well cannot be told.',
+      title: 'The health status is unavailable.',
       more: `The service gives no verdict. ${more.join(' ')}`.trim(),
     };
   const tone = verdict.state === 'catchingUp' ? 'busy' : verdict.ok ? 'good'
     : verdict.troubles.some(t => t.level === 'critical') ? 'bad' : 'warn';
-  return { tone, title: verdict.text, more: more.join(' ') };
+  return { tone, title: verdict.state === 'well' ? 'Healthy.' : verdict.text, more: more.join(' ') };
 }

@@ -16,14 +16,14 @@ internal static class GossipMetrics
     private static readonly Histogram<double> s_forward = s_meter.CreateHistogram<double>(
         ForwardDuration,
         "s",
-        "Time from the last byte of an accepted message until it waited for all mesh peers, without its validation.",
+        "Time from the last byte of an accepted message until it is queued for all mesh peers, excluding validation.",
         null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.1] });
 
     private static readonly Histogram<double> s_relay = s_meter.CreateHistogram<double>(
         "opsync.libp2p.gossip.relay.duration",
         "s",
-        "Time from the last byte of an accepted message until it waited for all mesh peers, with its validation.",
+        "Time from the last byte of an accepted message until it is queued for all mesh peers, including validation.",
         null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 1] });
 

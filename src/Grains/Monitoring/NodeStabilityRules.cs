@@ -1,0 +1,42 @@
+using System.Globalization;
+using OpSync.Contracts.Monitoring;
+using OpSync.Contracts.Nodes;
+
+namespace OpSync.Grains.Monitoring;
+
+/// <summary>Health rules for failures that a node's current state does not show: failovers and repeated restarts.</summary>
+internal static class NodeStabilityRules
+{
+    /// <summary>A single restart is routine, and an upgrade with a rollback makes two.</summary>
+    private const int CrashLoopRestartsMin = 3;
+
+    /// <summary>Longer than the evaluation interval, so that even a brief failover opens an incident.</summary>
+    private static readonly TimeSpan FailoverShownMin = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// In an HA pair, an unidentified driver may be the other instance. That one returns on standby, so no failback follows.
+    /// </summary>
+    private static readonly TimeSpan PairFailoverShownMax = TimeSpan.FromMinutes(10);
+
+    public static IEnumerable<HealthFinding> Evaluate(NodeReport node, DateTimeOffset now, bool isPaired)
+    {
+        if (node.Failover is { } failover && (failover.FailbackAt is null || now - failover.At < FailoverShownMin)
+            && !(isPaired && failover.Driver is null && now - failover.At > PairFailoverShownMax))
+        {
+            string driver = failover.Driver is { } name ? $"The op-node '{name}'"
+                : isPaired ? "The client's op-node or the other OpSync instance" : "The client's op-node";
+            yield return Finding(Conditions.NodeFailover, string.Create(
+                CultureInfo.InvariantCulture, $"{driver} stopped driving it at block {failover.Block:N0}. OpSync took over."));
+        }
+
+        if (node.RecentRestarts >= CrashLoopRestartsMin)
+        {
+            yield return Finding(Conditions.NodeCrashLoop, string.Create(
+                CultureInfo.InvariantCulture,
+                $"The node is in a crash loop: it went down and came back {node.RecentRestarts} times in 10 minutes."));
+        }
+
+        HealthFinding Finding(Condition condition, string text) =>
+            new(condition, text) { ChainId = node.ChainId, Node = node.Name, GracePeriod = TimeSpan.Zero };
+    }
+}

@@ -1,0 +1,54 @@
+using System.Globalization;
+using System.Text.Json;
+using OpSync.Contracts;
+using OpSync.Contracts.Monitoring;
+
+namespace OpSync.Silo.Monitoring;
+
+/// <summary>One alert in a request to Alertmanager's <c>/api/v2/alerts</c>.</summary>
+internal sealed record AlertmanagerPayload(
+    IReadOnlyDictionary<string, string> Labels, IReadOnlyDictionary<string, string> Annotations, DateTimeOffset StartsAt,
+    DateTimeOffset EndsAt)
+{
+    /// <summary>An alert survives 3 lost requests, and resolves by itself if its resolution is lost.</summary>
+    private static readonly TimeSpan Lifetime = 4 * IncidentOutbox.ResendInterval;
+
+    /// <summary>Serializes incidents as alerts.</summary>
+    /// <param name="incidents">Each incident with the severity that was last sent for it.</param>
+    public static byte[] Write(IEnumerable<(Incident Incident, Severity Sent)> incidents, string service, DateTimeOffset now)
+    {
+        List<AlertmanagerPayload> alerts = [];
+        foreach ((Incident incident, Severity sent) in incidents)
+        {
+            // The severity is a label and thus part of the alert's identity: the alert with the other severity must be resolved.
+            if (incident.Ended is { } ended)
+            {
+                alerts.AddRange(Of(incident, Severity.Critical, service, ended), Of(incident, Severity.Warning, service, ended));
+                continue;
+            }
+
+            if (sent != incident.Level) alerts.Add(Of(incident, sent, service, now));
+            alerts.Add(Of(incident, incident.Level, service, now + Lifetime));
+        }
+
+        return JsonSerializer.SerializeToUtf8Bytes([.. alerts], WebhookJson.Default.AlertmanagerPayloadArray);
+    }
+
+    private static AlertmanagerPayload Of(Incident incident, Severity level, string service, DateTimeOffset end)
+    {
+        Dictionary<string, string> labels = new()
+        {
+            ["alertname"] = incident.Code,
+            ["severity"] = EnumText<Severity>.Of(level),
+            ["service"] = service,
+        };
+        if (incident.ChainId is { } chain) labels["chain"] = string.Create(CultureInfo.InvariantCulture, $"{chain}");
+        if (incident.Node is { } node) labels["node"] = node;
+        if (incident.Peer is { } peer) labels["peer"] = peer;
+        Dictionary<string, string> content = new() { ["summary"] = incident.Text };
+        if (incident.Advice is { } advice) content["description"] = advice;
+
+        // Alertmanager rejects an alert that ends before it starts, which can happen after a clock adjustment.
+        return new AlertmanagerPayload(labels, content, incident.Began < end ? incident.Began : end, end);
+    }
+}

@@ -1,0 +1,35 @@
+using System.Net;
+using System.Text.Json;
+using OpSync.Contracts.Monitoring;
+using OpSync.Gateway.Tests.Kit;
+using Xunit;
+
+namespace OpSync.Gateway.Tests;
+
+/// <summary>Messages that other OpSync processes send or read, possibly of another version.</summary>
+public sealed class InstanceMessageTests
+{
+    [Fact]
+    public async Task Message_with_missing_or_null_members_is_a_bad_request()
+    {
+        await using TestGateway gateway = await TestGateway.OpenAsync();
+        const string rest = """ "run":"x","told":[],"verdict":"" """, turn = """ "turn":{"out":[],"alone":[]} """;
+        await PostAsync("""{"run":"x"}""", HttpStatusCode.BadRequest);
+        await PostAsync($$"""{ {{rest}}, "decisions":[], "turn":{} }""", HttpStatusCode.BadRequest);
+        await PostAsync($$"""{ {{rest}}, "decisions":[null], {{turn}} }""", HttpStatusCode.BadRequest);
+        await PostAsync($$"""{ {{rest}}, "decisions":[], {{turn}} }""", HttpStatusCode.Conflict);   // valid, but there is no pair
+        await gateway.PostAsync("/v1/fleet/turn/step", """{"command":"x"}""", HttpStatusCode.BadRequest);
+
+        Task PostAsync(string body, HttpStatusCode expected) => gateway.PostAsync("/v1/fleet/pair", body, expected);
+    }
+
+    [Theory]
+    [InlineData("well", "Any future wording.", HealthState.Well, "Healthy.")]
+    [InlineData("catchingUp", "Catching up: 9 blocks.", HealthState.CatchingUp, "Catching up: 9 blocks.")]
+    public void Health_state_is_read_from_the_state_field(string state, string text, HealthState expected, string displayed)
+    {
+        HealthSummary health = JsonSerializer.Deserialize<HealthSummary>(
+            $$"""{"ok":true,"state":"{{state}}","text":"{{text}}","count":0,"troubles":[]}""", JsonSerializerOptions.Web)!;
+        Assert.Equal((expected, displayed), (health.State, health.DisplayText));
+    }
+}

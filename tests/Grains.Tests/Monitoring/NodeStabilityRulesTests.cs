@@ -1,0 +1,61 @@
+using OpSync.Contracts.Nodes;
+using OpSync.Grains.Monitoring;
+using OpSync.SiloKit;
+using Xunit;
+
+namespace OpSync.Grains.Tests.Monitoring;
+
+/// <summary>Incidents and log lines for failovers and crash loops.</summary>
+public sealed class NodeStabilityRulesTests
+{
+    private static readonly DateTimeOffset s_at = new(2026, 12, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private static readonly FailoverReport s_failover = new() { Count = 1, At = s_at, Block = 1_055, Driver = "op-node-1" };
+
+    private static readonly FailoverReport s_failback =
+        s_failover with { FailbackAt = s_at.AddSeconds(2), FailbackBlock = 1_056 };
+
+    private static readonly NodeReport s_node =
+        new() { Name = "n", ChainId = 10, Address = "http://n", State = NodeState.Standby };
+
+    [Fact]
+    public void Failover_is_reported_with_driver_and_block_until_the_failback()
+    {
+        Assert.Equal(
+            "The op-node 'op-node-1' stopped driving it at block 1,055. OpSync took over.", Find(s_failover, 86_400)?.Text);
+        Assert.NotNull(Find(s_failback, 5));   // it began and ended between two evaluations
+        Assert.Null(Find(s_failback, 15));
+    }
+
+    [Fact]
+    public void Failover_from_an_unidentified_driver_expires_only_in_a_pair()
+    {
+        FailoverReport unknown = s_failover with { Driver = null };
+        Assert.NotNull(Find(unknown, 60, isPaired: true));
+        Assert.Null(Find(unknown, 3_600, isPaired: true));
+        Assert.NotNull(Find(unknown, 3_600));
+        Assert.NotNull(Find(s_failover, 3_600, isPaired: true));
+    }
+
+    [Theory]
+    [InlineData(2, null)]
+    [InlineData(3, "nodeCrashLoop")]
+    public void Repeated_restarts_are_a_crash_loop_while_the_node_is_up(int restarts, string? code) => Assert.Equal(
+        code, NodeStabilityRules.Evaluate(s_node with { RecentRestarts = restarts }, s_at, false).SingleOrDefault()?.Code);
+
+    [Fact]
+    public void Each_failover_and_failback_is_logged_once()
+    {
+        LogLines<HealthEventLog> log = new();
+        HealthEventLog events = new(log);
+        FailoverReport second = s_failback with { Count = 2, Block = 2_000, FailbackBlock = 2_001 };
+        foreach (FailoverReport? report in (FailoverReport?[])[null, s_failover, s_failover, s_failback, s_failback, second])
+            events.LogNodeChanges([s_node with { Failover = report }], ["n"]);
+        Assert.Equal(
+            ["Failover 1055", "Failback 1056", "Failover 2000", "Failback 2001"],
+            log.All.Select(static l => $"{l.Split(':')[0]} {l.Split(' ')[^1]}"));
+    }
+
+    private static HealthFinding? Find(FailoverReport failover, int seconds, bool isPaired = false) =>
+        NodeStabilityRules.Evaluate(s_node with { Failover = failover }, s_at.AddSeconds(seconds), isPaired).SingleOrDefault();
+}
