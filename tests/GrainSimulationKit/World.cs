@@ -247,6 +247,7 @@ public sealed class World
         silo.Add(new SecretBox([]));
         silo.Add(nodes);
         silo.Add(new SyncTargetWatcher(silo.Grains, nodes, Time));
+        silo.Add(new OpNodeDirectory());
         silo.Add(StubProxy.Of<INodePlacement>(static (_, _) => null));
         silo.Add(Plan.Pair ?? StubProxy.Of<IPairLink>(static (_, _) => null));
     }

@@ -18,6 +18,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
     private readonly ulong _chainId;
     private readonly HttpListener _listener;
     private Task _serving;
+    private int _indexed;
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _end = new();
 
@@ -54,6 +55,13 @@ public sealed class ScriptedEngine : IAsyncDisposable
 
     /// <summary>True while it works on each new block without an end, and answers everything else.</summary>
     public bool IsStuck { get; set; }
+
+    /// <summary>
+    /// True while it has all blocks but still indexes transactions (op-geth) or downloads history (Nethermind).
+    /// </summary>
+    public bool IsBackfilling { get; init; }
+
+    private bool IsNethermind => Model.Name == nameof(ClientKind.Nethermind);
 
     /// <summary>While it is false, nobody can connect.</summary>
     public bool IsUp
@@ -149,7 +157,7 @@ public sealed class ScriptedEngine : IAsyncDisposable
             "eth_config" when IsOrdinary => Result($$"""
                 {"current":{"activationTime":0},"next":{"activationTime":{{_chain.Forks[Fork.Lagoon]}}},"last":null}
                 """),
-            "eth_syncing" => Result(Model.Progress is { } stage ? $"{{\"stages\":\"{stage}\"}}" : "false"),
+            "eth_syncing" => Result(Syncing()),
             "engine_getClientVersionV1" => Name(parameters[0].GetProperty("code").GetString()!),
             "eth_getBlockByNumber" => Block(parameters[0].GetString()!),
             "engine_forkchoiceUpdatedV3" => Choose(parameters[0]),
@@ -157,6 +165,16 @@ public sealed class ScriptedEngine : IAsyncDisposable
             _ => Error(-32601, $"the method {method} does not exist/is not available"),
         };
         return $"{{\"jsonrpc\":\"2.0\",\"id\":{call.GetProperty("id").GetRawText()},{answer}}}";
+    }
+
+    private string Syncing()
+    {
+        if (Model.Progress is { } stage) return $"{{\"stages\":\"{stage}\"}}";
+        if (!IsBackfilling) return "false";
+        string head = $"0x{Model.Head.Number:x}";
+        return IsNethermind
+            ? $$"""{"startingBlock":"0x0","currentBlock":"{{head}}","highestBlock":"{{head}}"}"""
+            : $$"""{"currentBlock":"{{head}}","highestBlock":"0x0","txIndexFinishedBlocks":"0x{{++_indexed:x}}"}""";
     }
 
     /// <summary>op-reth and others take the codes of a list only.</summary>
@@ -176,7 +194,8 @@ public sealed class ScriptedEngine : IAsyncDisposable
             _ => Model.At(Convert.ToUInt64(which, 16)),
         };
         if (block is { } found) return Result($"{{\"number\":\"0x{found.Number:x}\",\"hash\":\"{found.Hash}\"}}");
-        return which.StartsWith("0x", StringComparison.Ordinal) ? Result("null") : Error(-32000, $"{which} block not found");
+        return IsNethermind || which.StartsWith("0x", StringComparison.Ordinal) ? Result("null")
+            : Error(-32000, $"{which} block not found");
     }
 
     private string Take(string method, JsonElement parameters)

@@ -214,6 +214,7 @@ internal sealed class FleetGrain(
     {
         IsAtTip = isFresh && node.KeptAt is null && IsInPlace(node),
         IsAtTarget = isFresh && IsInPlace(node),
+        IsUnknown = !isFresh || node.State == NodeState.Starting,
         IsKeptBehind = node.KeptAt is not null,
         IsPaused = node.State == NodeState.Paused,
         IsStuck = isFresh && node.IsStuck,

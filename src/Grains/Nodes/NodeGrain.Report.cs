@@ -1,5 +1,6 @@
 using OpSync.Codec.OpStack;
 using OpSync.Codec.Primitives;
+using OpSync.Contracts.Heads;
 using OpSync.Contracts.Nodes;
 using OpSync.Sync.Nodes;
 
@@ -12,7 +13,7 @@ internal sealed partial class NodeGrain
     private NodeStatusView StatusOf(NodeDriver driver)
     {
         NodeStatus status = _pendingCall is { } pending
-            ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, Now)
+            ? PendingCallStatus.During(driver.Status, pending.Step, pending.Since, Now, driver.IsReorging)
             : driver.Status;
         return new NodeStatusView(status.State, status.Text, _steady.TimeOfDay(status.Since));
     }
@@ -27,8 +28,16 @@ internal sealed partial class NodeGrain
             : _fault is { } fault ? new NodeStatusView(NodeState.Waiting, fault, now)
             : seen ?? new NodeStatusView(NodeState.Starting, "", now);
         if (Document.Lacks is { } lacks && status.State == NodeState.Refusing) status = status with { Text = lacks };
-        BlockId? head = _driver?.Head ?? Document.Head, top = _heads?.Stored ?? _tip?.Top;
-        (FollowState chain, ulong? newest) = (_heads?.State ?? FollowState.Off, _heads?.Unsafe?.Id.Number);
+        HeadsReport? heads = targets.Latest(Document.ChainId);
+        BlockId? head = _driver?.Head ?? Document.Head, top = heads?.Stored ?? _tip?.Top;
+        (FollowState chain, ulong? newest) = (heads?.State ?? FollowState.Off, heads?.Unsafe?.Id.Number);
+        if (head?.Number > top?.Number && _tip?.Top.Number > top?.Number && _tip?.Top.Number <= newest)
+        {
+            // The node is above a gap, which keeps the chain from being live but does not affect the node.
+            top = _tip?.Top;
+            if (chain == FollowState.Behind) chain = FollowState.Live;
+        }
+
         ulong? due = newest ?? top?.Number;   // the block the node is expected to have
         if (FollowDistance is { } distance)
         {
@@ -75,6 +84,18 @@ internal sealed partial class NodeGrain
             BlockSeconds = _executionTime.Seconds,
             Facts = _driver is { } known ? NodeFactsMapper.Map(known.Facts, _steady.ClockAdjustment) : null,
             IsStuck = _pendingCall is { } call && PendingCallStatus.IsStuck(call.Step, Now - call.Since),
+            Failover = BuildFailoverReport(),
+            RecentRestarts = _driver?.CountRecentRestarts(Now) ?? 0,
         };
     }
+
+    private FailoverReport? BuildFailoverReport() => _driver is not EngineDriver { LatestFailover: { } failover } ? null : new()
+    {
+        Count = failover.Count,
+        At = _steady.TimeOfDay(failover.At),
+        Block = failover.Block,
+        Driver = opNodes.Find(Document.ChainId, _driver.Server?.Address).Name,
+        FailbackAt = failover.FailbackAt is { } at ? _steady.TimeOfDay(at) : null,
+        FailbackBlock = failover.FailbackBlock,
+    };
 }

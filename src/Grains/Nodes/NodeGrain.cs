@@ -22,7 +22,7 @@ namespace OpSync.Grains.Nodes;
 [GrainType("node")]
 internal sealed partial class NodeGrain(
     [PersistentState("node", GrainStorageNames.OpSync)] IPersistentState<StateBlob> state,
-    SecretBox box, INodeLinks links, SyncTargetWatcher targets,
+    SecretBox box, INodeLinks links, SyncTargetWatcher targets, OpNodeDirectory opNodes,
     INodePlacement placement, IHeadSourcePoller poller, TimeProvider time,
     ILogger<NodeGrain> log)
     : GrainWithDocument<NodeDocument>(state, new FencingEpoch(time)), INodeGrain, IRemindable, INodeRunnerHost
@@ -46,6 +46,7 @@ internal sealed partial class NodeGrain(
     private CancellationTokenSource _stop = new();
     private IGrainTimer? _timer;
     private string? _rangeId;
+    private ulong? _opNodeTip;
     private readonly long _activatedAt = time.GetTimestamp();
     private long _failedCalls;
     private ExecutionTimeAverage _executionTime;
@@ -262,9 +263,29 @@ internal sealed partial class NodeGrain(
             return;
         }
 
-        // Refresh the heads during a long call, because the chain keeps advancing while the node is busy or unresponsive.
-        if (_pendingCall is { } pending && Now - pending.Since >= PendingCallStatus.ResponseGracePeriod)
-            _heads = await GrainFactory.GetHeads(Document.ChainId).GetReport();
+        ExchangeOpNodeStatus();
+
+        // The chain keeps advancing while the node is busy, unresponsive or in a backoff.
+        if (_heads is not null) await targets.RefreshAsync(Document.ChainId);
+    }
+
+    /// <summary>
+    /// Publishes an op-node's status, or passes it to the driver of a client on the same host after a failover.
+    /// </summary>
+    private void ExchangeOpNodeStatus()
+    {
+        if (_driver?.Server is not { } server) return;
+        if (_driver is OpNodeDriver)
+        {
+            ulong? tip = _driver.Status.State == NodeState.AtTip ? _driver.Head?.Number : null;
+            opNodes.Set(Name, Document.ChainId, server.Address, tip);
+        }
+        else if (_driver is EngineDriver { LatestFailover: { FailbackAt: null } failover } engine)
+        {
+            ulong? tip = opNodes.Find(Document.ChainId, server.Address).Tip;
+            if (tip > failover.Block && tip != _opNodeTip) engine.OnOpNodeAtTip(Now);
+            _opNodeTip = tip;
+        }
     }
 
     private async Task StopAsync()
@@ -275,6 +296,7 @@ internal sealed partial class NodeGrain(
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Document.Head = _driver?.Head ?? Document.Head;
         (_driver, _tip) = (null, null);
+        opNodes.Remove(Name);
     }
 
     private async Task RunAsync(CancellationToken stop)
@@ -310,6 +332,7 @@ internal sealed partial class NodeGrain(
     async Task<NodeSyncTarget?> INodeRunnerHost.FindTipAsync(CancellationToken stop)
     {
         (_heads, NodeSyncTarget? tip) = await targets.FindAsync(Document.ChainId).WaitAsync(stop);
+        tip = tip?.For(_driver?.Head);
         _tip = FollowDistance is { } distance ? await FindTipAsync(distance, tip, _driven.Chain, stop) : tip;
         _fault = null;
         return _tip;
@@ -390,6 +413,7 @@ internal sealed partial class NodeGrain(
                 Refused = Document.Refused,
                 BlockTime = chain.TimeOf(newest + 1) - chain.TimeOf(newest),
                 IsAlone = Document.IsAlone,
+                IsSoleDriver = Document.IsSoleDriver,
                 Spread = (uint)GrainContext.ActivationId.GetHashCode() / (double)uint.MaxValue,
             },
             Now);

@@ -8,7 +8,7 @@ namespace OpSync.Grains.Nodes;
 /// <summary>Provides the sync target for a silo's nodes. Concurrent queries for the same chain are coalesced.</summary>
 public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, TimeProvider time)
 {
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10), RefreshInterval = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<ulong, ChainWatcher> _chains = new();
 
@@ -16,6 +16,12 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
     /// Returns the head grain's current report and the sync target in the store, which is null if nothing is stored.
     /// </summary>
     public Task<(HeadsReport Heads, NodeSyncTarget? Tip)> FindAsync(ulong chainId) => GetWatcher(chainId).Tip.RequestAsync();
+
+    /// <summary>Returns the latest report that any node of this silo received, so that all show their lag against it.</summary>
+    public HeadsReport? Latest(ulong chainId) => _chains.GetValueOrDefault(chainId)?.Latest;
+
+    /// <summary>Updates <see cref="Latest"/> unless it was requested within the last second.</summary>
+    public Task RefreshAsync(ulong chainId) => GetWatcher(chainId).RefreshAsync();
 
     /// <summary>Waits until the chain's heads change or the timeout elapses.</summary>
     /// <param name="after">Sequence number of the last known report.</param>
@@ -32,30 +38,49 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
     }
 
     private ChainWatcher GetWatcher(ulong chainId) =>
-        _chains.GetOrAdd(chainId, id => new ChainWatcher(id, grains.GetHeads(id), links));
+        _chains.GetOrAdd(chainId, id => new ChainWatcher(id, grains.GetHeads(id), links, time));
 
     private sealed class ChainWatcher
     {
         private readonly IHeadGrain _heads;
+        private readonly TimeProvider _time;
         private readonly Lock _lock = new();
         private (long After, Task News) _waiting = (-1, Task.CompletedTask);
+        private long _requestedAt;
+        private BlockId? _aboveGap;
 
-        public ChainWatcher(ulong id, IHeadGrain heads, INodeLinks links)
+        public ChainWatcher(ulong id, IHeadGrain heads, INodeLinks links, TimeProvider time)
         {
-            _heads = heads;
+            (_heads, _time) = (heads, time);
             Tip = new RequestCoalescer<(HeadsReport, NodeSyncTarget?)>(async () =>
             {
                 // A head that the trusted source reported earlier may have been reorged out. While the source is unresponsive or
                 // reports no safe head, the safe head is unknown.
-                HeadsReport now = await heads.GetReport().ConfigureAwait(false);
+                HeadsReport now = await GetReportAsync().ConfigureAwait(false);
                 if (now.IsUnsure) return (now, null);
                 BlockId? safe = now.Source?.Safe == now.Safe?.Id ? now.Safe?.Id : null;
                 BlockId? finalized = now.Source is { Problem: null } ? now.Finalized?.Id : null;
-                return (now, await links.FindTipAsync(id, now.Stored, safe, finalized, default).ConfigureAwait(false));
+                NodeSyncTarget? found = await links.FindTipAsync(id, now.Stored, safe, finalized, default).ConfigureAwait(false);
+                if (found is not { } tip) return (now, null);
+
+                // The chain's head may not be stored yet, in which case the previous one still serves.
+                _aboveGap = await ConfirmAsync(now.Unsafe?.Id).ConfigureAwait(false)
+                    ?? await ConfirmAsync(_aboveGap).ConfigureAwait(false);
+                return (now, tip with { AboveGap = _aboveGap });
+
+                async Task<BlockId?> ConfirmAsync(BlockId? head) =>
+                    head is { } block && block.Number > tip.Top.Number && block.Number <= now.Unsafe?.Id.Number
+                        && (await links.FindTipAsync(id, tip, block.Number, default).ConfigureAwait(false))?.Top == block
+                        ? head : null;
             });
         }
 
         public RequestCoalescer<(HeadsReport, NodeSyncTarget?)> Tip { get; }
+
+        public HeadsReport? Latest { get; private set; }
+
+        public Task RefreshAsync() =>
+            _time.GetElapsedTime(Volatile.Read(ref _requestedAt)) < RefreshInterval ? Task.CompletedTask : GetReportAsync();
 
         public Task WaitAsync(long after)
         {
@@ -65,6 +90,12 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
                     _waiting = (after, Task.Run(() => _heads.Wait(after, WaitMax)));
                 return _waiting.News;
             }
+        }
+
+        private async Task<HeadsReport> GetReportAsync()
+        {
+            Volatile.Write(ref _requestedAt, _time.GetTimestamp());
+            return Latest = await _heads.GetReport().ConfigureAwait(false);
         }
     }
 }

@@ -118,6 +118,7 @@ public static class SiloHosting
         services.AddSingleton<RecentPayloadCache>();
         services.AddSingleton<INodeLinks, NodeLinks>();
         services.AddSingleton<SyncTargetWatcher>();
+        services.AddSingleton<OpNodeDirectory>();
         services.AddSingleton<INodePlacement, NodePlacement>();
         services.AddSingleton(s => new ServeProtocol(
             chains, serve, s.GetRequiredService<TimeProvider>(),

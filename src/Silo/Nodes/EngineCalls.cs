@@ -11,17 +11,20 @@ namespace OpSync.Silo.Nodes;
 /// <summary>Calls the Engine API of an execution client.</summary>
 internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc, chain)
 {
+    private static readonly string[] s_unsetTagMessages =
+        ["not found", "unknown block", "not be found", "no safe", "no finalized", "not supported"];
+
     public override async Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync(string client)
     {
         (BlockId? latest, NodeRpcResponse? failure) = await BlockAsync("latest").ConfigureAwait(false);
         if (latest is not { } head) return (null, failure);
 
-        // Before its first forkchoice update, a client returns an error or null for these tags.
-        (BlockId? safe, _) = await BlockAsync("safe").ConfigureAwait(false);
-        (BlockId? finalized, _) = await BlockAsync("finalized").ConfigureAwait(false);
+        (BlockId? safe, NodeRpcResponse? safeFailure) = await BlockAsync("safe").ConfigureAwait(false);
+        (BlockId? finalized, NodeRpcResponse? finalizedFailure) = await BlockAsync("finalized").ConfigureAwait(false);
         (JsonElement syncing, failure) = await Rpc.CallAsync("eth_syncing", "[]").ConfigureAwait(false);
         if (failure?.Status is NodeStatusCode.Timeout or NodeStatusCode.Unreachable) return (null, failure);
-        return (new NodeHeads(head, Known(safe), Known(finalized), ProgressOf(syncing), client), null);
+        NodeHeads heads = new(head, Known(safe), Known(finalized), ProgressOf(syncing), client);
+        return (heads with { AreTagsKnown = IsConclusive(safeFailure) && IsConclusive(finalizedFailure) }, null);
     }
 
     public override PayloadForm FormatFor(StoredBlock block) => PayloadForm.Engine;
@@ -36,8 +39,9 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     /// <summary>Sends a forkchoice update.</summary>
     public async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose heads)
     {
-        string parameters = $"[{{\"headBlockHash\":\"{heads.Head.Hash}\",\"safeBlockHash\":\"{heads.Safe?.Hash ?? default}\","
-            + $"\"finalizedBlockHash\":\"{heads.Finalized?.Hash ?? default}\"}},null]";
+        (BlockId? safe, BlockId? finalized) = heads.Tags;
+        string parameters = $"[{{\"headBlockHash\":\"{heads.Head.Hash}\",\"safeBlockHash\":\"{safe?.Hash ?? default}\","
+            + $"\"finalizedBlockHash\":\"{finalized?.Hash ?? default}\"}},null]";
         (JsonElement result, NodeRpcResponse? failure) = await Rpc.WorkAsync(
             "engine_forkchoiceUpdatedV3", parameters, JsonValueKind.Object).ConfigureAwait(false);
         if (failure is not null)
@@ -55,10 +59,9 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     {
         if (syncing.ValueKind != JsonValueKind.Object) return null;
 
-        // op-geth also reports syncing while it has all blocks and is only indexing transactions. op-reth always reports equal
-        // block numbers.
-        bool hasAll = syncing.TryGetProperty("currentBlock", out JsonElement current)
-            && syncing.TryGetProperty("highestBlock", out JsonElement highest) && JsonElement.DeepEquals(current, highest);
+        // A client that has its head still reports syncing while it indexes transactions (op-geth, with a highest block of 0) or
+        // downloads old blocks (Nethermind). op-reth always reports equal block numbers.
+        bool hasAll = syncing.Member("currentBlock").Number() >= syncing.Member("highestBlock").Number();
         if (hasAll && !syncing.TryGetProperty("stages", out _)) return null;
 
         // Exclude `highestBlock`, which only reflects the head that OpSync sent.
@@ -66,6 +69,14 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
             ',', syncing.EnumerateObject().Where(static p => p.Name is not ("highestBlock" or "startingBlock")).Select(
                 static p => p.Value.GetRawText()));
     }
+
+    /// <summary>
+    /// Returns false if a query for the safe or finalized tag failed. Before the first forkchoice update, clients return null or
+    /// an error such as "finalized block not found" or "Unknown block", which means that the tag is not set.
+    /// </summary>
+    private static bool IsConclusive(NodeRpcResponse? failure) =>
+        failure is null or { Status: NodeStatusCode.Lacking or NodeStatusCode.HardforkMismatch }
+            || s_unsetTagMessages.Any(m => failure.Text.Contains(m, StringComparison.OrdinalIgnoreCase));
 
     private static BlockId? Known(BlockId? block) => block is { Hash: var hash } && hash != default ? block : null;
 

@@ -60,7 +60,9 @@ internal sealed class NodeLinks(
                 ? L2HeadFinderRunner.FindAsync(client, rpc, node, chain, find.Heads, time, cancellationToken)
                 : StepsOf(chain, cancellationToken).DoAsync(
                     step, new StepCalls(this, payloads, node, chain, rpc, calls, cancellationToken))).ConfigureAwait(false);
-            if (reply is NodeStepResult.Failed)
+
+            // A client that now accepts a block it had rejected was probably upgraded.
+            if (reply is NodeStepResult.Failed or NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid })
             {
                 _software.Invalidate(node);
                 _servers.Invalidate(node.Url);

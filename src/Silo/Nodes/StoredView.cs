@@ -15,8 +15,7 @@ internal sealed class StoredView(ServedChain chain, RecentPayloadCache payloads,
 
     public ValueTask<CanonicalEntry?> FindAsync(ulong number) => chain.Store.GetCanonicalAsync(number, cancellationToken);
 
-    public async ValueTask<bool> HasAsync(Hash32 hash) =>
-        await chain.Store.GetAsync(hash, cancellationToken).ConfigureAwait(false) is not null;
+    public ValueTask<StoredBlock?> GetAsync(BlockId block) => chain.Store.GetAsync(block.Hash, cancellationToken);
 
     public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range) =>
         payloads.ReadAsync(chain, range, PageBytesMax, cancellationToken);

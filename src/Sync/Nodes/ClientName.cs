@@ -10,6 +10,9 @@ public static class ClientName
     /// <summary>op-reth and its relatives.</summary>
     public const string Reth = "reth";
 
+    /// <summary>Nethermind, which reports this name itself.</summary>
+    public const string Nethermind = "Nethermind";
+
     /// <summary>op-node, and no program with the same API.</summary>
     public const string OpNode = "op-node";
 

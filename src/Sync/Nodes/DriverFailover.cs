@@ -2,107 +2,127 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Decides who drives an execution client: OpSync, or somebody else beside whom it looks on. That may be the client's
-/// own op-node, or another OpSync.</summary>
+/// <summary>Decides whether OpSync drives an execution client or is on standby for its op-node or another OpSync.</summary>
 /// <remarks>
 /// <code>
-/// Start ──── its head stands still ────► Drives ◄──── nobody came ────► Trial     now and then, if somebody was there before:
-///   │                                      ▲                              │       a new block is held back for a moment
-///   └──── it rises without a word from here ─────► Aside ◄────────────────┘
-///                                          └── stands still, while there are newer blocks
+/// Starting ── head stalls ──► Active ── evidence of another driver, or rarely without ──► Probing
+///    │                        ▲    ▲                                                       │  │
+///    │               failover │    └────────────── the withheld block does not arrive ─────┘  │
+///    └── head rises ──────► Standby ◄───────────── it arrives: failback ──────────────────────┘
 /// </code>
-/// Only a head that rises counts. An op-node that lacks some blocks names safe ones all the same, and does not bring the client
-/// on.
+/// A probe withholds one new block to see whether another driver delivers it. It delays the block only if there is none, so it
+/// normally needs evidence: heads that changed without OpSync, or an op-node at the tip on the client's host. Evidence alone is
+/// not enough, because an op-node that is missing blocks still updates the safe head but does not advance the client.
 /// </remarks>
 internal sealed class DriverFailover(EngineDriverOptions options)
 {
-    /// <summary>A driver at the tip is done with a new block within this time, also if it holds one back.</summary>
+    /// <summary>A driver at the tip delivers a new block within this time, even if it is probing.</summary>
     private static readonly TimeSpan UsualDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan StallMin = TimeSpan.FromSeconds(5), StallMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long a block is held back, and how often. Two OpSyncs may do so for one block: the length differs each
-    /// time, so one of them sees the other.</summary>
-    private static readonly TimeSpan ProbeMin = TimeSpan.FromMilliseconds(500), ProbeJitter = TimeSpan.FromMilliseconds(1_500),
-        ProbeInterval = TimeSpan.FromSeconds(5);
+    /// <summary>Duration of a probe. It is jittered so that of two OpSyncs that probe together, one sees the other.</summary>
+    private static readonly TimeSpan ProbeMin = TimeSpan.FromMilliseconds(500), ProbeJitter = TimeSpan.FromMilliseconds(1_500);
 
-    /// <summary>Trials after which OpSync is alone.</summary>
-    private const int ProbesMin = 4;
+    /// <summary>Initial backoff after a probe whose evidence was misleading.</summary>
+    private static readonly TimeSpan ProbeBackoffMin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whoever was not seen for so long is looked for once a minute.</summary>
-    private static readonly TimeSpan HistoryWindow = TimeSpan.FromMinutes(10), SlowProbeInterval = TimeSpan.FromMinutes(1);
+    /// <summary>
+    /// Probes without evidence are one to two of these intervals apart, differently for each client. They delay fewer than 1% of
+    /// blocks, and never the whole fleet at once.
+    /// </summary>
+    private static readonly TimeSpan RoutineProbeInterval = TimeSpan.FromMinutes(5);
+
+    /// <summary>Failbacks less than this apart count as flapping.</summary>
+    private static readonly TimeSpan FlapWindow = TimeSpan.FromMinutes(10);
 
     private readonly TimeSpan _stallThreshold = Max(3 * options.BlockTime, StallMin);
-    private Stage _stage;
+    private Stage _stage = options.IsSoleDriver ? Stage.Active : Stage.Starting;
     private double _jitter = options.Spread;
-    private int _probes;                                               // in a row to which nobody came
-    private (BlockId, string?)? _seen;                                 // head and progress at the last look
-    private bool _isComparable;                                        // what rises beyond that, somebody else has moved
-    private (ulong Head, ulong Safe, ulong Finalized) _known;          // the highest that it had, or was told since
-    private Instant _movedAt;                                   // of the head
-    private Instant? _newerAt;                                  // since when there are blocks that it lacks
-    private Instant? _probeAt;                                  // when to look for somebody else again
-    private Instant? _otherAt;                                  // when somebody else moved it last
-    private (int Times, Instant At) _returns;                   // how often in a row it was given back, and when last
+    private (BlockId, string?)? _seen;                          // head and sync progress at the last poll
+    private bool _isComparable;                                 // changes since that poll can be attributed to a driver
+    private (ulong Head, ulong Safe, ulong Finalized) _known;   // as polled, or as sent since
+    private Instant _movedAt;                                   // when the head last changed
+    private Instant? _newerAt;                                  // since when the client is missing stored blocks
+    private bool _hasEvidence, _hasUnexpectedHeads, _hadOtherDriver;
+    private Instant _evidenceAt, _probeNotBefore;
+    private TimeSpan _probeBackoff = ProbeBackoffMin;
+    private Instant? _routineProbeAt;
+    private (int Times, Instant At) _failbacks;                 // consecutive failbacks, and the time of the latest
 
     private enum Stage
     {
-        Start,
-        Drives,
-        Trial,
-        Aside,
+        Starting,
+        Active,
+        Probing,
+        Standby,
     }
 
-    /// <summary>True while somebody else drives the client.</summary>
-    public bool IsStandby => _stage == Stage.Aside;
+    /// <summary>True while another driver advances the client.</summary>
+    public bool IsStandby => _stage == Stage.Standby;
 
-    /// <summary>True if nobody else was there when it was tried. Kept over a restart, it makes the next start quicker.</summary>
-    public bool IsSoleDriver { get; private set; } = options.IsAlone;
+    /// <summary>True if a probe found no other driver and none was ever seen. Persisted, it shortens the next start.</summary>
+    public bool IsAlone { get; private set; } = options.IsAlone;
 
-    /// <summary>The longest pause until the next look.</summary>
+    /// <summary>The latest failover, or null.</summary>
+    public Failover? Latest { get; private set; }
+
+    /// <summary>Time between polls of the client's heads. Jittered while active, so that a fleet is not polled at once.</summary>
     public TimeSpan PollInterval => _stage switch
     {
-        Stage.Trial => TimeSpan.FromMilliseconds(200),
-        Stage.Drives => IsSoleDriver ? TimeSpan.FromSeconds(10) : UsualDelay,
+        Stage.Probing => TimeSpan.FromMilliseconds(200),
+        Stage.Active => (Latest is { FailbackAt: null } ? UsualDelay : TimeSpan.FromSeconds(10)) * (1 - (options.Spread / 4)),
         _ => TimeSpan.FromSeconds(1),
     };
 
-    /// <summary>The client is told these heads now.</summary>
-    public void OnForkchoiceSent(NodeStep.Choose heads) => _known = (
-        Math.Max(_known.Head, heads.Head.Number), Math.Max(_known.Safe, heads.Safe?.Number ?? 0),
-        Math.Max(_known.Finalized, heads.Finalized?.Number ?? 0));
+    /// <summary>
+    /// How long a due poll waits for the next block. Between that block's payload and its forkchoice update, a poll reveals a
+    /// driver that is at least as fast as OpSync.
+    /// </summary>
+    public TimeSpan PollDeferral => _stage == Stage.Active && !options.IsSoleDriver ? options.BlockTime * 1.25 : TimeSpan.Zero;
 
-    /// <summary>Takes the heads that the client has.</summary>
-    /// <param name="isBusy">True if it fetches blocks by itself: what it has then says nothing of who drives it.</param>
+    /// <summary>Records the heads of a forkchoice update that is about to be sent.</summary>
+    public void OnForkchoiceSent(NodeStep.Choose heads) => _known = (
+        Math.Max(_known.Head, heads.Head.Number), heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
+
+    /// <summary>Records the polled heads of the client.</summary>
+    /// <param name="isBusy">True during EL sync, when the client's heads move without any driver.</param>
     public void OnHeads(NodeHeads heads, bool isBusy, Instant now)
     {
-        bool isCompared = _isComparable && !isBusy, hasRisen = isCompared && heads.Unsafe.Number > _known.Head;
-        bool isUnexpected = hasRisen
-            || isCompared && (heads.Safe?.Number > _known.Safe || heads.Finalized?.Number > _known.Finalized);
+        bool isCompared = _isComparable && !isBusy && !options.IsSoleDriver;
+        (ulong Head, ulong Safe, ulong Finalized) polled =
+            (heads.Unsafe.Number, heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
+        bool hasRisen = isCompared && polled.Head > _known.Head;
+
+        // A lower safe head counts too: a restarted op-node resets it and derives upward again.
+        bool isUnexpected = hasRisen || isCompared && (polled.Safe, polled.Finalized) != (_known.Safe, _known.Finalized);
         if (_seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
-        (_seen, _isComparable) = ((heads.Unsafe, heads.Progress), !isBusy);
-        _known = (heads.Unsafe.Number, heads.Safe?.Number ?? _known.Safe, heads.Finalized?.Number ?? _known.Finalized);
-        if (isUnexpected && !IsStandby) Suspect(hasRisen, now);
-        if (hasRisen) _otherAt = now;
+        (_seen, _isComparable, _known) = ((heads.Unsafe, heads.Progress), !isBusy, polled);
+        if (!isUnexpected || IsStandby) return;
+
+        // A single change may be a late response or an operator's action.
+        if (hasRisen && (_stage == Stage.Probing || _hasUnexpectedHeads))
+        {
+            EnterStandby(now);
+            return;
+        }
+
+        (_hasUnexpectedHeads, IsAlone) = (true, false);
+        AddEvidence(now);
     }
 
-    /// <summary>The client has heads of which OpSync told it nothing.</summary>
-    private void Suspect(bool hasRisen, Instant now)
+    /// <summary>An op-node on the client's host has advanced to the tip, so it may be driving this client.</summary>
+    public void OnOpNodeAtTip(Instant now)
     {
-        // Once may be chance: an answer that came too late, or a person. A trial shows it.
-        bool isSure = hasRisen && (_stage == Stage.Trial || _probeAt <= now);
-        IsSoleDriver = false;
-        if (isSure) EnterStandby(now);
-        else if (_stage != Stage.Trial) _probeAt = now;
+        if (_stage == Stage.Active && Latest is { FailbackAt: null }) AddEvidence(now);
     }
 
-    /// <summary>It did not answer: what it has then, it may have from anybody.</summary>
+    /// <summary>The client did not respond, so its next heads cannot be attributed to a driver.</summary>
     public void OnUnreachable() => (_seen, _isComparable) = (null, false);
 
-    /// <summary>Whether OpSync may tell the client anything.</summary>
+    /// <summary>Returns whether OpSync may send payloads and forkchoice updates now.</summary>
     /// <param name="top">The highest stored block.</param>
-    /// <param name="isReorgedOut">True if the chain has left the client's newest block. Then it lacks others, however high that
-    /// is.</param>
+    /// <param name="isReorgedOut">True if the client's head was reorged out, so it needs blocks whatever its height.</param>
     public bool MayDrive(BlockId top, bool isReorgedOut, Instant now)
     {
         ulong behind = top.Number - Math.Min(top.Number, _known.Head);
@@ -112,26 +132,22 @@ internal sealed class DriverFailover(EngineDriverOptions options)
         TimeSpan stalledFor = now - _movedAt, newer = now - (_newerAt ?? now);
         switch (_stage)
         {
-            case Stage.Drives:
-                if (hasAll || isFar || !(_probeAt <= now)) return true;
-                (_stage, _newerAt) = (Stage.Trial, now);
+            case Stage.Active:
+                if (hasAll || isFar || !(_hasEvidence && now >= _probeNotBefore || _routineProbeAt <= now)) return true;
+                (_stage, _newerAt) = (Stage.Probing, now);
                 return false;
-            case Stage.Trial when hasAll:   // nobody was seen to bring the block, or the chain has left it: that tells nothing
-                (_stage, _probeAt) = (Stage.Drives, now + ProbeInterval);
-                return true;
-            case Stage.Trial when newer >= ProbeMin + (_jitter * ProbeJitter):
-                _jitter = ((_jitter * 997) + 0.37) % 1;
-                IsSoleDriver = ++_probes >= ProbesMin && _otherAt is null;
-                _probeAt = IsSoleDriver ? null : now + NextProbe(now);
-                _stage = Stage.Drives;
-                return true;
-            case Stage.Start when stalledFor >= (IsSoleDriver || isFar ? UsualDelay : _stallThreshold)
+            case Stage.Probing when hasAll:   // the withheld block was reorged out, which proves nothing
+                return Activate(now);
+            case Stage.Probing when newer >= ProbeMin + (_jitter * ProbeJitter):
+                (_probeNotBefore, _probeBackoff) = (now + _probeBackoff, Min(2 * _probeBackoff, RoutineProbeInterval));
+                IsAlone = !_hadOtherDriver && !_hasEvidence;
+                return Activate(now);
+            case Stage.Starting when stalledFor >= (IsAlone || isFar ? UsualDelay : _stallThreshold)
                 && (hasAll || newer >= UsualDelay):
-                (_stage, _probeAt) = (Stage.Drives, IsSoleDriver ? null : now + ProbeInterval);
-                return true;
-            case Stage.Aside when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
-                (_stage, _probeAt) = (Stage.Drives, now + ProbeInterval);
-                return true;
+                return Activate(now);
+            case Stage.Standby when stalledFor >= FailoverDelay(now) && newer >= UsualDelay:
+                (Latest, _probeBackoff) = (new Failover((Latest?.Count ?? 0) + 1, now, _known.Head), ProbeBackoffMin);
+                return Activate(now);
             default:
                 return false;
         }
@@ -139,22 +155,37 @@ internal sealed class DriverFailover(EngineDriverOptions options)
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
-    /// <summary>Not the same for two OpSyncs either: then one of them drives while the other tries.</summary>
-    private TimeSpan NextProbe(Instant now) =>
-        _otherAt is null || now - _otherAt < HistoryWindow ? ProbeInterval * (1 - (_jitter / 2)) : SlowProbeInterval;
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private void AddEvidence(Instant now)
+    {
+        if (now - _evidenceAt >= RoutineProbeInterval) _probeBackoff = ProbeBackoffMin;
+        (_hasEvidence, _evidenceAt) = (true, now);
+    }
+
+    private bool Activate(Instant now)
+    {
+        _jitter = ((_jitter * 997) + 0.37) % 1;
+        (_stage, _hasEvidence, _hasUnexpectedHeads) = (Stage.Active, false, false);
+        _routineProbeAt = IsAlone ? null : now + (RoutineProbeInterval * (1 + _jitter));
+        return true;
+    }
 
     private void EnterStandby(Instant now)
     {
-        _probes = 0;
-        if (_stage != Stage.Start && _otherAt is not null)
-            _returns = (now - _returns.At < HistoryWindow ? _returns.Times + 1 : 0, now);
-        _stage = Stage.Aside;
+        if (Latest is { FailbackAt: null } open)
+        {
+            Latest = open with { FailbackAt = now, FailbackBlock = _known.Head };
+            _failbacks = (now - _failbacks.At < FlapWindow ? _failbacks.Times + 1 : 0, now);
+        }
+
+        (_stage, _hadOtherDriver, IsAlone) = (Stage.Standby, true, false);
     }
 
-    /// <summary>Longer each time that somebody else comes back again, and not the same for two OpSyncs.</summary>
+    /// <summary>Grows while the other driver flaps. Jittered, so that one of two OpSyncs takes over first.</summary>
     private TimeSpan FailoverDelay(Instant now)
     {
-        TimeSpan delay = _stallThreshold * (now - _returns.At < HistoryWindow ? 1 << Math.Clamp(_returns.Times - 2, 0, 6) : 1);
-        return (delay < StallMax ? delay : Max(StallMax, _stallThreshold)) + (_jitter * TimeSpan.FromSeconds(1));
+        TimeSpan delay = _stallThreshold * (now - _failbacks.At < FlapWindow ? 1 << Math.Clamp(_failbacks.Times - 2, 0, 6) : 1);
+        return Min(delay, Max(StallMax, _stallThreshold)) + (_jitter * TimeSpan.FromSeconds(1));
     }
 }

@@ -59,7 +59,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     public bool TryBegin(NodeHeads heads, BlockId top, Instant now)
     {
         if (options.Mode != NodeSyncMode.ExecutionLayer || IsOn || heads.Unsafe.Number >= top.Number) return false;
-        bool isNew = !(heads.Finalized?.Number > options.Genesis);
+        bool isNew = heads.AreTagsKnown && !(heads.Finalized?.Number > options.Genesis);
         bool isFar = top.Number - heads.Unsafe.Number > options.SelfSyncMin && (isNew || heads.Client != ClientName.Geth);
         return (isFar || isNew && !_hasBegun) && TryBegin(now);
     }

@@ -63,16 +63,26 @@ public sealed class EngineDriver : NodeDriver
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
     public bool IsElSyncAdvancing(Instant now) => _elSync.IsAdvancing(now);
 
-    public override bool IsSoleDriver => _failover.IsSoleDriver;
+    public override bool IsSoleDriver => _failover.IsAlone;
+
+    public override bool IsReorging => _blocks.IsReorging;
+
+    /// <inheritdoc cref="DriverFailover.Latest"/>
+    public Failover? LatestFailover => _failover.Latest;
 
     public override (BlockId? Safe, BlockId? Finalized) SafeAndFinalized =>
         _heads.Known is { } heads ? (heads.Safe, heads.Finalized) : base.SafeAndFinalized;
+
+    /// <inheritdoc cref="DriverFailover.OnOpNodeAtTip"/>
+    public void OnOpNodeAtTip(Instant now) => _failover.OnOpNodeAtTip(now);
+
+    protected override void OnReconnected() => _resendAt = default;
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
         switch (reply)
         {
-            case NodeStepResult.Looked reported: OnHeadsReported(reported.Heads, reported.Relation, now); break;
+            case NodeStepResult.Looked reported: OnHeadsReported(reported, now); break;
             case NodeStepResult.Found found:
                 _isChecked = true;
                 if (found.Heads.Unsafe != _heads.Known!.Unsafe) _common = Compare(found.Heads.Unsafe.Number);
@@ -93,6 +103,10 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.Confirmed confirmed: _heads.OnConfirmation(confirmed.Theirs, now); break;
             case NodeStepResult.Unconfirmed: _heads.Assume(); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
+            case NodeStepResult.Resent resent:
+                _resendAt = now + ResendInterval;
+                if (resent.Response is null or { Status: NodeStatusCode.Valid }) Refused = null;
+                break;
             case NodeStepResult.Chosen updated: OnForkchoiceUpdated(updated.Response, now); break;
             case NodeStepResult.Outdated:
                 Reset();
@@ -114,9 +128,12 @@ public sealed class EngineDriver : NodeDriver
     protected override NodeStep Decide(NodeSyncTarget? tip, Instant now)
     {
         if (_heads.Known is not { } heads || _mustPoll) return new NodeStep.Look();
+
+        // Fork choice hides a block that clients rejected. Only a new attempt shows that this client was upgraded.
+        if (Refused is { } rejected && now >= _resendAt && !(tip?.Top.Number >= rejected.Number)
+            && heads.Unsafe.Number + 1 == rejected.Number) return new NodeStep.Resend(rejected);
         if (tip is not { } known)
         {
-            // The chain may stand still because this client refuses a block. Only a look shows that the client was upgraded.
             SetStatus(NodeState.Waiting, "No block that it may have is stored here yet.", now);
             TimeSpan left = ShortPollInterval - (now - _polledAt);
             return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.Look();
@@ -143,12 +160,15 @@ public sealed class EngineDriver : NodeDriver
 
         bool isReorged = taken.Number >= known.Top.Number && taken != known.Top;   // the chain has gone over to another branch
         if (isReorged) Reset();
-        bool isDue = now - _polledAt >= _failover.PollInterval;
-        if (isReorged || _blocks.SinceForkchoice == 0 && isDue) return new NodeStep.Look();
+        if (isReorged || IsPollDue(now)) return new NodeStep.Look();
         NodeStep? next = _blocks.Next(known.Top, now < _resendAt ? Refused?.Number : null) ?? _heads.Next(_blocks, known, now);
         if (next is NodeStep.Choose update) _failover.OnForkchoiceSent(update);
         return next ?? Wait(taken, known.Top, now);
     }
+
+    private bool IsPollDue(Instant now) => _blocks.SinceForkchoice == 0
+        ? now - _polledAt >= _failover.PollInterval + _failover.PollDeferral
+        : now - _polledAt >= _failover.PollInterval && _failover.PollDeferral > TimeSpan.Zero && !_blocks.IsReorging;
 
     /// <summary>Somebody else may drive the client, or does so: it is told nothing.</summary>
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
@@ -185,9 +205,10 @@ public sealed class EngineDriver : NodeDriver
             SetStatus(NodeState.AtTip, "", now);
         }
 
-        TimeSpan untilPoll = _failover.PollInterval - (now - _polledAt), untilResend = _resendAt - now;
+        TimeSpan untilPoll = _failover.PollInterval + _failover.PollDeferral - (now - _polledAt), untilResend = _resendAt - now;
         return new NodeStep.Wait(
-            taken.Number < top.Number && untilResend < untilPoll ? untilResend : untilPoll,
+            (taken.Number < top.Number || Refused is not null && now < _resendAt) && untilResend < untilPoll
+                ? untilResend : untilPoll,
             WakesOnUpdate: true, taken == top && !_keepsOldBranch ? taken : null);
     }
 
@@ -211,12 +232,13 @@ public sealed class EngineDriver : NodeDriver
         return heads.Unsafe.Number - Math.Min(back, heads.Unsafe.Number - Math.Min(_options.Genesis, heads.Unsafe.Number));
     }
 
-    private void OnHeadsReported(NodeHeads heads, HeadRelation relation, Instant now)
+    private void OnHeadsReported(NodeStepResult.Looked polled, Instant now)
     {
+        NodeHeads heads = polled.Heads;
         (_polledAt, _mustPoll) = (now, false);
         _elSync.OnHeads(heads, now);
         _failover.OnHeads(heads, _elSync.IsOn || heads.Progress is not null, now);
-        switch (_heads.OnHeads(heads, relation, _blocks))
+        switch (_heads.OnHeads(polled, _blocks))
         {
             case HeadsComparison.AsSent:
                 if (_heads.HasAccepted) _pendingRewind = null;   // else it only stands where it stood
@@ -243,6 +265,15 @@ public sealed class EngineDriver : NodeDriver
         {
             (_common, _isDoubtful) = (null, false);
             _blocks.Begin(common, heads.Unsafe.Number);
+            if (_blocks.IsFork && !_hasTrustedHeads && !heads.AreTagsKnown)
+            {
+                Reset();
+                const string Why =
+                    "The client needs a reorg, which is postponed because the query for its finalized block fails.";
+                BackOff(NodeState.Waiting, Why, now, ShortPollInterval);
+                return;
+            }
+
             if (_blocks.IsFork && !_hasTrustedHeads && heads.Finalized?.Number > found.Number)
             {
                 Reset();

@@ -20,6 +20,9 @@ public sealed record EngineDriverOptions
     /// <summary>True if nobody else drove the client when this was looked at last.</summary>
     public bool IsAlone { get; init; }
 
+    /// <summary>True if the configuration declares OpSync the only driver, which disables standby and probes.</summary>
+    public bool IsSoleDriver { get; init; }
+
     /// <summary>From 0 to 1, another number for each OpSync: of two that wait for one client, one takes over first.</summary>
     public double Spread { get; init; }
 

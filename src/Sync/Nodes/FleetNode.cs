@@ -12,6 +12,9 @@ public sealed record FleetNode(string Name, ulong ChainId)
     /// tip.</summary>
     public bool IsAtTarget { get => field || IsAtTip; init; }
 
+    /// <summary>True if the node did not report its status, so it may still be at the tip.</summary>
+    public bool IsUnknown { get; init; }
+
     /// <summary>True if it is kept behind on purpose: no reader is ever sent to it.</summary>
     public bool IsKeptBehind { get; init; }
 

@@ -33,8 +33,8 @@ public interface INodeStore
     /// <summary>The canonical entry of a height, or null.</summary>
     ValueTask<CanonicalEntry?> FindAsync(ulong number);
 
-    /// <summary>True if a block is stored, canonical or not.</summary>
-    ValueTask<bool> HasAsync(Hash32 hash);
+    /// <summary>Returns a stored block, canonical or not; null if it is not stored.</summary>
+    ValueTask<StoredBlock?> GetAsync(BlockId block);
 
     /// <summary>The blocks that readers have from the first height on, up to the first gap; a page at most.</summary>
     Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range);

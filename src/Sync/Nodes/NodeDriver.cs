@@ -11,7 +11,12 @@ public abstract class NodeDriver(Instant now)
 
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
+    /// <summary>Period over which <see cref="CountRecentRestarts"/> counts.</summary>
+    private static readonly TimeSpan RestartWindow = TimeSpan.FromMinutes(10);
+
     private readonly Instant _start = now;
+    private readonly Queue<Instant> _restarts = [];   // bounded by the window, since reconnects are at least 1 s apart
+    private BlockId? _acceptedLater;   // a rejected block that the client has since accepted, but that is not its head
     private RateMeter _rate;
     private BlockId? _reported;
     private BlockId? _calledInvalid;   // in an answer to this feed, by the version that runs now
@@ -49,7 +54,7 @@ public abstract class NodeDriver(Instant now)
     /// nowhere. What it refused before this feed began, or as another version, is not said again: it may have been
     /// upgraded.</summary>
     public (BlockId? Executed, BlockId? Refused) Report =>
-        (_isUnavailable ? null : Facts.Executed?.Block, Refused == _calledInvalid ? Refused : null);
+        (_isUnavailable ? null : _acceptedLater ?? Facts.Executed?.Block, Refused == _calledInvalid ? Refused : null);
 
     /// <summary>How often it came back after it could not be reached. It may have another configuration then, and know a fork
     /// that it did not know.</summary>
@@ -64,6 +69,9 @@ public abstract class NodeDriver(Instant now)
     /// <summary>True if nobody else drives the node, as far as that was tried.</summary>
     public virtual bool IsSoleDriver => false;
 
+    /// <summary>True while the node is switching to another branch, which can take minutes.</summary>
+    public virtual bool IsReorging => false;
+
     /// <summary>What is to be done next.</summary>
     /// <param name="tip">How far the node can be brought; null if nothing is stored.</param>
     public NodeStep Next(NodeSyncTarget? tip, Instant now)
@@ -75,10 +83,24 @@ public abstract class NodeDriver(Instant now)
     /// <summary>What became of the last step.</summary>
     public void On(NodeStepResult reply, Instant now)
     {
-        ulong? before = Head?.Number;
-        if (reply is NodeStepResult.Failed { Response.Status: NodeStatusCode.Unreachable }) _isUnavailable = true;
+        BlockId? before = Head;
+        NodeRpcResponse? response = reply switch
+        {
+            NodeStepResult.Pushed pushed => pushed.Response,
+            NodeStepResult.Chosen updated => updated.Response,
+            NodeStepResult.Resent resent => resent.Response,
+            NodeStepResult.Failed failed => failed.Response,
+            _ => null,
+        };
+        if (response?.Status == NodeStatusCode.Unreachable) _isUnavailable = true;
         else if (reply is NodeStepResult.Looked && _isUnavailable)
-            (_isUnavailable, Refused, Reconnects) = (false, null, Reconnects + 1);
+        {
+            (_isUnavailable, _calledInvalid, Reconnects) = (false, null, Reconnects + 1);
+            CountRecentRestarts(now);
+            _restarts.Enqueue(now);
+            OnReconnected();
+        }
+
         if (reply is NodeStepResult.Looked { Heads: var heads })
         {
             if (heads.Software?.Version != Software?.Version) _calledInvalid = null;
@@ -88,12 +110,20 @@ public abstract class NodeDriver(Instant now)
         }
         else if (reply is NodeStepResult.Headless) _reported = null;
         Handle(reply, now);
-        NodeRpcResponse? response = (reply as NodeStepResult.Pushed)?.Response ?? (reply as NodeStepResult.Chosen)?.Response;
+        if (reply is NodeStepResult.Resent { Response.Status: NodeStatusCode.Valid } accepted) _acceptedLater = accepted.Block;
+        else if (Head != before || _isUnavailable || response?.Status == NodeStatusCode.Invalid) _acceptedLater = null;
         if (response?.Status == NodeStatusCode.Invalid) _calledInvalid = Refused;
         Facts = Facts.Update(
             _reported, _reportsExecuted ? Head : null,
             Refused is { } refused ? (refused, RefusalText) : null, UnavailableInfo, now);
-        if (Head?.Number > before) _rate.Add(now - _start, (long)(Head.Value.Number - before.Value), 0);
+        if (Head?.Number > before?.Number) _rate.Add(now - _start, (long)(Head.Value.Number - before.Value.Number), 0);
+    }
+
+    /// <summary>Returns how often the node came back after being unreachable in the last 10 minutes.</summary>
+    public int CountRecentRestarts(Instant now)
+    {
+        while (_restarts.TryPeek(out Instant at) && now - at > RestartWindow) _restarts.Dequeue();
+        return _restarts.Count;
     }
 
     /// <summary>Blocks per second by which the head moves.</summary>
@@ -101,6 +131,11 @@ public abstract class NodeDriver(Instant now)
     {
         _rate.Advance(now - _start);
         return _rate.Blocks;
+    }
+
+    /// <summary>Called when the node responds again after being unreachable. It may have been upgraded.</summary>
+    protected virtual void OnReconnected()
+    {
     }
 
     /// <summary>As <see cref="On"/>.</summary>

@@ -30,7 +30,18 @@ public abstract record NodeStep
     /// <summary>Make a block the node's head. All three must stand on the stored chain when the node hears of them.</summary>
     /// <param name="Safe">Its safe block; null leaves it as it is.</param>
     /// <param name="Finalized">Its finalized block; null leaves it as it is.</param>
-    public sealed record Choose(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep;
+    public sealed record Choose(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep
+    {
+        /// <summary>The client's own tags, to be sent in place of a null if a zero hash may erase them.</summary>
+        public (BlockId? Safe, BlockId? Finalized) Own { get; init; }
+
+        /// <summary>The safe and finalized blocks of the call; null for a zero hash. Safe is never below finalized.</summary>
+        public (BlockId? Safe, BlockId? Finalized) Tags => Own == default ? (Safe, Finalized)
+            : (Safe ?? new[] { Own.Safe, Finalized ?? Own.Finalized }.MaxBy(static b => b?.Number), Finalized ?? Own.Finalized);
+    }
+
+    /// <summary>Send a block that the client rejected again, even though it is no longer canonical.</summary>
+    public sealed record Resend(BlockId Block) : NodeStep;
 
     /// <summary>Have an op-node find its heads anew, from what L1 supports.</summary>
     public sealed record Reset : NodeStep;

@@ -21,6 +21,7 @@ public sealed class NodeStepExecutor(INodeStore store)
         NodeStep.Compare compare => CompareAsync(compare.Number, node),
         NodeStep.Confirm confirm => ConfirmAsync(confirm, node),
         NodeStep.Push push => PushAsync(push, node),
+        NodeStep.Resend resend => ResendAsync(resend.Block, node),
         NodeStep.Choose forkchoice => UpdateForkchoiceAsync(forkchoice, node),
         _ => node.DoAsync(step),
     };
@@ -30,8 +31,12 @@ public sealed class NodeStepExecutor(INodeStore store)
         (NodeHeads? heads, NodeRpcResponse? error) = await node.GetHeadsAsync();
         if (error is not null) return new NodeStepResult.Failed(error);
         if (heads is null) return new NodeStepResult.Headless();
-        return new NodeStepResult.Looked(heads, await GetRelationAsync(heads.Unsafe));
+        (HeadRelation relation, TrustRank? rank) = await GetRelationAsync(heads.Unsafe);
+        return new NodeStepResult.Looked(heads, relation) { Rank = rank };
     }
+
+    private async Task<NodeStepResult> ResendAsync(BlockId block, INodeCalls node) =>
+        new NodeStepResult.Resent(block, await store.GetAsync(block) is { } stored ? await node.PushAsync(stored, null) : null);
 
     private async Task<NodeStepResult> CompareAsync(ulong number, INodeCalls node)
     {
@@ -81,17 +86,24 @@ public sealed class NodeStepExecutor(INodeStore store)
         bool isCurrent = await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head
             && await ConfirmRankAsync(forkchoice.Safe, TrustRank.Safe) == forkchoice.Safe
             && await ConfirmRankAsync(forkchoice.Finalized, TrustRank.Finalized) == forkchoice.Finalized;
-        return isCurrent ? await node.DoAsync(forkchoice) : new NodeStepResult.Outdated();
+        if (!isCurrent) return new NodeStepResult.Outdated();
+        if (forkchoice.Own == default) return await node.DoAsync(forkchoice);
+        return await node.DoAsync(
+            forkchoice with { Own = (await KeepAsync(forkchoice.Own.Safe), await KeepAsync(forkchoice.Own.Finalized)) });
+
+        // A client's own tag is never sent back once it is above the new head or known to be on another branch.
+        async ValueTask<BlockId?> KeepAsync(BlockId? own) => own is { } block && block.Number <= forkchoice.Head.Number
+            && (await GetRelationAsync(block)).Relation is HeadRelation.Canonical or HeadRelation.Unknown ? own : null;
     }
 
     /// <summary>What a block of a node is to the stored chain. A node with another genesis is of another chain, so its
     /// first block counts as unknown, not as replaced.</summary>
-    private async ValueTask<HeadRelation> GetRelationAsync(BlockId block)
+    private async ValueTask<(HeadRelation Relation, TrustRank? Rank)> GetRelationAsync(BlockId block)
     {
-        if (block == store.Genesis) return HeadRelation.Canonical;
+        if (block == store.Genesis) return (HeadRelation.Canonical, null);
         if (await store.FindAsync(block.Number) is { Rank: >= TrustRank.Signed } existing)
-            return existing.Hash == block.Hash ? HeadRelation.Canonical : HeadRelation.Replaced;
-        return await store.HasAsync(block.Hash) ? HeadRelation.Left : HeadRelation.Unknown;
+            return existing.Hash == block.Hash ? (HeadRelation.Canonical, existing.Rank) : (HeadRelation.Replaced, null);
+        return (await store.GetAsync(block) is null ? HeadRelation.Unknown : HeadRelation.Left, null);
     }
 
     /// <summary>The block if the chain vouches for it with a rank; else null.</summary>

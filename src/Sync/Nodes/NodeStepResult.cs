@@ -17,7 +17,15 @@ public abstract record NodeStepResult
 
     /// <summary>The node named its heads.</summary>
     /// <param name="Relation">What the newest one is to the stored chain.</param>
-    public sealed record Looked(NodeHeads Heads, HeadRelation Relation) : NodeStepResult;
+    public sealed record Looked(NodeHeads Heads, HeadRelation Relation) : NodeStepResult
+    {
+        /// <summary>Trust rank of the node's head in the store; null if the head is not canonical.</summary>
+        public TrustRank? Rank { get; init; }
+    }
+
+    /// <summary>A rejected block was sent again.</summary>
+    /// <param name="Response">Null if the block is no longer stored.</param>
+    public sealed record Resent(BlockId Block, NodeRpcResponse? Response) : NodeStepResult;
 
     /// <summary>An op-node does not say what its execution client has: it has just started, or that client lacks blocks below the
     /// one that it got.</summary>

@@ -9,6 +9,13 @@ namespace OpSync.Sync.Nodes;
 /// <param name="Finalized">The finalized head, likewise.</param>
 public readonly record struct NodeSyncTarget(BlockId Top, BlockId? Safe = null, BlockId? Finalized = null)
 {
+    /// <summary>The chain's head if it is stored above a gap that follows <see cref="Top"/>; otherwise null.</summary>
+    public BlockId? AboveGap { get; init; }
+
+    /// <summary>Returns the target for a node. A gap does not hold up a node whose head is already above its start.</summary>
+    public NodeSyncTarget For(BlockId? head) =>
+        AboveGap is { } upper && head?.Number > Top.Number ? this with { Top = upper, AboveGap = null } : this;
+
     /// <summary>Height of the newest block that a client may have which is kept behind; null while nobody names one.</summary>
     /// <remarks>Ages count back from the newest block. The machine's clock may be off.</remarks>
     public ulong? HeightOf(NodeFollowDistance distance, ChainSpec chain) => distance.Rank switch
@@ -47,6 +54,9 @@ public sealed record NodeHeads(
 
     /// <summary>False if it does not say what it has executed.</summary>
     public bool ReportsExecuted { get; init; } = true;
+
+    /// <summary>False if the query for the safe or finalized block failed, in which case null does not mean "none".</summary>
+    public bool AreTagsKnown { get; init; } = true;
 }
 
 /// <summary>Where a node answers, whatever it is called.</summary>

@@ -33,9 +33,12 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private bool _isPolled, _isMissing, _hasNoTip;
     private Instant _movedAt = now;
     private Instant? _awaitsSince;   // its execution client has stood still below the block that it names
+    private BlockId? _resetAt;       // the executed head at the last reset, until it changes
     private int _lost;
     private OpNodeHeadProbe? _probe;   // while it does not say what it has
     private OpNodeReorgRecovery? _recovery;       // while its head is of a branch that the chain has left
+
+    protected override void OnReconnected() => _resetAt = null;
 
     protected override void Handle(NodeStepResult reply, Instant now)
     {
@@ -103,13 +106,28 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private NodeStep AwaitPeers(BlockId head, BlockId reported, Instant now)
     {
         _isPolled = false;
-        SetStatus(
-            NodeState.Waiting, $"It names block {reported.Number}, and its execution client has executed {head.Number}. That one "
-                + "fetches the blocks between them from its own peers, if it has any.", now);
+        string gap = $"op-node reports block {reported.Number}, but its execution client has executed only {head.Number}.";
         TimeSpan timeout = PeersMin + ((reported.Number - head.Number) * PeersBlock);
-        if (now - (_awaitsSince ??= now) < timeout) return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
-        (_awaitsSince, _posted) = (null, null);
-        return new NodeStep.Reset();
+        bool isOverdue = now - (_awaitsSince ??= now) >= timeout;
+        if (isOverdue && _resetAt != head)
+        {
+            (_awaitsSince, _posted, _resetAt) = (null, null, head);
+            return new NodeStep.Reset();
+        }
+
+        // A light op-node reports its source's safe block as its head, and neither payloads nor further resets change that.
+        if (_resetAt == head && (isOverdue || Status.State == NodeState.Stopped))
+        {
+            SetStatus(
+                NodeState.Stopped, $"{gap} A reset had no effect, as with a light op-node (--l2.follow.source). Add the client's "
+                    + "Engine API as a node: 'opsync nodes add NAME --engine URL --jwt-secret FILE'.", now);
+        }
+        else
+        {
+            SetStatus(NodeState.Waiting, $"{gap} The client must fetch the missing blocks from its own peers.", now);
+        }
+
+        return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
     }
 
     private NodeStep Begin(OpNodeHeadProbe probe, BlockId top, Instant now)
@@ -136,6 +154,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         {
             // It may have gone back, or heard newer blocks by gossip.
             bool hasMoved = head.Number > _head?.Number;
+            if (head != _resetAt) _resetAt = null;
             if (!hasMoved || head.Number >= _posted?.Number) _posted = null;
             (_head, Head, _movedAt) = (head, head, now);
             if (hasMoved) _lost = 0;

@@ -9,6 +9,9 @@ public static class PendingCallStatus
     /// <summary>A client executes some blocks within seconds. To give up thousands takes it many minutes.</summary>
     private static readonly TimeSpan ExecutionMax = TimeSpan.FromMinutes(10), ReorgMax = TimeSpan.FromMinutes(20);
 
+    /// <summary>A step that takes longer, outside a reorg, is hanging. Each further block of a batch adds to the limit.</summary>
+    private static readonly TimeSpan HangThreshold = TimeSpan.FromSeconds(45), HangThresholdPerBlock = TimeSpan.FromSeconds(2);
+
     /// <summary>True if a client has been at a call for too long.</summary>
     public static bool IsStuck(NodeStep step, TimeSpan elapsed) =>
         step is NodeStep.Push && elapsed >= ExecutionMax || step is NodeStep.Choose && elapsed >= ReorgMax;
@@ -16,13 +19,21 @@ public static class PendingCallStatus
     /// <summary>The status to show.</summary>
     /// <param name="before">That of the last answer.</param>
     /// <param name="step">What the node is asked to do.</param>
-    public static NodeStatus During(NodeStatus before, NodeStep step, Instant since, Instant now)
+    /// <param name="isReorging">True if the node is switching to another branch, when calls may take minutes.</param>
+    public static NodeStatus During(NodeStatus before, NodeStep step, Instant since, Instant now, bool isReorging = false)
     {
         TimeSpan elapsed = now - since;
         if (elapsed < ResponseGracePeriod) return before;
         string time = $"for {elapsed.TotalSeconds:F0} s";
+        ulong further = step is NodeStep.Push batch ? batch.Last - batch.First : 0;
+        bool isHanging = !isReorging && elapsed >= HangThreshold + (further * HangThresholdPerBlock);
         return step switch
         {
+            NodeStep.Push or NodeStep.Choose when isHanging => new NodeStatus(
+                NodeState.Unreachable,
+                $"The node responds to queries, but a {(step is NodeStep.Push ? "payload" : "forkchoice")} call has been pending "
+                    + $"{time}. Check its log and disk, and restart it if the call hangs.",
+                since),
             NodeStep.Push push => new NodeStatus(
                 NodeState.Syncing, $"It has been working on blocks {push.First} to {push.Last} {time}.", since),
             NodeStep.Choose forkchoice => new NodeStatus(

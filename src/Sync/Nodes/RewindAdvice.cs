@@ -11,11 +11,14 @@ internal static class RewindAdvice
     {
         string reth = $"stop it, run `op-reth stage unwind to-block {to}`, and start it again";
         string geth = $"run `debug.setHead(\"0x{to:x}\")` in its console (`geth attach`)";
+        string nethermind = $"call `debug_resetHead` with the hash of block {to} (requires the Debug JSON-RPC module)";
         return client switch
         {
             ClientName.Reth => $"To take it back, {reth}.",
             ClientName.Geth => $"To take it back, {geth}.",
-            _ => $"To take it back: if it is an op-reth, {reth}; if it is an op-geth, {geth}.",
+            ClientName.Nethermind => $"To take it back, {nethermind}.",
+            _ => $"To take it back: if it is an op-reth, {reth}; if it is an op-geth, {geth}; if it is a Nethermind, "
+                + $"{nethermind}.",
         };
     }
 }

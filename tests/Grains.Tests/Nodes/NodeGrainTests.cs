@@ -41,6 +41,41 @@ public sealed class NodeGrainTests
         Assert.Equal(scheme == "ws", engine.Sockets > 0);
     }
 
+    [Theory]
+    [InlineData(ClientKind.Geth)]
+    [InlineData(ClientKind.Nethermind)]
+    public async Task Client_that_only_backfills_its_history_is_driven_to_the_tip(ClientKind kind)
+    {
+        await using World world = await StartAsync(300);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: kind) { IsBackfilling = true };
+        engine.Do(static model =>
+        {
+            model.NewPayload(TestChain.Right.IdAt(1), TestChain.Right.IdAt(0).Hash);
+            model.Choose(TestChain.Right.IdAt(1), null, null);
+        });
+        await TellAsync(world, 300, 200, 100);
+        await FeedAsync(world, engine, "http");
+        await World.UntilAsync(
+            () => Task.FromResult(engine.Model.Safe == TestChain.Right.IdAt(200)), () => $"{engine.Model.Head}");
+    }
+
+    [Fact]
+    public async Task Client_above_a_gap_is_driven_from_its_own_head()
+    {
+        await using World world = await StartAsync(100);
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(201, 300, TrustRank.Signed), Token);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
+        engine.Do(static model =>
+        {
+            for (ulong n = 1; n <= 200; n++) model.NewPayload(TestChain.Right.IdAt(n), TestChain.Right.IdAt(n - 1).Hash);
+            model.Choose(TestChain.Right.IdAt(200), null, null);
+        });
+        await TellAsync(world, 300, 90, 80);
+        INodeGrain node = await FeedAsync(world, engine, "http");
+        await World.UntilAsync(async () => HasAll(await node.GetReport()) && engine.Head == 300, () => $"{engine.Model.Head}");
+        Assert.Equal(TestChain.Right.IdAt(100), (await world.Grains.GetHeads(TestChain.Id).GetReport()).Stored);
+    }
+
     /// <summary>What was safe before an outage may be dead. A source that has just started answers, and does not know it
     /// yet.</summary>
     [Fact]

@@ -144,6 +144,21 @@ public sealed class NodeRpcTests
         Assert.Equal((null, expected), await calls.BlockAsync(5) is var (block, trouble) ? (block, trouble?.Status) : default);
     }
 
+    [Theory]
+    [InlineData("\"result\":null", true)]
+    [InlineData("\"error\":{\"code\":-32000,\"message\":\"finalized block not found\"}", true)]
+    [InlineData("\"error\":{\"code\":-39001,\"message\":\"Unknown block error\"}", true)]
+    [InlineData("\"error\":{\"code\":-32603,\"message\":\"database is locked\"}", false)]
+    public async Task Failed_tag_query_is_unknown_unless_the_tag_is_unset(string answer, bool isKnown)
+    {
+        int calls = 0;
+        string latest = $"\"result\":{{\"number\":\"0x1\",\"hash\":\"{TestChain.Right.IdAt(1).Hash}\"}}";
+        using JsonRpcClient client = new(
+            TimeProvider.System, handler: new Answers(_ => Task.FromResult(++calls == 1 ? latest : answer)));
+        EngineCalls engine = new(new NodeRpc(client, Node, TimeProvider.System, Token), TestChain.Right.Spec);
+        Assert.Equal(isKnown, (await engine.GetHeadsAsync("")).Heads!.AreTagsKnown);
+    }
+
     /// <summary>In execution-layer mode op-node names each block that it hears of.</summary>
     /// <param name="has">The newest block of its execution client; null if a proxy does not let us ask.</param>
     /// <param name="lowest">That client has pruned what is below.</param>
@@ -208,6 +223,7 @@ public sealed class NodeRpcTests
     [InlineData("false", false)]
     [InlineData("""{"currentBlock":"0x10","highestBlock":"0x20"}""", true)]
     [InlineData("""{"currentBlock":"0x20","highestBlock":"0x20","txIndexRemainingBlocks":"0x5"}""", false)]
+    [InlineData("""{"currentBlock":"0x20","highestBlock":"0x0","txIndexRemainingBlocks":"0x5"}""", false)]
     [InlineData("""{"currentBlock":"0x20","highestBlock":"0x20","stages":[{"name":"Headers","block":"0x0"}]}""", true)]
     public void Client_that_only_indexes_does_not_sync(string syncing, bool isSyncing)
     {

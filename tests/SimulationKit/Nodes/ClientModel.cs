@@ -8,6 +8,7 @@ public enum ClientKind
 {
     Geth,
     Reth,
+    Nethermind,
 }
 
 /// <summary>An execution client as far as the Engine API shows it: op-geth with its answers of tests/Vectors/devnet, or op-reth
@@ -18,6 +19,9 @@ public enum ClientKind
 /// may rebuild its indices at a start, and then calls itself syncing until it has a new head.
 /// op-geth forgets the state that it needs 128 blocks away from its head, and after a kill may call everything valid and move no
 /// more.
+/// Nethermind follows its <c>ForkchoiceUpdatedHandler</c> and <c>NewPayloadHandler</c>: it remembers invalid blocks, rejects an
+/// unknown safe or finalized block before it moves its head, ignores a forkchoice update to an ancestor of its head, and stores
+/// the safe and finalized hashes as they are, so a zero hash erases the tag.
 /// </remarks>
 public sealed class ClientModel
 {
@@ -61,7 +65,7 @@ public sealed class ClientModel
     public BlockId? Finalized { get; private set; }
 
     /// <summary>The name that it gives itself.</summary>
-    public string Name => _kind == ClientKind.Reth ? "reth" : "Geth";
+    public string Name => _kind == ClientKind.Reth ? "reth" : _kind.ToString();
 
     /// <summary>Changes while it fetches blocks in stages; null if it does not say that it is syncing.</summary>
     public string? Progress => IsStaged || _isWaking ? $"{_staged.Count}" : null;
@@ -117,7 +121,7 @@ public sealed class ClientModel
         if (IsWrong(id))
         {
             Refuse(id.Hash);
-            if (_kind == ClientKind.Reth && _invalid.Count < InvalidMax) _invalid[id.Hash] = 0;
+            if (_kind != ClientKind.Geth && _invalid.Count < InvalidMax) _invalid[id.Hash] = 0;
             return new NodeRpcResponse(NodeStatusCode.Invalid, "invalid merkle root");
         }
 
@@ -142,8 +146,11 @@ public sealed class ClientModel
         if (IsWrong(head)) return new NodeRpcResponse(NodeStatusCode.Invalid, "links to previously rejected block");
         if (!_blocks.ContainsKey(head.Hash) && !Fetch(head.Hash)) return new NodeRpcResponse(NodeStatusCode.Syncing);
         if (_isFrozen) return new NodeRpcResponse(NodeStatusCode.Valid);
+        bool isNethermind = _kind == ClientKind.Nethermind;
+        if (isNethermind && new[] { safe, finalized }.Any(b => b is { } tag && !_blocks.ContainsKey(tag.Hash)))
+            return new NodeRpcResponse(NodeStatusCode.BadHeads, "block not found");
         bool isAncestor = At(head.Number) == head;
-        if (isAncestor && head != Head && _kind == ClientKind.Reth) return new NodeRpcResponse(NodeStatusCode.Valid);
+        if (isAncestor && head != Head && _kind != ClientKind.Geth) return new NodeRpcResponse(NodeStatusCode.Valid);
         if (!isAncestor)
         {
             ulong fork = Math.Min(head.Number, Head.Number);
@@ -154,7 +161,7 @@ public sealed class ClientModel
         if (!IsBelow(safe, head)) return new NodeRpcResponse(NodeStatusCode.BadHeads, "safe block not available in database");
         if (!IsBelow(finalized, head))
             return new NodeRpcResponse(NodeStatusCode.BadHeads, "final block not available in database");
-        (Safe, Finalized) = (safe ?? Safe, finalized ?? Finalized);
+        (Safe, Finalized) = isNethermind ? (safe, finalized) : (safe ?? Safe, finalized ?? Finalized);
         return new NodeRpcResponse(NodeStatusCode.Valid);
     }
 

@@ -10,6 +10,9 @@ public sealed class DriverWorld
     /// <summary>Time after which an OpSync leaves the client to an op-node that is back.</summary>
     private static readonly TimeSpan GiveBackMax = TimeSpan.FromSeconds(10);
 
+    /// <summary>The same if there may be no evidence of the op-node.</summary>
+    private static readonly TimeSpan UnconfiguredGiveBackMax = TimeSpan.FromMinutes(10.25);
+
     /// <summary>Whoever dies, the client is behind for so long at most.</summary>
     private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(10);
 
@@ -24,6 +27,7 @@ public sealed class DriverWorld
     private readonly List<Seat> _services = [];
     private readonly Dictionary<ulong, TimeSpan> _madeAt = [];
     private readonly bool _hasOpNode;
+    private readonly bool _isOpNodeConfigured;   // its status is known; otherwise only a routine probe is sure to find it
     private TimeSpan _opNodeAt, _freeAt;   // since when the op-node is up, and the client has somebody
     private bool _isOpNodeUp;
     private (Seat Seat, TimeSpan At)? _chose;   // who told the client heads last
@@ -37,6 +41,7 @@ public sealed class DriverWorld
         _chain = new DerivedChain(_random, 100, 20);
         Client = new ClientModel(_chain.Genesis, ClientKind.Reth);
         _isOpNodeUp = _hasOpNode = _random.Next(2) == 0;
+        _isOpNodeConfigured = seed % 2 == 0;
         if (_hasOpNode) DriveByOpNode();   // the client has its blocks from there
         for (int i = _random.Next(_hasOpNode ? 1 : 2, 4); i > 0; i--) _services.Add(new Seat(this, $"opsync {i}"));
         _freeAt = Agenda.Now;
@@ -88,6 +93,11 @@ public sealed class DriverWorld
         while (_chain.Stored != _chain.Tip) _chain.Follow();
         foreach (Seat service in _services) Agenda.AfterAnyway(Short(300), service.Feed.Hear);
         if (_isOpNodeUp) Agenda.AfterAnyway(Short(500), DriveByOpNode);
+        if (_isOpNodeUp && _isOpNodeConfigured)
+        {
+            foreach (Seat service in _services) (service.Feed.Queue as EngineDriver)?.OnOpNodeAtTip(Agenda.Steady);
+        }
+
         CheckLag();
         Agenda.AfterAnyway(_blockTime, Produce);
     }
@@ -197,7 +207,7 @@ public sealed class DriverWorld
         {
             _world.NoteDriver(this);
             TimeSpan together = _world.Agenda.Now - _world._opNodeAt;
-            if (_world._isOpNodeUp && together > GiveBackMax)
+            if (_world._isOpNodeUp && together > (_world._isOpNodeConfigured ? GiveBackMax : UnconfiguredGiveBackMax))
                 throw new SimulationException($"{Name} drives beside an op-node that has been there for {together}");
         }
     }

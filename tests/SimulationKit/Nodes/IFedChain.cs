@@ -24,7 +24,8 @@ public interface IFedChain : INodeStore
 
     ValueTask<CanonicalEntry?> INodeStore.FindAsync(ulong number) => new(At(number));
 
-    ValueTask<bool> INodeStore.HasAsync(Hash32 hash) => new(ParentOf(hash) is not null);
+    ValueTask<StoredBlock?> INodeStore.GetAsync(BlockId block) =>
+        new(ParentOf(block.Hash) is { } parent ? new StoredBlock(block.Number, block.Hash, parent, 0, default) : null);
 
     Task<IReadOnlyList<StoredBlock>> INodeStore.ReadAsync(BlockRange range)
     {

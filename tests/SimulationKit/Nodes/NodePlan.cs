@@ -32,7 +32,8 @@ public sealed record NodePlan
         return new NodePlan
         {
             Seed = seed,
-            Clients = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => ClientPlan.Next(random))],
+            Clients = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => ClientPlan.Next(random)).Select(
+                c => seed % 3 == 0 && c.Kind == ClientKind.Reth ? c with { Kind = ClientKind.Nethermind } : c)],
             BlockTime = TimeSpan.FromMilliseconds(random.Next(3) switch { 0 => 200, 1 => 1_000, _ => 2_000 }),
             BlocksBefore = isDeep ? random.Next(1_600, 2_500) : random.Next(1, 400),
             Blocks = random.Next(100, 600),

@@ -35,6 +35,10 @@ public sealed class OpNodeModel
     /// have.</summary>
     public bool IsLeavingSync { get; set; }
 
+    /// <summary>The safe block of the source that a light op-node follows; null for a full node. While its client is below that
+    /// block, it reports the block as its head and ignores payloads and resets.</summary>
+    public BlockId? FollowedSafe { get; set; }
+
     /// <summary>The newest block of its execution client.</summary>
     public BlockId Executed { get; private set; }
 
@@ -77,6 +81,7 @@ public sealed class OpNodeModel
     /// <summary><c>admin_postUnsafePayload</c>, and what comes of it.</summary>
     public void Take(BlockId id, Hash32 parent)
     {
+        if (FollowedSafe?.Number > Executed.Number) return;
         if (IsLeavingSync)
         {
             if (id.Number <= Head?.Number) return;
@@ -113,6 +118,7 @@ public sealed class OpNodeModel
         }
 
         if (_kind == OpNodeKind.OpNode && !IsLeavingSync) Head = Executed;
+        if (FollowedSafe?.Number > Executed.Number) Head = FollowedSafe;
     }
 
     /// <summary><c>admin_resetDerivationPipeline</c>.</summary>

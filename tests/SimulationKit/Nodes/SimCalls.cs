@@ -73,10 +73,14 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     /// <summary>Sees the heads of which the client is about to hear.</summary>
     public Action<NodeStep.Choose> Hears { get; init; } = static _ => { };
 
+    /// <summary>True if queries for the safe and finalized blocks fail.</summary>
+    public bool FailsTagQueries { get; init; }
+
     protected override NodeHeads Look()
     {
         model.Work();
-        return new NodeHeads(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Server, Program);
+        return new NodeHeads(model.Head, model.Safe, model.Finalized, model.Progress, model.Name, Server, Program) is var heads
+            && FailsTagQueries ? heads with { Safe = null, Finalized = null, AreTagsKnown = false } : heads;
     }
 
     protected override bool Tells(ulong? number) => model.Tells(number ?? model.Head.Number);
@@ -93,7 +97,8 @@ public sealed class SimEngineCalls(ClientModel model) : SimCalls
     {
         NodeStep.Choose heads = (NodeStep.Choose)step;
         Hears(heads);
-        return (new NodeStepResult.Chosen(model.Choose(heads.Head, heads.Safe, heads.Finalized)), model.Replaced * s_replacing);
+        (BlockId? safe, BlockId? finalized) = heads.Tags;
+        return (new NodeStepResult.Chosen(model.Choose(heads.Head, safe, finalized)), model.Replaced * s_replacing);
     }
 }
 

@@ -27,14 +27,82 @@ public sealed class DriverTests
         for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
         for (int times = 0; times < 2; times++)
         {
+            ulong stalledAt = world.Top;
             Assert.InRange(Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top), 1, 12 * (times + 1));
             for (int n = 0; n < 10; n++) Produce(world, isDriven: false);
             Assert.Equal((NodeState.AtTip, world.Top), (world.Queue.Status.State, world.Engine.Head.Number));
+            Failover failover = world.Queue.LatestFailover!;
+            Assert.Equal((times + 1, stalledAt, null), (failover.Count, failover.Block, failover.FailbackAt));
+            world.Queue.OnOpNodeAtTip(world.Now);
             Assert.InRange(Until(world, isDriven: true, () => world.Queue.Status.State == NodeState.Standby), 1, 10);
+            Assert.Equal(world.Top, world.Queue.LatestFailover!.FailbackBlock);
             world.Steps.Clear();
             for (int n = 0; n < 5; n++) Produce(world, isDriven: true);
             Assert.DoesNotContain(world.Steps, static s => s is NodeStep.Push or NodeStep.Choose);
         }
+    }
+
+    /// <summary>The other driver is always slower than OpSync and changes no tag, so only a routine probe finds it.</summary>
+    [Fact]
+    public void Driver_that_returns_without_evidence_is_found_within_ten_minutes()
+    {
+        EngineWorld world = Start();
+        for (int n = 0; n < 10; n++) Produce(world, isDriven: true);
+        Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top);
+        world.RunFor(TimeSpan.FromMinutes(10));
+        for (int n = 0; n < 2; n++) Produce(world, isDriven: true);
+        Assert.Equal(NodeState.Standby, world.Queue.Status.State);
+    }
+
+    [Fact]
+    public void Sole_driver_starts_immediately_and_never_goes_on_standby()
+    {
+        EngineWorld world = new(new EngineDriverOptions { IsSoleDriver = true }, ClientKind.Reth, isAlone: false) { Top = 300 };
+        Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(1));
+        for (int n = 0; n < 20; n++)
+        {
+            Drive(world, ++world.Top);
+            world.RunFor(TimeSpan.FromSeconds(11));
+            Assert.True(world.IsAtTip);
+        }
+    }
+
+    [Fact]
+    public void Restarts_are_counted_for_ten_minutes()
+    {
+        EngineWorld world = Start(isAlone: true);
+        world.RunUntilTip();
+        for (int n = 0; n < 4; n++)
+        {
+            world.Fault = static () => NodeStatusCode.Unreachable;
+            Produce(world, isDriven: false);
+            world.Fault = static () => null;
+            world.RunFor(TimeSpan.FromSeconds(8));
+        }
+
+        Assert.Equal(4, world.Queue.CountRecentRestarts(world.Now));
+        Assert.Equal(0, world.Queue.CountRecentRestarts(world.Now + TimeSpan.FromMinutes(10)));
+    }
+
+    /// <param name="hadDriver">True for a failover, false for a client that never had another driver.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Client_without_signs_of_another_driver_gets_99_percent_of_blocks_without_delay(bool hadDriver)
+    {
+        EngineWorld world = Start();
+        for (int n = 0; n < 10; n++) Produce(world, hadDriver);
+        Until(world, isDriven: false, () => world.Engine.Head.Number == world.Top);
+        int delayed = 0;
+        for (int n = 0; n < 120; n++)
+        {
+            world.Top++;
+            world.RunFor(TimeSpan.FromMilliseconds(20));
+            if (world.Engine.Head.Number != world.Top) delayed++;
+            world.RunFor(s_blockTime);
+        }
+
+        Assert.InRange(delayed, 0, 1);
     }
 
     /// <summary>He is always a little ahead.</summary>
@@ -60,8 +128,10 @@ public sealed class DriverTests
     {
         EngineWorld world = Start();
         world.RunUntilTip();
+        world.RunFor(TimeSpan.FromMinutes(6));   // a routine probe is due
         world.Top++;
         world.RunFor(TimeSpan.FromMilliseconds(100));
+        Assert.Equal(world.At(300), world.Engine.Head);
         (world.Top, world.SafeLag) = (300, 10);
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Equal((world.At(300), world.At(290)), (world.Engine.Head, world.Engine.Safe));

@@ -29,6 +29,8 @@ internal sealed class EngineWorld : ListStore
     /// source.</summary>
     public ulong? SafeLag { get; set; } = 20;
 
+    public bool FailsTagQueries { get; set; }
+
     public bool HasPeers { set => Engine.Peers = value ? FindOnChain : null; }
 
     /// <summary>What L1 supports; null for all that the client has.</summary>
@@ -132,7 +134,7 @@ internal sealed class EngineWorld : ListStore
         }
 
         if (step is NodeStep.FindHeads find) return new NodeStepResult.Found(Supported ?? find.Heads);
-        if (step is not NodeStep.Fetch fetch) return Do(step, new SimEngineCalls(Engine));
+        if (step is not NodeStep.Fetch fetch) return Do(step, new SimEngineCalls(Engine) { FailsTagQueries = FailsTagQueries });
         Lowest = Math.Min(Lowest, fetch.First);
         if (fetch.First <= BrokenAt) BrokenAt = null;
         return new NodeStepResult.Ordered("They are being fetched.");

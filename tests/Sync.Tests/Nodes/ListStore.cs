@@ -23,6 +23,9 @@ internal class ListStore : INodeStore
     /// <summary>The block of this height does not hang on the one below; null if all do.</summary>
     public ulong? BrokenAt { get; set; }
 
+    /// <summary>A block above <see cref="Top"/> that is stored but not canonical.</summary>
+    public BlockId? Hidden { get; set; }
+
     public Func<ulong, TrustRank> RankAt { get; init; } = static _ => TrustRank.Finalized;
 
     public BlockId Genesis => Chain[0];
@@ -50,7 +53,9 @@ internal class ListStore : INodeStore
     public ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
         new(Has(number) ? new CanonicalEntry(number, At(number).Hash, RankAt(number)) : null);
 
-    public ValueTask<bool> HasAsync(Hash32 hash) => new(_left.Contains(hash));
+    public ValueTask<StoredBlock?> GetAsync(BlockId block) => new(
+        _left.Contains(block.Hash) || block == Hidden
+            ? new StoredBlock(block.Number, block.Hash, At(block.Number - 1).Hash, 0, default) : null);
 
     public Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range)
     {

@@ -58,6 +58,18 @@ public sealed class OpNodeStartTests
         Assert.Equal(resets, world.Node.Resets);
     }
 
+    [Fact]
+    public void Light_node_that_ignores_payloads_is_reset_once_and_then_asks_for_the_engine_api()
+    {
+        OpNodeWorld world = new(OpNodeKind.OpNode, has: 400);
+        world.Node.FollowedSafe = world.At(430);
+        world.RunFor(TimeSpan.FromMinutes(4));
+        Assert.Equal((1, NodeState.Stopped), (world.Node.Resets, world.Queue.Status.State));
+        Assert.Contains("Engine API", world.Queue.Status.Text, StringComparison.Ordinal);
+        world.Node.FollowedSafe = null;
+        world.RunUntilTip();
+    }
+
     /// <summary>The new branch is there, and stays below the block where both parted at first.</summary>
     [Fact]
     public void Node_follows_a_chain_that_goes_back_twice()

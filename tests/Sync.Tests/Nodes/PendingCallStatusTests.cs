@@ -32,6 +32,16 @@ public sealed class PendingCallStatusTests
     }
 
     [Fact]
+    public void Engine_call_that_hangs_is_reported_within_a_minute()
+    {
+        NodeStatus before = new(NodeState.AtTip, "", Asked);
+        Assert.All<NodeStep>(
+            [new NodeStep.Push(460, 460, null), new NodeStep.Choose(Block, null, null)],
+            step => Assert.Equal(
+                NodeState.Unreachable, PendingCallStatus.During(before, step, Asked, Asked + TimeSpan.FromSeconds(45)).State));
+    }
+
+    [Fact]
     public void Client_is_stuck_once_no_block_can_take_so_long()
     {
         Assert.False(PendingCallStatus.IsStuck(new NodeStep.Push(459, 460, null), TimeSpan.FromMinutes(9)));

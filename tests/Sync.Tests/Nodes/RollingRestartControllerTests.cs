@@ -42,6 +42,16 @@ public sealed class RollingRestartControllerTests
     }
 
     [Fact]
+    public void Fleet_without_a_node_at_the_tip_is_restarted_one_node_at_a_time()
+    {
+        foreach (string name in (string[])["a", "b", "c"]) _fleet[name] = Behind(name, 50);
+        Assert.Null(Call("one"));
+        Assert.Equal("Away Waiting Waiting", Pass(2));
+        (_scripts["a"], _fleet["a"]) = (0, AtTip("a"));
+        Assert.Equal("Done Away Waiting", Pass(80));
+    }
+
+    [Fact]
     public void Nodes_go_in_the_order_in_which_they_are_named()
     {
         Fill("a", "b", "c");

@@ -1,0 +1,73 @@
+using OpSync.Codec.Primitives;
+using OpSync.SimulationKit.Nodes;
+using OpSync.Sync.Nodes;
+
+namespace OpSync.Sync.Tests.Nodes;
+
+/// <summary>A client's safe and finalized tags while OpSync has no usable ones, and blocks that the client rejected.</summary>
+public sealed class ClientTagTests
+{
+    [Fact]
+    public void Client_that_rejects_a_safe_block_gets_its_own_head_as_safe()
+    {
+        EngineWorld world = new() { Top = 119, SafeLag = 16 };
+        world.RunUntilTip();
+        world.Engine.OutdatedFrom = 120;
+        (world.Top, world.SafeLag) = (153, 33);   // safe 120, finalized 87
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(
+            (world.At(119), world.At(119), world.At(87)), (world.Engine.Head, world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Fact]
+    public void Nethermind_without_a_trusted_source_keeps_its_tags()
+    {
+        EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 300 };
+        world.RunUntilTip();
+        (world.Top, world.SafeLag) = (460, null);
+        world.RunUntilTip();
+        Assert.Equal((world.At(280), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Fact]
+    public void Nethermind_is_not_sent_its_own_safe_block_after_that_was_reorged_out()
+    {
+        EngineWorld world = new(kind: ClientKind.Nethermind) { Top = 300 };
+        world.RunUntilTip();
+        world.Reorganise(270);
+        (world.Top, world.SafeLag) = (320, null);
+        world.RunUntilTip();
+        Assert.Equal((world.At(260), world.At(260)), (world.Engine.Safe, world.Engine.Finalized));
+    }
+
+    [Fact]
+    public void Client_whose_finalized_block_is_unknown_is_not_reorged_without_a_trusted_source()
+    {
+        EngineWorld world = new() { SafeLag = null, FailsTagQueries = true };
+        world.GiveFork(from: 300, to: 350, finalized: 320);
+        BlockId head = world.Engine.Head;
+        world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(head, world.Engine.Head);
+        Assert.Contains("finalized", world.Queue.Status.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Rejected_block_that_is_no_longer_canonical_is_offered_until_the_upgraded_client_accepts_it()
+    {
+        EngineWorld world = new(kind: ClientKind.Reth) { Top = 119 };
+        world.RunUntilTip();
+        (world.Engine.OutdatedFrom, world.Top) = (120, 120);
+        world.RunUntil(() => world.Queue.Report.Refused is not null);
+        (world.Top, world.Hidden) = (119, world.At(120));   // fork choice has marked the block invalid
+        world.RunFor(TimeSpan.FromMinutes(1));
+        BlockId block = world.At(120);
+        Assert.Equal(block, world.Queue.Report.Refused);
+
+        world.Engine.OutdatedFrom = null;
+        world.Engine.Restart(0);   // too brief for any call to fail
+        world.RunFor(TimeSpan.FromSeconds(11));
+        Assert.Equal((block, null), world.Queue.Report);
+        Assert.Equal(world.At(119), world.Engine.Head);
+        Assert.Empty(world.Engine.Mistakes);
+    }
+}
