@@ -7,47 +7,53 @@ using OpSync.TestKit;
 
 namespace OpSync.Bench.Gossip;
 
-/// <summary>Execution clients that the measured process feeds, and how soon after its gossip each of them has a block, and has it
-/// as its head.</summary>
+/// <summary>The execution clients of a run. Measures the time from a block's gossip until it is each client's head.</summary>
 internal sealed class FedClients : IDisposable
 {
-    private readonly ConcurrentDictionary<string, BlockId> _blocks = new();
-    private readonly Lags _got = new(), _heads = new();
-    private QuickEngine[] _engines = [];
-    private BlockId _newest;
+    /// <summary>Blocks that are younger at the end of a run are left out, because they may still be on their way.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>A block is sent now.</summary>
+    private readonly ConcurrentDictionary<string, BlockId> _blocks = new();
+    private readonly Latencies _payloads = new(), _heads = new();
+    private QuickEngine[] _engines = [];
+    private BlockId _latest;
+
+    /// <summary>True while the clients have a driver of their own, which gives them each block as it is gossiped.</summary>
+    public bool HasOwnDriver { get; set; }
+
+    /// <summary>Records that a block is being gossiped.</summary>
     public void Sent(SampleBlock block)
     {
-        _got.Begin(block.Facts.ParentHash.ToString());   // a client tells the parent of what it got
-        _heads.Begin(block.Facts.Hash.ToString());
-        _blocks[block.Facts.Hash.ToString()] = _newest = block.Facts.Id;
+        _payloads.Begin(block.Facts.Number);
+        _heads.Begin(block.Facts.Number);
+        _blocks[block.Facts.Hash.ToString()] = _latest = block.Facts.Id;
+        foreach (QuickEngine engine in HasOwnDriver ? _engines : []) engine.SetHead(_latest);
     }
 
-    /// <summary>Starts clients that have the newest block.</summary>
+    /// <summary>Starts clients that have the latest block.</summary>
     /// <returns>Their URLs.</returns>
     public string[] Start(ulong chainId, Load load)
     {
-        _engines = [.. Enumerable.Range(1, load.Clients).Select(i => new QuickEngine(chainId, _newest, _blocks)
+        _engines = [.. Enumerable.Range(0, load.Clients).Select(i => new QuickEngine(chainId, _latest, _blocks)
         {
-            Work = TimeSpan.FromMilliseconds((double)load.Work * i / load.Clients),
-            BlockGot = _got.End,
-            HeadTold = _heads.End,
+            Work = TimeSpan.FromMilliseconds((double)load.Work * (i + 1) / load.Clients),
+            BlockGot = parent => _payloads.End(i, _blocks.GetValueOrDefault(parent).Number + 1),
+            HeadTold = head => _heads.End(i, _blocks[head].Number),
         })];
         return Array.ConvertAll(_engines, static e => e.Url);
     }
 
-    /// <summary>From now on it counts.</summary>
+    /// <summary>Starts the measurement.</summary>
     public void Begin()
     {
-        _got.Clear();
+        _payloads.Clear();
         _heads.Clear();
     }
 
     public void Print()
     {
-        _got.Print($"{_engines.Length} clients have a block after", _engines.Length);
-        _heads.Print("it is their head after", _engines.Length);
+        _payloads.Print("payload received", _engines.Length);
+        _heads.Print("block is the head", _engines.Length);
     }
 
     public void Dispose()
@@ -55,33 +61,37 @@ internal sealed class FedClients : IDisposable
         foreach (QuickEngine engine in _engines) engine.Dispose();
     }
 
-    /// <summary>Times from the gossip of each block until something has happened at each client.</summary>
-    private sealed class Lags
+    /// <summary>One sample per block and client.</summary>
+    private sealed class Latencies
     {
-        private readonly ConcurrentDictionary<string, (long At, ConcurrentQueue<double> Times)> _blocks = new();
+        private readonly ConcurrentDictionary<ulong, (long At, ConcurrentDictionary<int, double> Times)> _blocks = new();
 
-        public void Begin(string block) => _blocks[block] = (Stopwatch.GetTimestamp(), []);
+        public void Begin(ulong block) => _blocks[block] = (Stopwatch.GetTimestamp(), []);
 
-        public void End(string block)
+        /// <summary>Records a block and the ancestors that the client skipped: one forkchoice update may cover several.</summary>
+        public void End(int client, ulong block)
         {
-            if (_blocks.TryGetValue(block, out (long At, ConcurrentQueue<double> Times) sent))
-                sent.Times.Enqueue(Stopwatch.GetElapsedTime(sent.At).TotalMilliseconds);
+            while (_blocks.TryGetValue(block--, out var sent))
+            {
+                if (!sent.Times.TryAdd(client, Stopwatch.GetElapsedTime(sent.At).TotalMilliseconds)) break;
+            }
         }
 
         public void Clear() => _blocks.Clear();
 
-        /// <summary>Medians over all blocks: when half of the clients were there, and when the last one was.</summary>
+        /// <summary>Prints percentiles over all samples. A block that never reached a client counts as infinitely late.</summary>
         public void Print(string what, int clients)
         {
-            double[][] times = [
-                .. _blocks.Values.Select(static b => b.Times.Order().ToArray()).Where(t => t.Length >= clients && t.Length > 0),
+            double[] times =
+            [
+                .. _blocks.Values.Where(static b => Stopwatch.GetElapsedTime(b.At) >= SettleTime).SelectMany(
+                    b => Enumerable.Range(0, clients).Select(c => b.Times.GetValueOrDefault(c, double.PositiveInfinity))).Order(),
             ];
             if (times.Length == 0) return;
-            string Median(Func<double[], double> of) => string.Create(
-                CultureInfo.InvariantCulture, $"{times.Select(of).Order().ElementAt(times.Length / 2):0.0} ms");
-            Console.WriteLine(
-                $"{what}: first {Median(static t => t[0])}, half {Median(static t => t[t.Length / 2])}, "
-                    + $"last {Median(static t => t[^1])}; {times.Length} of {_blocks.Count} blocks");
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{what}: p50 {times[times.Length / 2]:0.0} ms, p99 {times[(int)(0.99 * times.Length)]:0.0} ms, "
+                    + $"max {times[^1]:0.0} ms; {clients} clients, {times.Length / clients} blocks"));
         }
     }
 }

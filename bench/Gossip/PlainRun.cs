@@ -9,11 +9,13 @@ using OpSync.Demo.Samples;
 
 namespace OpSync.Bench.Gossip;
 
-/// <summary>What the same costs at least: a program that posts what it reads, line by line, to all clients at once. A line
-/// with their URLs comes first.</summary>
+/// <summary>
+/// The baseline: a program that reads one block per line and sends every client <c>engine_newPayload</c> and then
+/// <c>engine_forkchoiceUpdated</c>. A line with the clients' URLs comes first.
+/// </summary>
 internal static class PlainRun
 {
-    /// <summary>Writes the call that a client gets, as one line.</summary>
+    /// <summary>Returns the line for a block: its hash, a space and the payload call.</summary>
     public static string WriteCall(SampleBlock block)
     {
         using MemoryStream line = new();
@@ -28,22 +30,31 @@ internal static class PlainRun
             writer.WriteEndObject();
         }
 
-        return Encoding.UTF8.GetString(line.ToArray());
+        return $"{block.Facts.Hash} {Encoding.UTF8.GetString(line.ToArray())}";
     }
 
     public static async Task<int> RunAsync(Load load)
     {
         Console.WriteLine("ready");
         string[] urls = [];
+        Task[] pending = [];
         using HttpClient client = new();
         using CancellationTokenSource over = new();
         Task posting = Task.Run(async () =>
         {
             while (await Console.In.ReadLineAsync(over.Token) is { } line)
             {
-                if (line.StartsWith("http", StringComparison.Ordinal)) urls = line.Split(' ');
-                byte[] body = Encoding.UTF8.GetBytes(line);
-                foreach (string url in urls) _ = PostAsync(client, url, body);
+                if (line.StartsWith("http", StringComparison.Ordinal))
+                {
+                    urls = line.Split(' ');
+                    pending = Array.ConvertAll(urls, static _ => Task.CompletedTask);
+                    continue;
+                }
+
+                if (line.Split(' ', 2) is not [string hash, string call]) continue;
+                byte[] payload = Encoding.UTF8.GetBytes(call), forkchoice = Encoding.UTF8.GetBytes(
+                    $$"""{"method":"engine_forkchoiceUpdatedV3","params":[{"headBlockHash":"{{hash}}"},null]}""");
+                for (int i = 0; i < urls.Length; i++) pending[i] = DeliverAsync(client, urls[i], pending[i], payload, forkchoice);
             }
         });
         await Task.Delay(load.WarmUp);
@@ -59,6 +70,13 @@ internal static class PlainRun
         Console.WriteLine(SiloRun.Quiet);
         await over.CancelAsync();
         return 0;
+    }
+
+    private static async Task DeliverAsync(HttpClient client, string url, Task previous, byte[] payload, byte[] forkchoice)
+    {
+        await previous;
+        await PostAsync(client, url, payload);
+        await PostAsync(client, url, forkchoice);
     }
 
     private static async Task PostAsync(HttpClient client, string url, byte[] body)

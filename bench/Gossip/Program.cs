@@ -4,26 +4,31 @@ using OpSync.Codec.OpStack;
 using OpSync.Demo.Samples;
 using OpSync.Libp2p.Multiaddrs;
 
-// A silo in a process of its own hears blocks of 30 kB from a sequencer, and relays them to the other peers in its mesh.
-// With clients it hands them over, too, 60 kB each; or a plain program does that alone.
-const string Usage =
-    "usage: [plain] CHAINS BLOCK-MILLISECONDS SECONDS PEERS [CLIENTS [WORK]], such as 1 200 60 8, or plain 1 200 60 1 40";
+// A silo in its own process receives 30 kB blocks from a sequencer and relays them to the other peers in its mesh.
+// With clients, blocks are 60 kB and the silo also drives the clients.
+const string Usage = """
+    usage: [MODE] CHAINS BLOCK-MILLISECONDS SECONDS PEERS [CLIENTS [WORK]], such as 1 200 60 8, or plain 1 200 60 1 40
+      sole      the clients have "driver": "opsync"
+      failover  the clients have their own driver, which stops during the warm-up
+      plain     a minimal program makes the same two calls per block instead of a silo
+    """;
 switch (args)
 {
-    case ["silo", string directory, .. string[] load]:
-        return await SiloRun.RunAsync(Load.Parse(load), directory);
+    case ["silo" or "sole-silo", string directory, .. string[] load]:
+        return await SiloRun.RunAsync(Load.Parse(load), directory, isSoleDriver: args[0] == "sole-silo");
     case ["post", _, .. string[] load]:
         return await PlainRun.RunAsync(Load.Parse(load));
-    case [_, _, _, _] or [not "plain", _, _, _, _] or [not "plain", _, _, _, _, _]:
-        return await MeasureAsync("silo", Load.Parse(args));
-    case ["plain", _, _, _, _, _]:
-        return await MeasureAsync("post", Load.Parse(args[1..]));
+    case ["plain" or "sole" or "failover", .. { Length: 5 or 6 } load]:
+        string part = args[0] switch { "plain" => "post", "sole" => "sole-silo", _ => "silo" };
+        return await MeasureAsync(part, Load.Parse(load), failsOver: args[0] == "failover");
+    case [[>= '0' and <= '9', ..], .. { Length: >= 3 and <= 5 }]:
+        return await MeasureAsync("silo", Load.Parse(args), failsOver: false);
     default:
         Console.Error.WriteLine(Usage);
         return 2;
 }
 
-static async Task<int> MeasureAsync(string part, Load load)
+static async Task<int> MeasureAsync(string part, Load load, bool failsOver)
 {
     load = load with { Genesis = (ulong)TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() };
     string directory = Directory.CreateTempSubdirectory("opsync-bench-").FullName;
@@ -38,7 +43,7 @@ static async Task<int> MeasureAsync(string part, Load load)
     string[] topics = [.. chains.SelectMany(c => BlockTopic.Versions.Select(v => BlockTopic.Name(c.Spec.ChainId, v)))];
     List<MeshPeer> peers = [.. Enumerable.Range(0, load.Peers).Select(_ => new MeshPeer(chains[0].Spec, topics))];
     using CancellationTokenSource ended = new();
-    using FedClients clients = new();
+    using FedClients clients = new() { HasOwnDriver = failsOver };
     silo.StandardInput.AutoFlush = true;
     using TextWriter input = TextWriter.Synchronized(silo.StandardInput);
     TextWriter? plain = part == "post" ? input : null;
@@ -55,6 +60,8 @@ static async Task<int> MeasureAsync(string part, Load load)
             load, c, i, peers[0], i == 0 ? clients : null, plain, ended.Token)))];
         if (load.Clients > 0) await Task.Delay(TimeSpan.FromSeconds(5));   // until there is a block that they have
         await input.WriteLineAsync(string.Join(' ', clients.Start(chains[0].Spec.ChainId, load)));
+        if (failsOver) await Task.Delay(load.WarmUp / 2);
+        clients.HasOwnDriver = false;
         while (await silo.StandardOutput.ReadLineAsync() is { } line)
         {
             if (line == SiloRun.Measuring) clients.Begin();

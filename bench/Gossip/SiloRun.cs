@@ -33,7 +33,7 @@ internal static class SiloRun
         ["opsync.gossip.store.duration"] = [],
     };
 
-    public static async Task<int> RunAsync(Load load, string directory)
+    public static async Task<int> RunAsync(Load load, string directory, bool isSoleDriver)
     {
         List<DataDirectory> stores = [];
         List<ServedChain> chains = [];
@@ -72,6 +72,7 @@ internal static class SiloRun
                 ChainId = chains[0].Spec.ChainId,
                 Kind = NodeKind.Engine,
                 Url = url,
+                IsSoleDriver = isSoleDriver,
             });
 
         await Task.Delay(load.WarmUp);
@@ -86,6 +87,9 @@ internal static class SiloRun
         await Task.Delay(TimeSpan.FromSeconds(load.Seconds));
         TimeSpan used = Refreshed(self).TotalProcessorTime - before, took = Stopwatch.GetElapsedTime(began);
         Print(load, took);
+        NodeReport?[] reports = await Task.WhenAll(
+            Enumerable.Range(0, load.Clients).Select(i => grains.GetNode($"client-{i}").GetReport()));
+        if (reports.Length > 0) Say($"clients that failed over: {reports.Count(static r => r?.Failover is not null)}");
 
         // A silo has work of its own, such as timers: what blocks cost comes on top.
         Say($"{Quiet}");

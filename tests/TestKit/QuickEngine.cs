@@ -15,6 +15,7 @@ internal sealed class QuickEngine : IDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ulong _chainId;
     private readonly IReadOnlyDictionary<string, BlockId> _blocks;
+    private readonly Lock _lock = new();
     private BlockId _head;
 
     /// <summary>Starts it.</summary>
@@ -38,6 +39,12 @@ internal sealed class QuickEngine : IDisposable
 
     /// <summary>Told the hash of each new head.</summary>
     public Action<string> HeadTold { get; set; } = static _ => { };
+
+    /// <summary>Moves the head as another driver would.</summary>
+    public void SetHead(BlockId head)
+    {
+        lock (_lock) _head = head;
+    }
 
     public void Dispose() => _listener.Dispose();
 
@@ -100,10 +107,13 @@ internal sealed class QuickEngine : IDisposable
         if (call.Contains("\"safe\"", StringComparison.Ordinal) || call.Contains("\"finalized\"", StringComparison.Ordinal))
             return "null";
         if (call.Contains("getBlock", StringComparison.Ordinal))
-            return $"{{\"number\":\"0x{_head.Number:x}\",\"hash\":\"{_head.Hash}\"}}";
+        {
+            lock (_lock) return $"{{\"number\":\"0x{_head.Number:x}\",\"hash\":\"{_head.Hash}\"}}";
+        }
+
         if (!call.Contains("forkchoice", StringComparison.Ordinal)) return "false";
         string head = HashAfter(call, "headBlockHash\":\"");
-        _head = _blocks[head];
+        SetHead(_blocks[head]);
         HeadTold(head);
         return "{\"payloadStatus\":{\"status\":\"VALID\"}}";
     }
