@@ -73,6 +73,8 @@ internal sealed class ConfigChecks(
         [
             .. await Task.WhenAll(checks), .. await alerts, .. await FindDuplicatesAsync(cancellationToken),
             .. await FindSupernodesAsync(cancellationToken),
+            .. SetupAdvice.FindMissingEngines(
+                [.. plan.Nodes.Select(static n => ($"op-node {n.Key}", n.Value.ChainId, new Uri(n.Value.Url), n.Value.Kind))]),
         ];
     }
 
@@ -133,6 +135,8 @@ internal sealed class ConfigChecks(
                 "Name a trusted op-node as its source, or the address that signs its blocks."));
         }
 
+        if (SetupAdvice.FindMissingL1(chain.Name, id, chain.Following.L1 is not null) is { } notice)
+            yield return Task.FromResult(notice);
         if (chain.Following.L1 is { } l1)
             yield return CheckNodeAsync($"L1 of {chain.Name}", l1, [], null, isDriven: false, cancellationToken);
         foreach (BlockEndpoint endpoint in chain.Endpoints)

@@ -45,6 +45,9 @@ internal sealed record ProbedNode(Uri Url, ProbedNodeKind Kind)
     /// <summary>True if the node accepts payloads.</summary>
     public bool AcceptsPayloads { get; init; }
 
+    /// <summary>True for an execution client that has no op-node on its host and whose head is old and not advancing.</summary>
+    public bool HasNoDriver { get; init; }
+
     /// <summary>True for an op-supernode, which must be the only driver of its clients.</summary>
     public bool IsSupernode { get; init; }
 

@@ -80,6 +80,11 @@ internal static class InitCommand
         InitDialog dialog = new(answers, new NodeProber(rpc, time), ask, target);
         IReadOnlyList<ProbedNode> found = await dialog.ProbeAsync(cancellationToken);
         List<CheckResult> checks = [.. found.SelectMany(n => Evaluate(n, time.GetUtcNow()))];
+        checks.AddRange(SetupAdvice.FindMissingEngines(
+        [
+            .. found.Where(static n => n is { AcceptsPayloads: true, IsSupernode: false, DuplicateOf: null }).Select(static n =>
+                (n.DisplayUrl, n.ChainId, n.Url, n.Kind == ProbedNodeKind.OpNode ? NodeKind.OpNode : NodeKind.Engine)),
+        ]));
         if (clock.Evaluate() is { NeedsAction: true } clockProblem) checks.Add(clockProblem);
         CheckPrinter.PrintTable(checks);
         ProbedNode[] usable = [.. found.Where(static n => n is { Fault: null, DuplicateOf: null })];

@@ -60,7 +60,7 @@ internal static class InitConfigBuilder
                 bool hasSupernode = node.Kind == ProbedNodeKind.Engine && own.Any(n => n.IsSupernode && IsOnSameHost(n, node))
                     && own.Count(n => n.Kind == ProbedNodeKind.Engine && IsOnSameHost(n, node)) == 1;
                 JsonObject json = Node(node, name, directory, summary, hasSupernode);
-                isDriver |= node.Kind == ProbedNodeKind.Engine && !hasSupernode;
+                isDriver |= node.Kind == ProbedNodeKind.Engine && !hasSupernode && !node.HasNoDriver;
                 if (chains.Count > 1) json.Insert(1, "chain", chain.Name);
                 if (FindRpc(node, own) is { } ordinary) json["rpc"] = ordinary.Url.OriginalString;
                 nodeList.Add(json);
@@ -122,6 +122,8 @@ internal static class InitConfigBuilder
                 : $"follows {chain.Name}, and trusts the blocks that its sequencer signed");
         }
 
+        if (SetupAdvice.FindMissingL1(chain.Name, chain.Id, chain.L1 is not null) is not null)
+            summary.Add($"cannot follow a change of the block signer of {chain.Name}: set chains[].l1, or use --l1 URL");
         if (peers.Length > 0)
         {
             json["peers"] = new JsonArray([.. peers.Select(static p => JsonValue.Create(p))]);
@@ -187,6 +189,9 @@ internal static class InitConfigBuilder
         }
 
         summary.Add($"keeps {node.Software} {node.DisplayUrl} at the tip, as '{name}'");
+        if (!node.HasNoDriver) return json;
+        json["driver"] = NodeSetup.SoleDriver;
+        summary.Add($"is the only driver of '{name}', whose head is not advancing. If it has an op-node, remove its \"driver\"");
         return json;
     }
 

@@ -37,6 +37,8 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
 {
     private const string NoSource = "none";
 
+    private static readonly TimeSpan DriverRecheckDelay = TimeSpan.FromSeconds(2);
+
     private readonly List<SecretFile> _secrets = [.. answers.JwtSecrets.Select(ReadSecret)];
 
     /// <summary>Probes every node, prompting for JWT secrets where required.</summary>
@@ -73,7 +75,18 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 : $"{closed.DisplayUrl} takes none of the secrets that --jwt-secret names.");
         }
 
-        return await DuplicateNodeDetector.MarkAsync(found, cancellationToken);
+        ProbedNode[] marked = await Task.WhenAll(found.Select(n => MarkDriverlessAsync(n, found, cancellationToken)));
+        return await DuplicateNodeDetector.MarkAsync(marked, cancellationToken);
+    }
+
+    /// <summary>An op-node that was not listed may be catching the client up, so an old head is polled a second time.</summary>
+    private async Task<ProbedNode> MarkDriverlessAsync(ProbedNode node, ProbedNode[] all, CancellationToken cancellationToken)
+    {
+        if (node is not { Kind: ProbedNodeKind.Engine, Fault: null, Head: { } head }
+            || TimeProvider.System.GetUtcNow() - head.Time <= NodeChecks.AgeMax
+            || all.Any(n => n.Kind == ProbedNodeKind.OpNode && n.Url.IdnHost == node.Url.IdnHost)) return node;
+        await Task.Delay(DriverRecheckDelay, cancellationToken);
+        return node with { HasNoDriver = (await prober.ProbeAsync(node.Url, _secrets, cancellationToken)).Head == head };
     }
 
     /// <summary>Returns the chains of the usable nodes, each with its rules, trusted sources and signer.</summary>
@@ -86,7 +99,7 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
             chain = chain with { Sources = await ChooseSourcesAsync(chain, [.. group]) };
             (string? signer, string? l1) = IsForKnown(chain, nodes) || Networks.SignerOf(chain.Id) is null
                 ? await ChooseSignerAsync(chain, chain.Network is not null || group.Any(static n => n.SystemConfig is not null))
-                : default;
+                : (null, await AskForL1Async(chain));
             chains.Add(chain with { Signer = signer, L1 = l1 });
         }
 
@@ -198,6 +211,26 @@ internal sealed class InitDialog(InitAnswers answers, NodeProber prober, Func<st
                 isOnL1 ? $"'{text}' is neither an address, 0x and 40 hex digits, nor a URL."
                     : $"'{text}' is no address: 0x and 40 hex digits.");
         }
+    }
+
+    /// <summary>Prompts for the L1 endpoint of a known chain, whose built-in signer can be replaced at any time.</summary>
+    private async Task<string?> AskForL1Async(InitChain chain)
+    {
+        while (ask is not null)
+        {
+            string? answer = await ask(
+                $"URL of an L1 endpoint, so that OpSync follows changes of the block signer of {chain.Name} (Enter to skip):");
+            try
+            {
+                return string.IsNullOrEmpty(answer) ? null : ReadUrl(answer).OriginalString;
+            }
+            catch (UsageException e)
+            {
+                OpSync.Cli.Output.Terminal.WriteError(e.Message);
+            }
+        }
+
+        return null;
     }
 
     private static Uri ReadUrl(string text) =>

@@ -156,6 +156,22 @@ public sealed class DoctorTests : IDisposable
     }
 
     [Fact]
+    public async Task Known_network_without_l1_and_op_node_without_engine_get_notices()
+    {
+        SettingValues values = await ReadAsync($$"""
+            { "dataDir": "{{_temp["data"]}}", "http": { "listen": "127.0.0.1:0" }, "p2p": { "listen": "none" },
+              "chains": [ { "network": "unichain-mainnet" } ],
+              "nodes": [ { "name": "a", "opNode": "http://127.0.0.1:{{FreePort.Find()}}" } ] }
+            """);
+
+        IReadOnlyList<CheckResult> checks = await DoctorCommand.RunChecksAsync(
+            values, TimeProvider.System, TimeSpan.Zero, sendsAlert: false, Token);
+
+        Assert.Single(checks, static c => !c.NeedsAction && c.FullText.Contains("chains[].l1", StringComparison.Ordinal));
+        Assert.Single(checks, static c => !c.NeedsAction && c.FullText.Contains("--l2.follow.source", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Mistakes_of_the_configuration_come_first_and_the_exit_code_tells()
     {
         await File.WriteAllTextAsync(_temp["x.json"], """{ "chains": [ { "network": "op-manet" } ] }""", Token);

@@ -71,6 +71,25 @@ public sealed class InitTests : IDisposable
         Assert.Equal(second.Url.ToString(), (string)chain["source"]!);
     }
 
+    [Fact]
+    public async Task Known_network_is_asked_for_l1_and_a_client_without_a_driver_gets_opsync()
+    {
+        await using RpcEndpoint client = new(130, DevnetBlocks.Find)
+        {
+            Method = static m => m == "engine_exchangeCapabilities" ? "\"result\":[]"
+                : m is "eth_chainId" or "web3_clientVersion" or "eth_getBlockByNumber" ? null : DevnetOpNode.AnswerClosed("none"),
+        };
+        InitAnswers answers = new() { Urls = [client.Url.ToString()] };
+
+        await InitCommand.RunAsync(
+            answers, Config, null, isForced: false, static _ => Task.FromResult<string?>("http://127.0.0.1:1"), Token);
+
+        JsonNode written = JsonNode.Parse(await File.ReadAllTextAsync(Config, Token))!;
+        Assert.Equal("http://127.0.0.1:1", (string?)written["chains"]![0]!["l1"]);
+        Assert.Equal("opsync", (string?)written["nodes"]![0]!["driver"]);
+        (await Opsync.RunAsync("config", "check", "--config", Config)).ExpectExit(0);
+    }
+
     /// <summary>Its key may have changed since this program was made.</summary>
     [Theory]
     [InlineData("l1", "http://l1.example:8545")]
