@@ -43,7 +43,7 @@ internal sealed partial class NodeGrain
         {
             newest ??= top?.Number;
             (top, chain, due) = (_tip?.Top, FollowState.Off, _tip?.Top.Number);   // newer blocks are not sent to this node
-            if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"It is kept {distance}." };
+            if (status is { State: NodeState.AtTip, Text: "" }) status = status with { Text = $"The client is kept {distance}." };
         }
 
         DateTimeOffset? headAt = head is { } own ? spec?.TimeOf(own.Number) : null;

@@ -325,7 +325,7 @@ internal sealed partial class NodeGrain(
         catch (Exception e)
         {
             Log.CallFailed(log, $"node {Name}", e);   // this task is not awaited; the next tick restarts it
-            _fault = $"OpSync cannot go on with it for now: {e.GetBaseException().Message}";
+            _fault = $"Driving the node failed and will be retried: {e.GetBaseException().Message}";
         }
     }
 
@@ -423,9 +423,9 @@ internal sealed partial class NodeGrain(
     private async Task<NodeStepResult> RequestBackfillAsync(NodeStep.Fetch fetch)
     {
         IChainGrain chain = GrainFactory.GetChain(Document.ChainId);
-        string blocks = $"Blocks from {fetch.First} on, which it needs, are not stored here";
+        string blocks = $"The node needs blocks from {fetch.First} on, which are not stored";
         if (fetch.Last - fetch.First >= NodeRetentionHold.FetchMax)
-            return new NodeStepResult.Ordered($"{blocks}, and they are too many to be fetched: start it from a newer snapshot.");
+            return new NodeStepResult.Ordered($"{blocks}. They are too many to backfill: restore it from a newer snapshot.");
         if (_rangeId is { } open)
         {
             RangeReport range = await GrainFactory.GetRange(Document.ChainId, open).GetReport();
@@ -448,7 +448,7 @@ internal sealed partial class NodeGrain(
         ChainId = 0,
         Address = "",
         State = NodeState.Stopped,
-        Text = "Its settings were sealed with a key that is gone: bring back the identity of the service, or add the node again.",
+        Text = "Cannot decrypt the node's settings. Restore the identity key of the service, or add the node again.",
         Since = time.GetUtcNow(),
     };
 

@@ -45,7 +45,7 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
         private readonly IHeadGrain _heads;
         private readonly TimeProvider _time;
         private readonly Lock _lock = new();
-        private (long After, Task News) _waiting = (-1, Task.CompletedTask);
+        private (long After, Task Update) _waiting = (-1, Task.CompletedTask);
         private long _requestedAt;
         private BlockId? _aboveGap;
 
@@ -86,9 +86,9 @@ public sealed class SyncTargetWatcher(IGrainFactory grains, INodeLinks links, Ti
         {
             lock (_lock)
             {
-                if (_waiting.After != after || _waiting.News.IsCompleted)
+                if (_waiting.After != after || _waiting.Update.IsCompleted)
                     _waiting = (after, Task.Run(() => _heads.Wait(after, WaitMax)));
-                return _waiting.News;
+                return _waiting.Update;
             }
         }
 

@@ -49,7 +49,7 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
                 ? new NodeStepResult.Chosen(failure) : new NodeStepResult.Failed(failure);
         return new NodeStepResult.Chosen(
             result.TryGetProperty("payloadStatus", out JsonElement status) ? ReadStatus(status)
-                : new NodeRpcResponse(NodeStatusCode.Failed, "its answer has no payloadStatus"));
+                : new NodeRpcResponse(NodeStatusCode.Failed, "the response has no payloadStatus"));
     }
 
     /// <summary>
@@ -92,14 +92,14 @@ internal sealed class EngineCalls(NodeRpc rpc, ChainSpec chain) : NodeCalls(rpc,
     private static NodeRpcResponse ReadStatus(JsonElement status)
     {
         string reason = status.Member("validationError").Text() is { } error
-            ? new CallProblem("", error).ShortRemoteMessage : "it gives no reason";
+            ? new CallProblem("", error).ShortRemoteMessage : "no reason given";
         return status.Member("status").Text() switch
         {
             "VALID" => new NodeRpcResponse(NodeStatusCode.Valid),
             "SYNCING" => new NodeRpcResponse(NodeStatusCode.Syncing),
             "ACCEPTED" => new NodeRpcResponse(NodeStatusCode.Accepted),
             "INVALID" or "INVALID_BLOCK_HASH" => new NodeRpcResponse(NodeStatusCode.Invalid, reason),
-            _ => new NodeRpcResponse(NodeStatusCode.Failed, "its answer has no status that is known"),
+            _ => new NodeRpcResponse(NodeStatusCode.Failed, "the response has an unknown status"),
         };
     }
 }

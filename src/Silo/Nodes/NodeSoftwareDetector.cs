@@ -143,7 +143,7 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
             // kona-node and base-consensus report "base" instead of 8453, so compare the genesis block.
             string? first = config.Member("genesis").Member("l2").Member("hash").Text();
             return first == genesis.Hash.ToString() ? null : new NodeRpcResponse(
-                NodeStatusCode.ChainMismatch, $"It does not begin with the first block of chain {node.ChainId}, {genesis.Hash}: "
+                NodeStatusCode.ChainMismatch, $"Node's genesis is not that of chain {node.ChainId}, {genesis.Hash}: "
                     + "correct its URL or its chain.");
         }
 
@@ -151,13 +151,13 @@ internal sealed class NodeSoftwareDetector(TimeProvider time)
             && await ChainIdAsync(rpc).ConfigureAwait(false) is (not null, _);
         return !isExecution ? failure : new NodeRpcResponse(
             NodeStatusCode.ChainMismatch,
-            "An execution client answers there, and no op-node: name the port of its Engine API, usually 8551, as engine.");
+            "This URL is an execution client, not an op-node. Configure its Engine API (usually port 8551) as engine.");
     }
 
     private static NodeRpcResponse? Compare(NodeAddress node, ulong? id) =>
-        id is null ? new NodeRpcResponse(NodeStatusCode.Failed, "it does not say which chain it is of")
+        id is null ? new NodeRpcResponse(NodeStatusCode.Failed, "no chain id in the response")
             : id == node.ChainId ? null : new NodeRpcResponse(
-                NodeStatusCode.ChainMismatch, $"It is of chain {id} and not of {node.ChainId}: correct its URL or its chain.");
+                NodeStatusCode.ChainMismatch, $"Node is on chain {id}, expected {node.ChainId}: correct its URL or its chain.");
 
     private static async Task<(ulong? Id, NodeRpcResponse? Trouble)> ChainIdAsync(NodeRpc rpc)
     {

@@ -41,7 +41,8 @@ internal sealed class OpNodeCalls(NodeRpc rpc, ChainSpec chain, Uri url, Concurr
         if (client == ClientName.OpNode || failure?.Status == NodeStatusCode.HardforkMismatch)
         {
             if (head is not { } own)
-                return (null, new NodeRpcResponse(NodeStatusCode.NotReady, "It has just started and knows no heads yet."));
+                return (null, new NodeRpcResponse(
+                    NodeStatusCode.NotReady, "op-node reports no head yet: it is starting or in execution-layer sync."));
             return await CheckAsync(new NodeHeads(own, safe, finalized, Client: ClientName.OpNode)).ConfigureAwait(false);
         }
 

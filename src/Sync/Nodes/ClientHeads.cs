@@ -2,25 +2,28 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>How the heads of a client stand to what it was told last.</summary>
+/// <summary>How a client's polled heads compare with the last forkchoice update.</summary>
 internal enum HeadsComparison
 {
-    /// <summary>They are as it was told.</summary>
+    /// <summary>The heads are as sent.</summary>
     AsSent,
 
-    /// <summary>It was told an ancestor of its head, and keeps a branch that the chain has left.</summary>
+    /// <summary>The client was sent an ancestor of its head, and keeps a branch that was reorged out.</summary>
     Kept,
 
-    /// <summary>They are others, or nobody knew them: it lost blocks, somebody else was there, or this is the first
-    /// look.</summary>
+    /// <summary>
+    /// The heads differ or were unknown: the client lost blocks, has another driver, or was polled for the first time.
+    /// </summary>
     Changed,
 
-    /// <summary>It called its new head valid, and stays at the old one, for the second time. An ancestor of its head is no new
-    /// one: op-reth calls that valid too, and rightly stays.</summary>
+    /// <summary>
+    /// For the second time, the client returned VALID for a new head but stayed at the old one. An ancestor of its head does not
+    /// count, because op-reth correctly ignores it.
+    /// </summary>
     Unmoved,
 }
 
-/// <summary>The heads that an execution client has, as it said and was told since, and those that it hears of next.</summary>
+/// <summary>Tracks an execution client's heads and builds its next forkchoice update.</summary>
 internal sealed class ClientHeads
 {
     private readonly SafeFinalizedTracker _safeFinalized = new();
@@ -30,18 +33,18 @@ internal sealed class ClientHeads
     private (BlockId? Safe, BlockId? Finalized) _tags, _rejectedTags;
     private int _unmoved;
 
-    /// <summary>What it has; null if nobody knows.</summary>
+    /// <summary>The client's heads; null if unknown.</summary>
     public NodeHeads? Known { get; private set; }
 
-    /// <summary>What its newest block was to the stored chain at the last look.</summary>
+    /// <summary>Relation of the client's head to the stored chain at the last poll.</summary>
     public HeadRelation Relation { get; private set; }
 
-    /// <summary>The head that it heard of last.</summary>
+    /// <summary>The head of the last forkchoice update.</summary>
     public BlockId PendingHead => _pending!.Head;
 
-    /// <summary>The heads to tell, or what has to be known before; null if there is no news for the client.</summary>
-    /// <param name="blocks">What it has taken.</param>
-    /// <param name="tip">What the stored chain vouches for.</param>
+    /// <summary>Returns a forkchoice update or the query that must precede it; null if the client is up to date.</summary>
+    /// <param name="blocks">The blocks delivered so far.</param>
+    /// <param name="tip">The sync target.</param>
     public NodeStep? Next(PayloadDeliveryCursor blocks, NodeSyncTarget tip, Instant now)
     {
         (BlockId taken, NodeHeads heads) = (blocks.Delivered!.Value, Known!);
@@ -72,11 +75,11 @@ internal sealed class ClientHeads
         Known?.Client is ClientName.Geth or ClientName.Reth || _tags == _rejectedTags ? heads
             : heads with { Own = (heads.Safe is null ? _tags.Safe : null, heads.Finalized is null ? _tags.Finalized : null) };
 
-    /// <summary>Takes its block of the height that had to be known.</summary>
+    /// <summary>Records the client's block at the height to confirm.</summary>
     public void OnConfirmation(BlockId? theirs, Instant now) => _safeFinalized.OnConfirmation(theirs, now);
 
-    /// <summary>Takes what it says.</summary>
-    /// <param name="blocks">What it has taken.</param>
+    /// <summary>Records the result of a poll.</summary>
+    /// <param name="blocks">The blocks delivered so far.</param>
     public HeadsComparison OnHeads(NodeStepResult.Looked polled, PayloadDeliveryCursor blocks)
     {
         (NodeHeads heads, HeadRelation relation) = polled;
@@ -108,11 +111,11 @@ internal sealed class ClientHeads
         return HeadsComparison.Unmoved;
     }
 
-    /// <summary>True if it has called a head valid since it was looked at anew.</summary>
+    /// <summary>True if the client has accepted a forkchoice update since the last reset.</summary>
     public bool HasAccepted => _acceptedHead is not null;
 
-    /// <summary>It called the heads valid.</summary>
-    /// <returns>True if it did so for the first time: its head may stay where it was all the same.</returns>
+    /// <summary>Records that the client accepted the pending forkchoice update.</summary>
+    /// <returns>True for the first one since a reset, after which its head must be polled: it may not have moved.</returns>
     public bool Accept()
     {
         (bool isFirst, NodeHeads heads, NodeStep.Choose sent) = (_acceptedHead is null, Known!, _pending!);
@@ -122,17 +125,17 @@ internal sealed class ClientHeads
         return isFirst;
     }
 
-    /// <summary>It does not say which block it has at the height that had to be known.</summary>
+    /// <summary>Records that the client cannot report its block at the height to confirm.</summary>
     public void Assume() => _safeFinalized.Assume();
 
-    /// <summary>It did not accept the safe and finalized blocks.</summary>
+    /// <summary>Records that the client rejected the safe and finalized blocks.</summary>
     public void Refuse(Instant now)
     {
         _safeFinalized.Refuse(now);
         if (_pending!.Own != default) _rejectedTags = _tags;
     }
 
-    /// <summary>Nobody knows what it has.</summary>
+    /// <summary>Marks the client's heads as unknown.</summary>
     public void Reset()
     {
         (Known, _acceptedHead) = (null, null);

@@ -1,7 +1,8 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Names of the programs of nodes. Execution clients that share their code have one name: what they agree on proves
-/// nothing.</summary>
+/// <summary>
+/// Names of client implementations. Clients that share their code have one name, because their agreement is not independent.
+/// </summary>
 public static class ClientName
 {
     /// <summary>op-geth and its relatives.</summary>
@@ -13,13 +14,12 @@ public static class ClientName
     /// <summary>Nethermind, which reports this name itself.</summary>
     public const string Nethermind = "Nethermind";
 
-    /// <summary>op-node, and no program with the same API.</summary>
+    /// <summary>op-node itself, not another implementation of its API.</summary>
     public const string OpNode = "op-node";
 
     private const int LengthMax = 32;
 
-    /// <summary>The version in what a program says of itself, for instance <c>v1.10.2-8e3b5e6</c>; empty if there is
-    /// none.</summary>
+    /// <summary>Extracts the version, such as <c>v1.10.2-8e3b5e6</c>, from a version string; empty if there is none.</summary>
     public static string VersionOf(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -27,7 +27,7 @@ public static class ClientName
         return new string([.. (version ?? "").TakeWhile(static c => c is > ' ' and <= '~').Take(LengthMax)]);
     }
 
-    /// <summary>The name in what a client says of its version, for instance <c>reth/v1.10.2-8e3b5e6/x86_64</c>.</summary>
+    /// <summary>Extracts the client name from a version string such as <c>reth/v1.10.2-8e3b5e6/x86_64</c>.</summary>
     public static string Parse(string version)
     {
         ArgumentNullException.ThrowIfNull(version);

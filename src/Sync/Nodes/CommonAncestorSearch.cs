@@ -8,13 +8,14 @@ namespace OpSync.Sync.Nodes;
 /// node    ......=====|-----x    x: its newest block; from there down in steps of 1, 2, 4 ... to one that both have,
 /// stored  ===========|------    |: and between the last two by halving the distance
 /// </code>
-/// A block that is not stored here counts as shared, and so does one of which the node says nothing: many clients have pruned
-/// what is far below their head. The next block that is handed over shows whether it is.
+/// A block counts as shared if it is not stored here or the node cannot report it: many clients prune old blocks. The next
+/// payload shows whether that assumption was right.
 /// </remarks>
 /// <param name="newest">Height of the node's newest block.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
-/// <param name="deeper">Where nobody sees what both share, the search ends so many blocks below the highest one that may
-/// be.</param>
+/// <param name="deeper">
+/// If the node cannot report the common ancestor, the search ends this many blocks below the highest candidate.
+/// </param>
 internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong deeper = 0)
 {
     private BlockId? _low;
@@ -25,14 +26,15 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     /// <summary>True once nothing more has to be compared.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>The block, once it is found; null if even the first ones differ, if the node has lost blocks, or does not say
-    /// which ones it has.</summary>
+    /// <summary>
+    /// The common ancestor; null until found, or if the genesis differs, the node lost blocks, or it cannot report its blocks.
+    /// </summary>
     public BlockId? Found { get; private set; }
 
     /// <summary>True if the node has no block of a height that it had: it went back.</summary>
     public bool HasLost { get; private set; }
 
-    /// <summary>True if the node does not say which blocks it has.</summary>
+    /// <summary>True if the node cannot report its blocks.</summary>
     public bool IsUnavailable { get; private set; }
 
     /// <summary>True if the node has all that is stored, and more.</summary>
@@ -41,17 +43,17 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
     /// <summary>True if the node has other blocks above the one found.</summary>
     public bool IsFork => _high is not null;
 
-    /// <summary>True if nobody has seen that both have the block found.</summary>
+    /// <summary>True if the result was not verified on both sides.</summary>
     public bool IsAssumed { get; private set; }
 
-    /// <summary>True if that is so because the node does not say which block it has there.</summary>
+    /// <summary>True if it was not verified because the node cannot report that block.</summary>
     public bool IsBlind { get; private set; }
 
     /// <summary>Height to compare next.</summary>
     /// <param name="top">Height of the highest stored block.</param>
     public ulong Next(ulong top) => _nextHeight ??= Math.Min(newest, top);
 
-    /// <summary>Takes both blocks of that height.</summary>
+    /// <summary>Records the node's block and the stored block at that height.</summary>
     public void OnCompared(BlockId? theirs, BlockId? ours)
     {
         if (theirs is not { } block)
@@ -64,7 +66,7 @@ internal sealed class CommonAncestorSearch(ulong newest, ulong genesis, ulong de
         else OnMismatch(block.Number);
     }
 
-    /// <summary>The node does not say which block it has there.</summary>
+    /// <summary>Records that the node cannot report its block at that height.</summary>
     public void OnUnavailable(BlockId? ours)
     {
         if (ours is { } block && block.Number < newest) OnMatch(block, isAssumed: true, isBlind: true);

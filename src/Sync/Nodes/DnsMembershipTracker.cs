@@ -1,7 +1,6 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Compares the nodes that a name of the network leads to now with those that were found by it before: which ones are
-/// new, and which have gone.</summary>
+/// <summary>Compares the nodes that a DNS name resolves to with those found earlier, to add and remove nodes.</summary>
 /// <remarks>
 /// Such a name may leave out a client that is not ready, or give a few of many each time:
 /// <code>
@@ -14,8 +13,7 @@ namespace OpSync.Sync.Nodes;
 /// </remarks>
 public sealed class DnsMembershipTracker
 {
-    /// <summary>Two answers without it. Who was taken away on purpose is forgotten before anybody is told that he is
-    /// silent.</summary>
+    /// <summary>Spans two lookups, so that a node that was removed on purpose is dropped before it raises an alert.</summary>
     public static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(5);
 
     public static readonly TimeSpan RemoveAfter = TimeSpan.FromMinutes(10);
@@ -24,10 +22,10 @@ public sealed class DnsMembershipTracker
     private readonly Dictionary<string, TimeSpan> _missedSince = [];
     private TimeSpan? _cameBackAt;
 
-    /// <summary>Takes one answer.</summary>
-    /// <param name="nodes">Those that are known. Somebody else may have changed them.</param>
-    /// <param name="resolved">Those that the name leads to; null if it cannot be resolved.</param>
-    /// <param name="unresponsive">Those that do not answer. It matters only of those that the name does not have.</param>
+    /// <summary>Handles the result of one lookup.</summary>
+    /// <param name="nodes">The known nodes, which may have been changed elsewhere.</param>
+    /// <param name="resolved">The nodes that the name resolves to; null if the lookup failed.</param>
+    /// <param name="unresponsive">The unreachable nodes. Relevant only for those that are missing from the lookup.</param>
     /// <param name="now">Time since some start.</param>
     /// <returns>Nodes to set up, whether they are new or only new to this process, and nodes to forget.</returns>
     public (string[] Add, string[] Remove) Compare(
@@ -50,6 +48,6 @@ public sealed class DnsMembershipTracker
             resolved is not null && unresponsive.Contains(node) && !(now - _cameBackAt < RemoveAfter) ? GoneAfter : RemoveAfter;
     }
 
-    /// <summary>It has been set up. Until then each answer asks for it again.</summary>
+    /// <summary>Records that a node was configured. Until then, every lookup returns it again.</summary>
     public void Done(string node) => _done.Add(node);
 }

@@ -2,27 +2,29 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>In execution-layer mode, a client fetches its blocks from peers of its own, and only hears which one is the newest.
-/// If that moves nothing, it ends, and the blocks are handed over.</summary>
+/// <summary>
+/// Tracks execution-layer (EL) sync, in which a client is sent only the tip and downloads blocks from its own peers. If that
+/// makes no progress, OpSync sends the blocks instead.
+/// </summary>
 /// <remarks>
-/// A client that reports stages may be at work, and then it answers SYNCING to everything. Or it waits: op-reth calls itself
-/// syncing after some starts until it has a new head. Only an answer tells these apart. So while neither stages nor head move, it
-/// is offered the block after its head.
+/// A client that reports stages may be working, in which case it returns SYNCING to everything. It may also be idle: after some
+/// starts, op-reth reports syncing until it has a new head. To distinguish the two, the block after its head is sent while
+/// neither stages nor head advance.
 /// </remarks>
 internal sealed class ElSyncTracker(EngineDriverOptions options)
 {
-    /// <summary>A client that neither has moved its head nor takes the next block is asked again after this time.</summary>
+    /// <summary>Retry interval for a client that neither advances nor accepts the next block.</summary>
     public static readonly TimeSpan ResendInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>What is near is handed over faster than a client finds peers.</summary>
+    /// <summary>Grace period near the tip, where sending the blocks is faster than the client finding peers.</summary>
     private static readonly TimeSpan NearGracePeriod = TimeSpan.FromSeconds(10);
 
-    /// <summary>A stage may stand still for so long, and a person need not know.</summary>
+    /// <summary>How long a stage may stall before the status warns.</summary>
     private static readonly TimeSpan StageMax = TimeSpan.FromMinutes(15);
 
-    /// <summary>After a try that moved nothing, the next one comes so much later.</summary>
+    /// <summary>Delay before EL sync is attempted again after it made no progress.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromHours(1);
 
     private bool _hasBegun, _isForkchoiceSent, _isDue, _isStaged, _isMissing, _isReth;
@@ -30,19 +32,19 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
     private (BlockId Head, string?) _seen;
     private Instant _movedAt, _pollAt, _offerAt, _notBefore;
 
-    /// <summary>True while the client fetches blocks by itself.</summary>
+    /// <summary>True during EL sync.</summary>
     public bool IsOn { get; private set; }
 
-    /// <summary>True if the last block was the one after its head, to see whether it takes that.</summary>
+    /// <summary>True if the last payload was the block after the client's head, sent as a test.</summary>
     public bool IsOffering { get; private set; }
 
-    /// <summary>Payloads of blocks whose parent is missing are answered so, and that is as it should be.</summary>
+    /// <summary>Returns true for the expected responses to a payload whose parent is missing.</summary>
     public static bool Accepts(NodeRpcResponse response) => response.Status is NodeStatusCode.Syncing or NodeStatusCode.Accepted;
 
-    /// <summary>Takes the client's heads.</summary>
+    /// <summary>Records the client's polled heads.</summary>
     public void OnHeads(NodeHeads heads, Instant now)
     {
-        // The time runs from when it was told a head, and anew after each failure.
+        // The stall timer starts when a target is sent, and restarts after each failure.
         if (IsOn && _target is null || _movedAt == default || _seen != (heads.Unsafe, heads.Progress)) _movedAt = now;
         (_seen, _pollAt, _isDue) = ((heads.Unsafe, heads.Progress), now + PollInterval, true);
         _isReth = heads.Client == ClientName.Reth;
@@ -50,12 +52,13 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         _isStaged = heads.Progress is not null;
         if (!IsOn) return;
         if (!_isStaged && now - _movedAt >= EngineDriverOptions.StuckAfter) (IsOn, _notBefore) = (false, now + RetryDelay);
-        // it did not listen while it was at work
+        // The client ignores forkchoice updates while it runs its stages.
         else if (wasStaged && !_isStaged || heads.Unsafe == _target) _isForkchoiceSent = false;
     }
 
-    /// <summary>Begins if the client is better off alone: if it is new, or far behind. As with op-node, op-geth does so only
-    /// until it has finalized anything.</summary>
+    /// <summary>
+    /// Starts EL sync if the client is new or far behind. As with op-node, op-geth qualifies only until it has finalized a block.
+    /// </summary>
     public bool TryBegin(NodeHeads heads, BlockId top, Instant now)
     {
         if (options.Mode != NodeSyncMode.ExecutionLayer || IsOn || heads.Unsafe.Number >= top.Number) return false;
@@ -64,7 +67,7 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         return (isFar || isNew && !_hasBegun) && TryBegin(now);
     }
 
-    /// <summary>The client lacks blocks that it cannot be handed one by one. It may fetch them.</summary>
+    /// <summary>Starts EL sync, if allowed, for a client that is missing blocks that cannot be sent to it.</summary>
     public bool TryBegin(Instant now)
     {
         if (IsOn || options.Mode != NodeSyncMode.ExecutionLayer || now < _notBefore) return false;
@@ -72,14 +75,14 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         return true;
     }
 
-    /// <summary>How it stands, for a person.</summary>
+    /// <summary>Returns a human-readable status.</summary>
     public string Describe(Instant now)
     {
         TimeSpan stalledFor = now - _movedAt;
-        string what = IsOn ? "It fetches blocks by itself, from peers of its own."
-            : "It says that it is syncing by itself, and takes no blocks yet. It is offered the next one every few seconds.";
+        string what = IsOn ? "The client is syncing from its own peers (execution-layer sync)."
+            : "The client reports that it is syncing and accepts no blocks yet. OpSync retries every few seconds.";
         string warning = _isStaged && stalledFor >= StageMax
-            ? $" Its stages have not moved for {stalledFor.TotalMinutes:F0} minutes: look at its log, and whether it has peers."
+            ? $" Its sync stages have not moved for {stalledFor.TotalMinutes:F0} minutes. Check its log and its peers."
             : "";
         return what + warning;
     }
@@ -111,18 +114,21 @@ internal sealed class ElSyncTracker(EngineDriverOptions options)
         return new NodeStep.Wait(_pollAt - now, WakesOnUpdate: false);
     }
 
-    /// <summary>The newest payload was taken.</summary>
+    /// <summary>Records that the tip was sent.</summary>
     public void OnPushed() => (_target, _isForkchoiceSent) = (_pushing, false);
 
-    /// <summary>The block after its head is not stored here. Whether op-reth listens, its own head shows as well.</summary>
+    /// <summary>
+    /// Records that the block after the client's head is not stored. op-reth is then tested with a forkchoice update to its own
+    /// head.
+    /// </summary>
     public void OnMissing() => _isMissing = true;
 
-    /// <summary>The client heard of its new head and does not have it yet.</summary>
+    /// <summary>Records that the client received its target and is syncing to it.</summary>
     public void OnForkchoiceUpdated() => (_isForkchoiceSent, _isDue) = (true, false);
 
-    /// <summary>It did not answer, or the chain has left the block: it hears of a new one.</summary>
+    /// <summary>Clears the target after a failed call or a reorg, so that a new one is sent.</summary>
     public void OnFailed() => (_target, _movedAt) = (null, default);
 
-    /// <summary>It has all blocks, or gets them from here.</summary>
+    /// <summary>Ends EL sync.</summary>
     public void End() => IsOn = false;
 }

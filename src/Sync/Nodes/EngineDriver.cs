@@ -2,34 +2,33 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Drives an execution client by the Engine API: which payload comes next, and which heads it is told.</summary>
+/// <summary>Drives an execution client through the Engine API: selects the next payloads and forkchoice update.</summary>
 /// <remarks>
 /// <code>
-/// look ──► common block ──► payloads, a forkchoice after every 32 ──► at the tip
+/// poll ─► common ancestor ─► payloads, forkchoice update every 32 ──► at the tip
 ///   ▲                                                                     │
-///   └───── after a failure, now and then, and when the chain has changed ◄┘
+///   └───── after a failure, periodically, and after a reorg ◄─────────────┘
 /// </code>
-/// What is named as safe or finalized stands on the trusted source's chain, and the client has it
-/// (<see cref="SafeFinalizedTracker"/>). What the client itself calls so is never repeated to it:
-/// it may be of a branch that L1 has left.
+/// Safe and finalized blocks come from the trusted sources, and are sent only once the client has them (<see
+/// cref="SafeFinalizedTracker"/>).
 /// </remarks>
 public sealed class EngineDriver : NodeDriver
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ShortPollInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>To find out that nobody listens yet costs nothing.</summary>
+    /// <summary>Retry interval while the client refuses connections, which is cheap to detect.</summary>
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A block that it called invalid is offered again after this time. It may have been restarted or upgraded, and its
-    /// answer costs nothing.</summary>
+    /// <summary>
+    /// Interval for resending a rejected block. The client may have been upgraded, and a repeated rejection is cheap.
+    /// </summary>
     private static readonly TimeSpan ResendInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>A person hears how to take a client back, which throws blocks away, after so long in which nothing else
-    /// helped.</summary>
+    /// <summary>Delay before the status recommends a rewind, which discards blocks and is therefore the last resort.</summary>
     private static readonly TimeSpan RewindAdviceDelay = TimeSpan.FromSeconds(15);
 
-    /// <summary>The store is about to change, or has just done so.</summary>
+    /// <summary>Retry delay while the canonical chain is changing.</summary>
     private static readonly TimeSpan ShortDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly EngineDriverOptions _options;
@@ -40,24 +39,24 @@ public sealed class EngineDriver : NodeDriver
 
     private Instant _polledAt;
     private bool _mustPoll, _isChecked;
-    private bool _hasTrustedHeads;               // a trusted source tells what is safe
+    private bool _hasTrustedHeads;               // a trusted source supplies the safe or finalized head
     private CommonAncestorSearch? _common;
-    private ulong? _unavailableHeight;                // it did not say which block it has at this height
-    private bool _isDoubtful;              // it is ahead, or the chain has just left its blocks
-    private bool _keepsOldBranch;                  // it keeps blocks that the chain has left until new ones come
+    private ulong? _unavailableHeight;                // the query for this height failed
+    private bool _isDoubtful;              // the client is ahead, or its blocks were just reorged out
+    private bool _keepsOldBranch;                  // it keeps reorged-out blocks until it gets new ones
 
-    private ulong _deeper;                 // blocks below the one that both may share, where it lacked that
-    private int _syncings, _resends;       // answers SYNCING to what it should know; times that it got blocks again for it
+    private ulong _deeper;                 // how far below the assumed common ancestor to resume
+    private int _syncings, _resends;       // unexpected SYNCING responses; resends that they caused
     private (BlockId Top, Instant Until) _barred;
-    private Instant _resendAt;       // when it gets the block again that it called invalid
-    private (ulong To, Instant Since)? _pendingRewind;   // it should go back to a block, and does not
+    private Instant _resendAt;       // when the rejected block is sent again
+    private (ulong To, Instant Since)? _pendingRewind;   // a rewind that the client does not perform
 
     public EngineDriver(EngineDriverOptions options, Instant now) : base(now)
     {
         (_options, _elSync, _blocks, _failover) =
             (options, new ElSyncTracker(options), new PayloadDeliveryCursor(options), new DriverFailover(options));
         Refused = options.Refused;
-        if (Refused is not null) Reconnects++;   // it may have been mended while nobody looked
+        if (Refused is not null) Reconnects++;   // it may have been upgraded while OpSync was down
     }
 
     /// <summary>True while the client reports progress in execution-layer sync.</summary>
@@ -95,7 +94,7 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.Untold unavailable when _common is { } common:
                 common.OnUnavailable(unavailable.Ours);
                 (_unavailableHeight, UnavailableInfo) =
-                    (unavailable.Number, $"Which blocks it has from {unavailable.Number} down.");
+                    (unavailable.Number, $"The client's blocks at and below height {unavailable.Number}.");
                 OnCompared(common, now);
                 break;
             case NodeStepResult.Compared both: Review(both.Ours); break;
@@ -110,12 +109,12 @@ public sealed class EngineDriver : NodeDriver
             case NodeStepResult.Chosen updated: OnForkchoiceUpdated(updated.Response, now); break;
             case NodeStepResult.Outdated:
                 Reset();
-                if (_elSync.IsOffering) _elSync.End();   // its own head is not stored here: what it lacks has to be fetched
+                if (_elSync.IsOffering) _elSync.End();   // its head is not stored: backfill what it needs
                 else _elSync.OnFailed();
                 BackOff(Status.State, Status.Text, now, ShortDelay);
                 break;
             case NodeStepResult.Ordered backfill:
-                Reset();   // meanwhile it may get blocks from elsewhere
+                Reset();   // it may get blocks elsewhere in the meantime
                 BackOff(NodeState.Waiting, backfill.Text, now, ShortPollInterval);
                 break;
             case NodeStepResult.Failed failed:
@@ -134,7 +133,7 @@ public sealed class EngineDriver : NodeDriver
             && heads.Unsafe.Number + 1 == rejected.Number) return new NodeStep.Resend(rejected);
         if (tip is not { } known)
         {
-            SetStatus(NodeState.Waiting, "No block that it may have is stored here yet.", now);
+            SetStatus(NodeState.Waiting, "No blocks are stored for this node yet.", now);
             TimeSpan left = ShortPollInterval - (now - _polledAt);
             return left > TimeSpan.Zero ? new NodeStep.Wait(left, WakesOnUpdate: true) : new NodeStep.Look();
         }
@@ -158,7 +157,7 @@ public sealed class EngineDriver : NodeDriver
             return new NodeStep.Compare(_common.Next(known.Top.Number));
         }
 
-        bool isReorged = taken.Number >= known.Top.Number && taken != known.Top;   // the chain has gone over to another branch
+        bool isReorged = taken.Number >= known.Top.Number && taken != known.Top;   // the chain has reorged
         if (isReorged) Reset();
         if (isReorged || IsPollDue(now)) return new NodeStep.Look();
         NodeStep? next = _blocks.Next(known.Top, now < _resendAt ? Refused?.Number : null) ?? _heads.Next(_blocks, known, now);
@@ -170,12 +169,12 @@ public sealed class EngineDriver : NodeDriver
         ? now - _polledAt >= _failover.PollInterval + _failover.PollDeferral
         : now - _polledAt >= _failover.PollInterval && _failover.PollDeferral > TimeSpan.Zero && !_blocks.IsReorging;
 
-    /// <summary>Somebody else may drive the client, or does so: it is told nothing.</summary>
+    /// <summary>Polls the client without driving it, because another driver is or may be active.</summary>
     private NodeStep Observe(NodeHeads heads, BlockId top, Instant now)
     {
         if (_failover.IsStandby)
             SetStatus(
-                NodeState.Standby, "Somebody else drives it. OpSync looks on, and takes over when its head stands still.", now);
+                NodeState.Standby, "Another driver advances this client. OpSync takes over if its head stalls.", now);
         else if (heads.Progress is not null) SetStatus(NodeState.Syncing, _elSync.Describe(now), now);
         else if (heads.Unsafe == top) SetStatus(NodeState.AtTip, "", now);
         TimeSpan delay = _failover.PollInterval - (now - _polledAt);
@@ -186,7 +185,7 @@ public sealed class EngineDriver : NodeDriver
     {
         if (taken.Number < top.Number)
         {
-            // The next block is the one that it called invalid. With any news the chain may have another one there.
+            // The client rejected the next block. Any chain update may have replaced that block.
             if (_barred.Top != top || now >= _barred.Until)
             {
                 _barred = (top, now + BackoffMax);
@@ -198,7 +197,7 @@ public sealed class EngineDriver : NodeDriver
         else if (_keepsOldBranch)
         {
             SetStatus(
-                NodeState.Waiting, $"The chain has left its blocks above {taken.Number}. It follows with the next new one.", now);
+                NodeState.Waiting, $"Blocks above {taken.Number} were reorged out. The client follows with the next block.", now);
         }
         else
         {
@@ -213,10 +212,10 @@ public sealed class EngineDriver : NodeDriver
     }
 
     private string Refusal =>
-        $"It calls block {Refused?.Number} {Refused?.Hash} invalid: {RefusalText}. If other nodes have that "
-            + "block, upgrade it, or correct the fork times of its genesis. It is offered the block again every few seconds.";
+        $"The client rejects block {Refused?.Number} {Refused?.Hash} as invalid: {RefusalText}. If other nodes have that "
+            + "block, upgrade the client or correct the hardfork times in its genesis. The block is resent every 10 s.";
 
-    /// <summary>The block that the chain has in place of one that the client called invalid.</summary>
+    /// <summary>Clears the rejection if the chain now has a different block at that height.</summary>
     private void Review(BlockId? ours)
     {
         if (ours is { } other && other != Refused) Refused = null;
@@ -224,8 +223,10 @@ public sealed class EngineDriver : NodeDriver
 
     private CommonAncestorSearch Compare(ulong newest) => new(newest, _options.Genesis, _deeper);
 
-    /// <summary>Where to go on. After a restart some clients name a newest block that they have not run yet, and take nothing
-    /// above it. So blocks that they have are sent again, from further down each time.</summary>
+    /// <summary>
+    /// Returns the height to resume from. After a restart, some clients report a head that they have not executed and accept
+    /// nothing above it, so known blocks are resent, from further down each time.
+    /// </summary>
     private ulong Resume(NodeHeads heads)
     {
         ulong back = _resends == 0 ? 0 : 1UL << Math.Min(10, _resends + 1);
@@ -241,7 +242,7 @@ public sealed class EngineDriver : NodeDriver
         switch (_heads.OnHeads(polled, _blocks))
         {
             case HeadsComparison.AsSent:
-                if (_heads.HasAccepted) _pendingRewind = null;   // else it only stands where it stood
+                if (_heads.HasAccepted) _pendingRewind = null;   // otherwise its head merely has not changed
                 break;
             case HeadsComparison.Kept:
                 (_keepsOldBranch, Head, _pendingRewind) = (true, heads.Unsafe, null);
@@ -250,7 +251,7 @@ public sealed class EngineDriver : NodeDriver
             case var comparison:
                 if (comparison == HeadsComparison.Unmoved)
                     AwaitRewind((_blocks.IsFork ? _blocks.CommonAncestor : heads.Unsafe)!.Value.Number,
-                        $"It calls new blocks valid, but its head stays at block {heads.Unsafe.Number}.", now);
+                        $"The client returns VALID for new blocks, but its head stays at block {heads.Unsafe.Number}.", now);
                 (_common, _keepsOldBranch, Head) = (null, false, heads.Unsafe);
                 _blocks.Reset();
                 break;
@@ -277,42 +278,43 @@ public sealed class EngineDriver : NodeDriver
             if (_blocks.IsFork && !_hasTrustedHeads && heads.Finalized?.Number > found.Number)
             {
                 Reset();
-                string why = $"It has finalized block {heads.Finalized.Value.Number}, which is not on the stored chain. Only a "
-                    + "trusted source (chains[].source) can say which of them is dead.";
+                string why = $"The client finalized block {heads.Finalized.Value.Number}, which is not on the stored chain. "
+                    + "Configure a trusted source (chains[].source) to decide which branch is canonical.";
                 BackOff(NodeState.Stopped, why, now, ShortPollInterval);
                 return;
             }
 
             if (_blocks.IsFork)
-                SetStatus(NodeState.Syncing, $"It goes over to another branch from block {found.Number + 1} on.", now);
+                SetStatus(NodeState.Syncing, $"Reorging the client from block {found.Number + 1}.", now);
             return;
         }
 
         Reset();
         if (common.IsAhead && _heads.Relation != HeadRelation.Unknown && !_isDoubtful)
         {
-            // A moment ago the chain was as high as its block. If the chain has gone back since, another look shows it.
+            // The chain reached the client's head a moment ago. If it has reorged since, the next poll shows that.
             _isDoubtful = true;
             BackOff(Status.State, Status.Text, now, ShortDelay);
         }
         else if (common.IsAhead)
         {
             _isDoubtful = false;
-            string text = $"It has block {heads.Unsafe.Number}, and OpSync brings it to {common.Found!.Value.Number} only.";
+            string text = $"The client is at block {heads.Unsafe.Number}, ahead of OpSync at {common.Found!.Value.Number}.";
             BackOff(NodeState.Ahead, text, now, ShortPollInterval);
         }
         else if (common.HasLost)
         {
-            BackOff(NodeState.Starting, "It has fewer blocks than a moment ago.", now);
+            BackOff(NodeState.Starting, "The client has just lost blocks.", now);
         }
         else if (common.IsUnavailable)
         {
-            BackOff(NodeState.Waiting, "It does not say which blocks it has.", now);
+            BackOff(NodeState.Waiting, "Block queries to the client fail.", now);
         }
         else
         {
             BackOff(
-                NodeState.Stopped, "None of its blocks is on this chain: was it set up with another genesis?", now, BackoffMax);
+                NodeState.Stopped,
+                "The client shares no block with this chain. Check whether it has another genesis.", now, BackoffMax);
         }
     }
 
@@ -341,32 +343,34 @@ public sealed class EngineDriver : NodeDriver
         if (pushed.End != PushStopReason.Detached || _blocks.TryLower(pushed.Count == 0)) return;
         (ulong at, bool isAgain) = (_blocks.Delivered!.Value.Number, _blocks.Detached > 1);
         Reset();
-        if (isAgain) BackOff(NodeState.Waiting, $"Its block {at} is on another fork than the stored ones.", now);
+        if (isAgain) BackOff(NodeState.Waiting, $"The client's block {at} is not on the stored branch.", now);
     }
 
-    /// <summary>A client that is to fetch blocks by itself, and does not move, got the block after its head.</summary>
+    /// <summary>Handles the response of a client whose EL sync stalled and that was sent the block after its head.</summary>
     private void OnOffered(NodeStepResult.Pushed pushed)
     {
         if (pushed.End == PushStopReason.Missing) _elSync.OnMissing();
         if (pushed.Last is null && pushed.End != PushStopReason.Detached) return;
         _elSync.End();
         if (pushed.Last is { } taken) _blocks.Begin(taken);
-        else Reset();   // the chain has left its head
+        else Reset();   // its head was reorged out
     }
 
-    /// <summary>The client did not take a block.</summary>
+    /// <summary>Handles a payload response other than VALID.</summary>
     private void OnRefused(NodeRpcResponse response, BlockId? at, Instant now)
     {
         string statusText = response.Status.ToString().ToUpperInvariant();
         if (!ElSyncTracker.Accepts(response)) Fail(response, at, now);
         else if (TryDeferToElSync(now) || TryDeeper()) Reset();
-        // op-geth lacks a newer head
+        // op-geth needs a forkchoice update first.
         else if (_syncings == 0) (_syncings, _mustPoll, _blocks.NeedsForkchoice) = (1, true, true);
-        else Repeat($"It answers {statusText} to block {at?.Number}, though it has the one before.", now);
+        else Repeat($"The client returns {statusText} for block {at?.Number} although it has the parent.", now);
     }
 
-    /// <summary>True if nobody knows where the client's branch and the chain part, and it lacks the block that both may have: it
-    /// has pruned the right one. The next try begins further down.</summary>
+    /// <summary>
+    /// Returns true if the common ancestor was only assumed, because the client has pruned that height, and turned out to be
+    /// wrong. The next attempt starts further down.
+    /// </summary>
     private bool TryDeeper()
     {
         if (_blocks is not { IsBlind: true, IsFork: true, CommonAncestor: { } shared }) return false;
@@ -374,8 +378,9 @@ public sealed class EngineDriver : NodeDriver
         return _deeper > 0;
     }
 
-    /// <summary>True if a client that answers SYNCING is at work by itself. Then it is asked again in a moment: it may also only
-    /// say so.</summary>
+    /// <summary>
+    /// Returns true if a client that responds SYNCING is in EL sync. It is retried soon, because it may only be reporting so.
+    /// </summary>
     private bool TryDeferToElSync(Instant now)
     {
         if (_elSync.TryBegin(now)) return true;
@@ -405,7 +410,7 @@ public sealed class EngineDriver : NodeDriver
         {
             if (_elSync.IsOn) _elSync.OnForkchoiceUpdated();
             else if (TryDeferToElSync(now) || TryDeeper()) Reset();
-            else Repeat($"It does not know block {head.Number}, which it had taken.", now);
+            else Repeat($"The client no longer has block {head.Number}, which it had accepted.", now);
         }
         else
         {
@@ -414,25 +419,27 @@ public sealed class EngineDriver : NodeDriver
         }
     }
 
-    /// <summary>Begins anew, at once the first time.</summary>
+    /// <summary>Starts over from a poll: immediately at first, then with a backoff.</summary>
     private void Repeat(string text, Instant now)
     {
         bool isFork = _blocks.IsFork, isEmpty = _blocks.Delivered?.Number == _options.Genesis;
         if (!isFork) _resends++;
         if (++_syncings > 2 && isFork) AwaitRewind(_blocks.CommonAncestor!.Value.Number, text, now);
         else if (_syncings > 2) BackOff(NodeState.Refusing, text + (isEmpty && Client == ClientName.Geth
-            ? " op-geth does so with an empty database, unless it runs with --syncmode=full."
-            : " It may be fetching blocks by itself. If that does not end, restart it."), now);
+            ? " op-geth does this with an empty database unless it runs with --syncmode=full."
+            : " It may be in execution-layer sync. If this persists, restart it."), now);
         Reset();
     }
 
-    /// <summary>The client should go back to a block, and does not. Once nothing else has helped for a while, a person hears how
-    /// to take it there: that throws blocks away, and no client does it for the Engine API.</summary>
+    /// <summary>
+    /// Handles a client that does not reorg to a block. After a delay, the status recommends a manual rewind, which the Engine
+    /// API cannot perform.
+    /// </summary>
     private void AwaitRewind(ulong to, string why, Instant now)
     {
         if (_pendingRewind?.To != to) _pendingRewind = (to, now);
         if (now - _pendingRewind.Value.Since < RewindAdviceDelay)
-            BackOff(NodeState.Waiting, $"{why} It is tried again.", now, ShortPollInterval);
+            BackOff(NodeState.Waiting, $"{why} Retrying.", now, ShortPollInterval);
         else BackOff(NodeState.Stopped, $"{why} {RewindAdvice.Describe(Client, to)}", now, PollInterval);
     }
 
@@ -440,11 +447,11 @@ public sealed class EngineDriver : NodeDriver
     {
         if (response.Status == NodeStatusCode.Invalid && at is { } refused)
         {
-            // later it only says that it remembers
+            // Keep the first reason: later responses only say that the block was rejected before.
             if (refused != Refused || RefusalText.Length == 0) RefusalText = response.Text;
             (Refused, _resendAt) = (refused, now + ResendInterval);
-            _blocks.NeedsForkchoice = true;   // op-reth goes on once it hears of a head below
-            _mustPoll = true;          // a refusal does not show that it still has that head
+            _blocks.NeedsForkchoice = true;   // op-reth continues after a forkchoice update below the block
+            _mustPoll = true;          // a rejection does not prove that it still has that head
             if (_elSync.IsOn || refused == _blocks.Delivered) Reset();
             _elSync.End();
             return;
@@ -452,7 +459,7 @@ public sealed class EngineDriver : NodeDriver
 
         if (response.Status == NodeStatusCode.TooDeep && _blocks.CommonAncestor is { } shared)
         {
-            AwaitRewind(shared.Number, $"It does not give up its blocks above {shared.Number}, which the chain has left.", now);
+            AwaitRewind(shared.Number, $"The client refuses to reorg to block {shared.Number}: the reorg is too deep.", now);
             Reset();
             return;
         }

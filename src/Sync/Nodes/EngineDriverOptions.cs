@@ -5,10 +5,10 @@ namespace OpSync.Sync.Nodes;
 /// <summary>How an execution client is driven.</summary>
 public sealed record EngineDriverOptions
 {
-    /// <summary>Who fetches the blocks.</summary>
+    /// <summary>Whether OpSync or the client itself fetches missing blocks.</summary>
     public NodeSyncMode Mode { get; init; }
 
-    /// <summary>True if L1 can be asked which heads of the client it supports.</summary>
+    /// <summary>True if the client's heads can be checked against L1.</summary>
     public bool ChecksHeads { get; init; }
 
     /// <summary>The genesis block. A client whose finalized block this is has finalized nothing yet.</summary>
@@ -17,27 +17,31 @@ public sealed record EngineDriverOptions
     /// <summary>Time between two blocks of the chain.</summary>
     public TimeSpan BlockTime { get; init; }
 
-    /// <summary>True if nobody else drove the client when this was looked at last.</summary>
+    /// <summary>True if the client had no other driver when that was last checked.</summary>
     public bool IsAlone { get; init; }
 
     /// <summary>True if the configuration declares OpSync the only driver, which disables standby and probes.</summary>
     public bool IsSoleDriver { get; init; }
 
-    /// <summary>From 0 to 1, another number for each OpSync: of two that wait for one client, one takes over first.</summary>
+    /// <summary>
+    /// Jitter from 0 to 1, different for each OpSync and client, so that one of two instances takes over first.
+    /// </summary>
     public double Spread { get; init; }
 
-    /// <summary>A block that the client called invalid before this process began, or null.</summary>
+    /// <summary>A block that the client rejected before this driver started, or null.</summary>
     public BlockId? Refused { get; init; }
 
-    /// <summary>Blocks after which the client hears of its new head. After 128 without that, op-geth has forgotten the state it
-    /// needs, and answers SYNCING to everything.</summary>
+    /// <summary>
+    /// Blocks between forkchoice updates. After 128 without one, op-geth has dropped the state that it needs and returns SYNCING.
+    /// </summary>
     public const int ForkchoiceInterval = 32;
 
-    /// <summary>In execution-layer mode, a client that is farther behind fetches by itself again. What is nearer is handed over
-    /// faster than it starts.</summary>
+    /// <summary>
+    /// In execution-layer mode, the lag in blocks above which EL sync starts again. Sending fewer blocks is faster than starting
+    /// it.
+    /// </summary>
     public ulong SelfSyncMin { get; init; } = 100_000;
 
-    /// <summary>A client that fetches by itself, reports no stages and does not move for this long gets the blocks handed
-    /// over.</summary>
+    /// <summary>EL sync is abandoned if the client reports no stages and does not advance for this long.</summary>
     public static readonly TimeSpan StuckAfter = TimeSpan.FromMinutes(1);
 }

@@ -3,24 +3,23 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What <see cref="NodeStepExecutor"/> asks of one node.</summary>
+/// <summary>The calls that <see cref="NodeStepExecutor"/> makes to one node.</summary>
 public interface INodeCalls
 {
-    /// <summary>The heads that it has; neither heads nor trouble if it knows none until a block comes.</summary>
+    /// <summary>Returns the node's heads. Returns neither heads nor an error if it has none until it receives a block.</summary>
     Task<(NodeHeads? Heads, NodeRpcResponse? Trouble)> GetHeadsAsync();
 
-    /// <summary>Its block of a height. If it has none there, the trouble is <see cref="NodeStatusCode.Lacking"/>, and nothing
-    /// else.</summary>
+    /// <summary>Returns the node's block at a height. Only <see cref="NodeStatusCode.Lacking"/> means that it has none.</summary>
     /// <param name="number">Null for its newest block.</param>
     Task<(BlockId? Block, NodeRpcResponse? Trouble)> BlockAsync(ulong? number);
 
-    /// <summary>Hands a block over.</summary>
-    /// <param name="following">The block that comes next if this one is taken, or null. Its call can be written while the node
-    /// works.</param>
+    /// <summary>Sends a payload.</summary>
+    /// <param name="following">The next block, or null. Its call can be serialized while the node executes this one.</param>
     Task<NodeRpcResponse> PushAsync(StoredBlock block, StoredBlock? following);
 
-    /// <summary>Does what only one kind of node knows: <see cref="NodeStep.Choose"/> or
-    /// <see cref="NodeStep.Reset"/>.</summary>
+    /// <summary>
+    /// Executes a step specific to one kind of node: <see cref="NodeStep.Choose"/> or <see cref="NodeStep.Reset"/>.
+    /// </summary>
     Task<NodeStepResult> DoAsync(NodeStep step);
 }
 
@@ -36,6 +35,6 @@ public interface INodeStore
     /// <summary>Returns a stored block, canonical or not; null if it is not stored.</summary>
     ValueTask<StoredBlock?> GetAsync(BlockId block);
 
-    /// <summary>The blocks that readers have from the first height on, up to the first gap; a page at most.</summary>
+    /// <summary>Returns at most one page of canonical blocks, from the start of the range up to the first gap.</summary>
     Task<IReadOnlyList<StoredBlock>> ReadAsync(BlockRange range);
 }

@@ -3,10 +3,12 @@ using OpSync.Sync.Fetching;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Decides how one node is brought to the tip and kept there. Asked for a step, told what became of it.</summary>
+/// <summary>
+/// State machine that brings one node to the tip and keeps it there. It returns a step and receives the result.
+/// </summary>
 public abstract class NodeDriver(Instant now)
 {
-    /// <summary>Longest pause after a failure.</summary>
+    /// <summary>Maximum backoff after a failure.</summary>
     public static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
@@ -19,68 +21,69 @@ public abstract class NodeDriver(Instant now)
     private BlockId? _acceptedLater;   // a rejected block that the client has since accepted, but that is not its head
     private RateMeter _rate;
     private BlockId? _reported;
-    private BlockId? _calledInvalid;   // in an answer to this feed, by the version that runs now
+    private BlockId? _calledInvalid;   // rejected in a response to this driver, by the running version
     private (BlockId?, BlockId?) _safeAndFinalized;
     private bool _reportsExecuted, _isUnavailable;
     private TimeSpan _backoff;
     private Instant _backoffUntil;
 
-    /// <summary>How the node stands.</summary>
+    /// <summary>The node's current status.</summary>
     public NodeStatus Status { get; private set; } = new(NodeState.Starting, "", now);
 
-    /// <summary>The node's head, as far as known: the newest block that it has executed. Where it does not say that, the one that
-    /// it names.</summary>
+    /// <summary>The latest block that the node has executed, or its reported head if that is unavailable.</summary>
     public BlockId? Head { get; protected set; }
 
-    /// <summary>Its safe and its finalized block, as it said or accepted last; null where it has none, or does not say.</summary>
+    /// <summary>
+    /// The safe and finalized blocks that the node last reported or accepted; null if it has none or does not report them.
+    /// </summary>
     public virtual (BlockId? Safe, BlockId? Finalized) SafeAndFinalized => _safeAndFinalized;
 
-    /// <summary>What it names, has executed, refuses and does not tell, each with its time.</summary>
+    /// <summary>Timestamped observations about the node.</summary>
     public NodeFacts Facts { get; private set; } = NodeFacts.None;
 
-    /// <summary>The program that the node runs, empty if it does not say; null before it was asked.</summary>
+    /// <summary>The client implementation; empty if not reported, null before the first poll.</summary>
     public string? Client { get; private set; }
 
-    /// <summary>Where it answers; null if nobody knows.</summary>
+    /// <summary>The node's resolved address; null if unknown.</summary>
     public ResolvedNodeEndpoint? Server { get; private set; }
 
-    /// <summary>What it says of its program; null before it was asked.</summary>
+    /// <summary>The node's software; null before the first poll.</summary>
     public NodeSoftwareInfo? Software { get; private set; }
 
-    /// <summary>The block that the node called invalid, or null.</summary>
+    /// <summary>The block for which the node returned INVALID, or null.</summary>
     public BlockId? Refused { get; protected set; }
 
-    /// <summary>What the chain is to hear of it: where it waits for blocks, and what it calls invalid. A node that is away waits
-    /// nowhere. What it refused before this feed began, or as another version, is not said again: it may have been
-    /// upgraded.</summary>
+    /// <summary>
+    /// The node's input to fork choice: its latest executed block (null while unreachable) and the block that it rejects. A
+    /// rejection from before a restart or version change is not repeated, because the node may have been upgraded.
+    /// </summary>
     public (BlockId? Executed, BlockId? Refused) Report =>
         (_isUnavailable ? null : _acceptedLater ?? Facts.Executed?.Block, Refused == _calledInvalid ? Refused : null);
 
-    /// <summary>How often it came back after it could not be reached. It may have another configuration then, and know a fork
-    /// that it did not know.</summary>
+    /// <summary>Number of times the node came back after being unreachable, possibly with a new hardfork configuration.</summary>
     public int Reconnects { get; protected set; }
 
-    /// <summary>Why it did, in its own words.</summary>
+    /// <summary>The node's reason for the rejection.</summary>
     protected string RefusalText { get; set; } = "";
 
-    /// <summary>What it does not tell, or null.</summary>
+    /// <summary>Description of information that the node does not provide, or null.</summary>
     protected string? UnavailableInfo { get; set; }
 
-    /// <summary>True if nobody else drives the node, as far as that was tried.</summary>
+    /// <summary>True if no other driver was found.</summary>
     public virtual bool IsSoleDriver => false;
 
     /// <summary>True while the node is switching to another branch, which can take minutes.</summary>
     public virtual bool IsReorging => false;
 
-    /// <summary>What is to be done next.</summary>
-    /// <param name="tip">How far the node can be brought; null if nothing is stored.</param>
+    /// <summary>Returns the next step.</summary>
+    /// <param name="tip">The sync target; null if nothing is stored.</param>
     public NodeStep Next(NodeSyncTarget? tip, Instant now)
     {
         if (now < _backoffUntil) return new NodeStep.Wait(_backoffUntil - now, WakesOnUpdate: false);
         return Decide(tip, now);
     }
 
-    /// <summary>What became of the last step.</summary>
+    /// <summary>Handles the result of the last step.</summary>
     public void On(NodeStepResult reply, Instant now)
     {
         BlockId? before = Head;
@@ -141,15 +144,15 @@ public abstract class NodeDriver(Instant now)
     /// <summary>As <see cref="On"/>.</summary>
     protected abstract void Handle(NodeStepResult reply, Instant now);
 
-    /// <summary>As <see cref="Next"/>, after a pause is over.</summary>
+    /// <summary>As <see cref="Next"/>, once any backoff has elapsed.</summary>
     protected abstract NodeStep Decide(NodeSyncTarget? tip, Instant now);
 
     /// <summary>Sets the status.</summary>
     protected void SetStatus(NodeState state, string text, Instant now) =>
         Status = new NodeStatus(state, text, state == Status.State ? Status.Since : now);
 
-    /// <summary>Sets the status, and leaves the node alone for a while.</summary>
-    /// <param name="delay">How long; if it is not given, longer each time until <see cref="ResetBackoff"/>.</param>
+    /// <summary>Sets the status and delays the next step.</summary>
+    /// <param name="delay">The delay; by default an exponential backoff until <see cref="ResetBackoff"/>.</param>
     protected void BackOff(NodeState state, string text, Instant now, TimeSpan? delay = null)
     {
         SetStatus(state, text, now);
@@ -158,6 +161,6 @@ public abstract class NodeDriver(Instant now)
         _backoffUntil = now + (delay ?? _backoff);
     }
 
-    /// <summary>The node took something: the next failure is a new one.</summary>
+    /// <summary>Resets the backoff after progress.</summary>
     protected void ResetBackoff() => _backoff = default;
 }

@@ -2,51 +2,51 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Says what a failed answer means for a person, and what to do.</summary>
+/// <summary>Maps a failed call to a node state and an actionable message.</summary>
 public static class NodeErrorMessages
 {
-    /// <summary>The state and the text.</summary>
-    /// <param name="kind">How the node takes blocks.</param>
-    /// <param name="at">The block that it is about, or null.</param>
+    /// <summary>Returns the state and the message.</summary>
+    /// <param name="kind">The API through which the node receives blocks.</param>
+    /// <param name="at">The block concerned, or null.</param>
     public static (NodeState State, string Text) Explain(NodeKind kind, NodeRpcResponse response, BlockId? at)
     {
         string block = at is { } b ? $"block {b.Number}" : "a call";
-        string detail = response.Text.Length == 0 ? "" : $" It says: {response.Text.TrimEnd('.', '\n')}.";
+        string detail = response.Text.Length == 0 ? "" : $" Response: {response.Text.TrimEnd('.', '\n')}.";
         return response.Status switch
         {
             NodeStatusCode.Unreachable => (NodeState.Unreachable,
-                response.Text.Contains(": ", StringComparison.Ordinal)   // it says why, or what to do
-                    ? $"It cannot be reached: {response.Text.TrimEnd('.')}."
-                    : $"It does not answer{(response.Text.Length == 0 ? "" : $": {response.Text.TrimEnd('.')}")}. "
-                        + "Is it running, and is its URL right?"),
+                response.Text.Contains(": ", StringComparison.Ordinal)   // the text includes a cause or advice
+                    ? $"Node is unreachable: {response.Text.TrimEnd('.')}."
+                    : $"Node is unreachable{(response.Text.Length == 0 ? "" : $": {response.Text.TrimEnd('.')}")}. "
+                        + "Check that it is running and that its URL is correct."),
             NodeStatusCode.Timeout => (NodeState.Unreachable,
-                $"It did not answer to {block} in time. Is its machine too busy, or its disk full?"),
+                $"Node timed out on {block}. Check whether its host is overloaded or its disk is full."),
             NodeStatusCode.Forbidden when response.Text.Contains("missing", StringComparison.OrdinalIgnoreCase) => (
-                NodeState.Refusing, "It wants a JWT secret: name its file with --jwt-secret, or in nodes[].jwtSecret."),
+                NodeState.Refusing, "Node requires a JWT secret. Specify its file with --jwt-secret or nodes[].jwtSecret."),
             NodeStatusCode.Forbidden => (NodeState.Refusing,
-                $"It does not let us in. Compare the JWT secret on both sides, and the clocks.{detail}"),
+                $"Authentication failed. Compare the JWT secret and the clocks on both sides.{detail}"),
             NodeStatusCode.HostRejected => (NodeState.Refusing,
-                $"It does not answer to the host name {response.Text}: start it with --authrpc.vhosts={response.Text}, "
-                    + "or name it by its IP address."),
+                $"Node rejects the host name {response.Text}. Start it with --authrpc.vhosts={response.Text}, "
+                    + "or use its IP address."),
             NodeStatusCode.NoMethod when kind == NodeKind.Engine => (NodeState.Refusing,
-                $"It has no Engine API there: that has a port of its own, usually 8551.{detail}"),
-            NodeStatusCode.NoMethod when at is null => (NodeState.Refusing,   // no block was handed over
-                "It, or a proxy before it, lacks optimism_rollupConfig or optimism_syncStatus, which every op-node has."
+                $"No Engine API at this URL. The Engine API has its own port, usually 8551.{detail}"),
+            NodeStatusCode.NoMethod when at is null => (NodeState.Refusing,   // not a payload call
+                "Node or its proxy does not serve optimism_rollupConfig or optimism_syncStatus, which OpSync requires."
                     + detail),
             NodeStatusCode.NoMethod =>
-                (NodeState.Refusing, $"It takes no blocks: start op-node with --rpc.enable-admin.{detail}"),
+                (NodeState.Refusing, $"Node does not accept payloads. Start op-node with --rpc.enable-admin.{detail}"),
             NodeStatusCode.TooLarge when kind == NodeKind.OpNode => (NodeState.Refusing,
-                $"op-node takes no request above 5 MiB, and {block} is larger. It gets that one by gossip, from L1, or if its "
-                    + "execution client is fed in its place."),
+                $"op-node limits requests to 5 MiB, and {block} is larger. It must get the block by gossip or from L1, "
+                    + "unless OpSync drives its execution client directly."),
             NodeStatusCode.TooLarge => (NodeState.Refusing,
-                $"It, or a proxy before it, does not take a request as large as {block}.{detail}"),
+                $"Node or its proxy rejects {block} as too large.{detail}"),
             NodeStatusCode.ChainMismatch => (NodeState.Stopped, response.Text),
             NodeStatusCode.NotReady => (NodeState.Waiting, response.Text),
             NodeStatusCode.HardforkMismatch => (NodeState.Refusing,
-                $"It follows other forks at {block}: update it, or correct the fork times of its genesis.{detail}"),
+                $"Hardfork mismatch at {block}. Upgrade the node, or correct the hardfork times in its genesis.{detail}"),
             NodeStatusCode.BadHeads => (NodeState.Refusing,
-                $"It does not accept the safe and finalized heads of the trusted source: is it on another fork?{detail}"),
-            _ => (NodeState.Refusing, $"It fails at {block}. Look at its log, and whether its disk is full.{detail}"),
+                $"Node rejects the safe and finalized heads of the trusted source. It may be on another branch.{detail}"),
+            _ => (NodeState.Refusing, $"Node failed on {block}. Check its log and its free disk space.{detail}"),
         };
     }
 }

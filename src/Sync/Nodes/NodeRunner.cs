@@ -4,32 +4,31 @@ using OpSync.Sync.Heads;
 namespace OpSync.Sync.Nodes;
 
 /// <summary>
-/// Runs a <see cref="NodeDriver"/>: has each step done, keeps what must outlive the process, and tells the chain where the
-/// node stands.
+/// Runs a <see cref="NodeDriver"/>: executes its steps, persists its state, and reports the node's status to fork choice.
 /// </summary>
 /// <param name="name">Of the node.</param>
-/// <param name="persisted">What was kept last.</param>
+/// <param name="persisted">The last persisted state.</param>
 public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeState persisted, INodeRunnerHost host)
 {
     private static readonly TimeSpan PersistInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>The chain hears this often what the client has executed, and that nothing has changed.</summary>
+    /// <summary>Intervals for reporting a changed and an unchanged status to fork choice.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2), RepeatReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly int _reconnectsBefore = persisted.Reconnects;
     private Instant _persistedAt, _reportedAt;
     private ClientHeadStatus? _lastReported;
 
-    /// <summary>True if a person has paused the node.</summary>
+    /// <summary>True if an operator has paused the node.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>When it was paused or resumed last. A resumed client takes back what it called invalid.</summary>
+    /// <summary>When the node was last paused or resumed.</summary>
     public DateTimeOffset PausedAt { get; init; }
 
-    /// <summary>True if it is kept at the safe or the finalized block, and so gets no block that could be wrong.</summary>
+    /// <summary>True if the node is held at the safe or finalized head, and therefore never validates a new block.</summary>
     public bool IsKeptSafe { get; init; }
 
-    /// <summary>Goes on until it is stopped, or the world throws.</summary>
+    /// <summary>Runs until canceled or until the host throws.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -43,11 +42,11 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         }
     }
 
-    /// <summary>Writes down at once what must not be forgotten, and now and then where the node stands.</summary>
+    /// <summary>Persists the head once a minute, and any other change immediately.</summary>
     private Task PersistAsync()
     {
         PersistedNodeState known = new(
-            driver.Head ?? persisted.Head,   // while it is away, it is where it was
+            driver.Head ?? persisted.Head,   // keep the last known head while the node is unreachable
             driver.Refused, driver is PassiveNodeDriver ? persisted.IsSoleDriver : driver.IsSoleDriver,
             _reconnectsBefore + driver.Reconnects);
         bool isDue = host.Now - _persistedAt >= PersistInterval;
@@ -56,10 +55,10 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
         return host.PersistAsync(known);
     }
 
-    /// <summary>If others agree with a refusal, the block is wrong for everybody. What any node has executed is right.</summary>
+    /// <summary>Reports the node's executed and rejected blocks, from which fork choice determines invalid blocks.</summary>
     private Task ReportAsync()
     {
-        // Who is paused and away is forgotten: so a person silences a client that takes what it should not.
+        // A paused, unreachable node is not reported. That lets an operator silence a client that accepts invalid blocks.
         if (driver.Client is not { } client || (IsPaused && driver.Report.Executed is null)) return Task.CompletedTask;
         bool canValidate = driver is EngineDriver;
         ClientHeadStatus status = new(
@@ -73,30 +72,30 @@ public sealed class NodeRunner(string name, NodeDriver driver, PersistedNodeStat
     }
 }
 
-/// <summary>What outlives the process of a node. Where to go on, the node itself says.</summary>
+/// <summary>The node state that survives a restart. The sync position is not part of it: the node reports that itself.</summary>
 /// <param name="Head">Its head, up to a minute old.</param>
-/// <param name="Refused">The block that it called invalid.</param>
-/// <param name="IsSoleDriver">True if nobody else drove it.</param>
-/// <param name="Reconnects">How often it came back after it could not be reached.</param>
+/// <param name="Refused">The block that it rejected.</param>
+/// <param name="IsSoleDriver">True if no other driver was found.</param>
+/// <param name="Reconnects">Number of times it came back after being unreachable.</param>
 public readonly record struct PersistedNodeState(BlockId? Head, BlockId? Refused, bool IsSoleDriver, int Reconnects);
 
-/// <summary>What a <see cref="NodeRunner"/> needs. The grain of a node gives it, and so do the simulated worlds.</summary>
+/// <summary>The environment of a <see cref="NodeRunner"/>, implemented by the node grain and by simulations.</summary>
 public interface INodeRunnerHost
 {
     Instant Now { get; }
 
-    /// <summary>How far the node can be brought now; null if nothing is stored.</summary>
+    /// <summary>Returns the current sync target; null if nothing is stored.</summary>
     Task<NodeSyncTarget?> FindTipAsync(CancellationToken cancellationToken);
 
-    /// <summary>Waits. News of the chain count from the last <see cref="FindTipAsync"/> on.</summary>
+    /// <summary>Waits. Chain updates since the last <see cref="FindTipAsync"/> can end the wait.</summary>
     Task WaitAsync(NodeStep.Wait wait, CancellationToken cancellationToken);
 
-    /// <summary>Does any other step.</summary>
+    /// <summary>Executes any other step.</summary>
     Task<NodeStepResult> DoAsync(NodeStep step, CancellationToken cancellationToken);
 
-    /// <summary>Writes down.</summary>
+    /// <summary>Persists the node's state.</summary>
     Task PersistAsync(PersistedNodeState persisted);
 
-    /// <summary>Tells the chain. A word may be lost: it is said again soon.</summary>
+    /// <summary>Reports to fork choice. A report may be lost, because it is repeated soon.</summary>
     Task ReportAsync(ClientHeadStatus status);
 }

@@ -2,10 +2,10 @@ using OpSync.Codec.OpStack;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What runs at a node, as it says itself.</summary>
-/// <param name="Client">Its name; see <see cref="ClientName"/>. Empty if it does not say.</param>
-/// <param name="Version">Its version; empty if it does not say.</param>
-/// <param name="ForkTimes">When the upgrades begin that it knows, in seconds since 1970; null if it does not say.</param>
+/// <summary>The software that a node reports.</summary>
+/// <param name="Client">Its name; see <see cref="ClientName"/>. Empty if not reported.</param>
+/// <param name="Version">Its version; empty if not reported.</param>
+/// <param name="ForkTimes">Activation times of the hardforks that it knows, in Unix seconds; null if not reported.</param>
 public sealed record NodeSoftwareInfo(string Client, string Version = "", ulong[]? ForkTimes = null)
 {
     /// <summary>Hardforks that the node has seen announced on L1, whether or not it is ready for them.</summary>

@@ -1,9 +1,9 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>How a node stands, for people.</summary>
-/// <param name="Text">Why, and what to do; empty if there is nothing to say.</param>
+/// <summary>A node's human-readable status.</summary>
+/// <param name="Text">The reason and suggested action; may be empty.</param>
 /// <param name="Since">When this state began.</param>
 public readonly record struct NodeStatus(NodeState State, string Text, Instant Since);
 
-/// <summary>A <see cref="NodeStatus"/> as reports have it, with the time of day.</summary>
+/// <summary>A <see cref="NodeStatus"/> with wall-clock time, for reports.</summary>
 public readonly record struct NodeStatusView(NodeState State, string Text, DateTimeOffset Since);

@@ -1,30 +1,30 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What an answer means.</summary>
+/// <summary>Classification of a node's response.</summary>
 public enum NodeStatusCode
 {
-    /// <summary>The block is there and right.</summary>
+    /// <summary>The block is valid.</summary>
     Valid,
 
-    /// <summary>The node lacks something below the block, or fetches blocks by itself.</summary>
+    /// <summary>The node is missing an ancestor of the block, or is in EL sync.</summary>
     Syncing,
 
     /// <summary>The node keeps the block and has not checked it.</summary>
     Accepted,
 
-    /// <summary>The node calls the block wrong.</summary>
+    /// <summary>The node rejected the block.</summary>
     Invalid,
 
-    /// <summary>The heads do not fit together, or the node does not know them (-38002).</summary>
+    /// <summary>The forkchoice state is inconsistent or unknown to the node (-38002).</summary>
     BadHeads,
 
-    /// <summary>The node does not know the layout: it follows other forks.</summary>
+    /// <summary>The node rejected the payload format, because its hardfork times differ.</summary>
     HardforkMismatch,
 
-    /// <summary>Nobody answers at its address.</summary>
+    /// <summary>The node is unreachable.</summary>
     Unreachable,
 
-    /// <summary>No answer in time.</summary>
+    /// <summary>The call timed out.</summary>
     Timeout,
 
     /// <summary>The endpoint denied access.</summary>
@@ -33,22 +33,22 @@ public enum NodeStatusCode
     /// <summary>It has no such method.</summary>
     NoMethod,
 
-    /// <summary>It is a node of another chain, or of another kind. The text says so.</summary>
+    /// <summary>The node is on another chain or of another kind; see the text.</summary>
     ChainMismatch,
 
-    /// <summary>It does not answer to the host name of its URL.</summary>
+    /// <summary>The node rejects the host name of its URL.</summary>
     HostRejected,
 
-    /// <summary>It does not take requests of this size.</summary>
+    /// <summary>The request is too large for the node.</summary>
     TooLarge,
 
-    /// <summary>It does not give up so many blocks (-38006).</summary>
+    /// <summary>The reorg is too deep for the node (-38006).</summary>
     TooDeep,
 
-    /// <summary>It or OpSync is not ready. The text says why.</summary>
+    /// <summary>The node or OpSync is not ready; see the text.</summary>
     NotReady,
 
-    /// <summary>It has no such block. An error, or a height that it has pruned, does not say that.</summary>
+    /// <summary>The node does not have the block. An error or a pruned height does not imply this.</summary>
     Lacking,
 
     /// <summary>It failed for another reason.</summary>

@@ -2,14 +2,14 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What is to be done next for a node. There is one thing at a time.</summary>
+/// <summary>The next action for a node. Steps run one at a time.</summary>
 public abstract record NodeStep
 {
     private NodeStep()
     {
     }
 
-    /// <summary>Ask the node for its heads.</summary>
+    /// <summary>Poll the node's heads.</summary>
     public sealed record Look : NodeStep;
 
     /// <summary>Find out which heads L1 supports. Done at the start and after a reset.</summary>
@@ -19,15 +19,14 @@ public abstract record NodeStep
     /// <summary>Compare the block of a height: the node's and ours.</summary>
     public sealed record Compare(ulong Number) : NodeStep;
 
-    /// <summary>Ask the node for its block of a height below its head. The answer counts only if the head is still that
-    /// one.</summary>
+    /// <summary>Query the node's block at a height below its head. The result is valid only if the head is unchanged.</summary>
     public sealed record Confirm(BlockId Head, ulong Number) : NodeStep;
 
-    /// <summary>Hand over stored blocks, ascending, until one is not taken.</summary>
+    /// <summary>Send stored blocks in ascending order until one is not accepted.</summary>
     /// <param name="Parent">The block to which the first one must attach; null if the node need not have its parent.</param>
     public sealed record Push(ulong First, ulong Last, Hash32? Parent) : NodeStep;
 
-    /// <summary>Make a block the node's head. All three must stand on the stored chain when the node hears of them.</summary>
+    /// <summary>Send a forkchoice update. All three blocks must be canonical at that moment.</summary>
     /// <param name="Safe">Its safe block; null leaves it as it is.</param>
     /// <param name="Finalized">Its finalized block; null leaves it as it is.</param>
     public sealed record Choose(BlockId Head, BlockId? Safe, BlockId? Finalized) : NodeStep
@@ -43,15 +42,15 @@ public abstract record NodeStep
     /// <summary>Send a block that the client rejected again, even though it is no longer canonical.</summary>
     public sealed record Resend(BlockId Block) : NodeStep;
 
-    /// <summary>Have an op-node find its heads anew, from what L1 supports.</summary>
+    /// <summary>Reset an op-node's derivation pipeline, so that it finds its heads again from L1.</summary>
     public sealed record Reset : NodeStep;
 
-    /// <summary>Have blocks fetched that the node needs and that are not stored here.</summary>
+    /// <summary>Backfill blocks that the node needs.</summary>
     /// <param name="Last">No block above this one is needed for now.</param>
     public sealed record Fetch(ulong First, ulong Last) : NodeStep;
 
-    /// <summary>Do nothing until the chain has news, or until the time is over.</summary>
-    /// <param name="WakesOnUpdate">False if news of the chain change nothing.</param>
+    /// <summary>Wait for a chain update or the timeout.</summary>
+    /// <param name="WakesOnUpdate">False to ignore chain updates.</param>
     /// <param name="Delivered">The node has all blocks up to this one, and may get the next one before it is stored; null if it
     /// may not.</param>
     public sealed record Wait(TimeSpan Timeout, bool WakesOnUpdate, BlockId? Delivered = null) : NodeStep;

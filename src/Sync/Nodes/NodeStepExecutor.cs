@@ -3,10 +3,10 @@ using OpSync.Sync.Storing;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Carries out a step for a node, and holds what the node says or is to hear against the stored chain.</summary>
+/// <summary>Executes a step for a node, and checks what is sent and received against the stored chain.</summary>
 public sealed class NodeStepExecutor(INodeStore store)
 {
-    /// <summary>How far a node can be brought, with those heads of the trusted source for which the store vouches.</summary>
+    /// <summary>Returns the sync target, with the safe and finalized heads only if the store confirms their rank.</summary>
     public async Task<NodeSyncTarget> FindTipAsync(BlockId top, BlockId? safe, BlockId? finalized) => new(
         top, await ConfirmRankAsync(safe, TrustRank.Safe), await ConfirmRankAsync(finalized, TrustRank.Finalized));
 
@@ -57,7 +57,7 @@ public sealed class NodeStepExecutor(INodeStore store)
             ? new NodeStepResult.Confirmed(theirs) : new NodeStepResult.Unconfirmed();
     }
 
-    /// <summary>Hands blocks over, each one when the one before was taken.</summary>
+    /// <summary>Sends blocks one at a time, each after the previous one was accepted.</summary>
     private async Task<NodeStepResult> PushAsync(NodeStep.Push push, INodeCalls node)
     {
         IReadOnlyList<StoredBlock> blocks = await store.ReadAsync(new BlockRange(push.First, push.Last));
@@ -66,7 +66,7 @@ public sealed class NodeStepExecutor(INodeStore store)
         TimeSpan executionTime = default;
         for (int i = 0; i < blocks.Count; i++)
         {
-            // The store may have gone over to another fork, also in the middle of the page.
+            // The chain may have reorged, even in the middle of the page.
             if ((last?.Hash ?? push.Parent) is { } below && blocks[i].ParentHash != below)
                 return new NodeStepResult.Pushed(last, i, PushStopReason.Detached);
             NodeRpcResponse response = await node.PushAsync(blocks[i], i + 1 < blocks.Count ? blocks[i + 1] : null);
@@ -79,8 +79,10 @@ public sealed class NodeStepExecutor(INodeStore store)
         return new NodeStepResult.Pushed(last, blocks.Count) { ExecutionTime = executionTime };
     }
 
-    /// <summary>Names the heads, if the stored chain still has them: what was decided a moment ago may be dead by now, and a
-    /// client that took a dead block for final may lose its database.</summary>
+    /// <summary>
+    /// Sends the forkchoice update if its blocks are still canonical. They may have been reorged out since the step was decided,
+    /// and a client that finalizes a non-canonical block may lose its database.
+    /// </summary>
     private async Task<NodeStepResult> UpdateForkchoiceAsync(NodeStep.Choose forkchoice, INodeCalls node)
     {
         bool isCurrent = await ConfirmRankAsync(forkchoice.Head, TrustRank.Signed) == forkchoice.Head
@@ -96,8 +98,7 @@ public sealed class NodeStepExecutor(INodeStore store)
             && (await GetRelationAsync(block)).Relation is HeadRelation.Canonical or HeadRelation.Unknown ? own : null;
     }
 
-    /// <summary>What a block of a node is to the stored chain. A node with another genesis is of another chain, so its
-    /// first block counts as unknown, not as replaced.</summary>
+    /// <summary>Returns the relation of a node's block to the stored chain, and its rank if it is canonical.</summary>
     private async ValueTask<(HeadRelation Relation, TrustRank? Rank)> GetRelationAsync(BlockId block)
     {
         if (block == store.Genesis) return (HeadRelation.Canonical, null);
@@ -106,13 +107,13 @@ public sealed class NodeStepExecutor(INodeStore store)
         return (await store.GetAsync(block) is null ? HeadRelation.Unknown : HeadRelation.Left, null);
     }
 
-    /// <summary>The block if the chain vouches for it with a rank; else null.</summary>
+    /// <summary>Returns the block if it is canonical with at least the given rank; otherwise null.</summary>
     private async ValueTask<BlockId?> ConfirmRankAsync(BlockId? block, TrustRank rankMin) =>
         block is { } named && await FindAsync(named.Number) is { } existing
             && existing.Hash == named.Hash && existing.Rank >= rankMin
             ? block : null;
 
-    /// <summary>What readers have at a height, or null.</summary>
+    /// <summary>Returns the canonical entry at a height, or null.</summary>
     private async ValueTask<CanonicalEntry?> FindAsync(ulong number) =>
         number == store.Genesis.Number ? new CanonicalEntry(number, store.Genesis.Hash, TrustRank.Finalized)
             : await store.FindAsync(number) is { Rank: >= TrustRank.Signed } entry ? entry : null;

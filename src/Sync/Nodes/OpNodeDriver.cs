@@ -2,20 +2,22 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Hands blocks to an op-node by <c>admin_postUnsafePayload</c>, a window at a time. op-node answers before it has
-/// looked at a block, so its unsafe head is the only receipt.</summary>
+/// <summary>
+/// Sends blocks to an op-node with <c>admin_postUnsafePayload</c>, one window at a time. op-node responds before it processes a
+/// block, so its unsafe head is the only acknowledgment.
+/// </summary>
 /// <remarks>
 /// <code>
-/// head ──► |  window: handed over, not confirmed  |  next ones
+/// head ──► |  window: sent, not acknowledged      |  next ones
 ///          ▲ moves with optimism_syncStatus
 /// </code>
 /// op-node keeps what it cannot attach yet, up to 500 MB, and drops the lowest block first. The window stays far below that.
 /// </remarks>
-/// <param name="seen">Height of its newest block when it was seen last, or null.</param>
+/// <param name="seen">Its last known head height, or null.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
 public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis = 0) : NodeDriver(now)
 {
-    /// <summary>Most blocks that are not confirmed.</summary>
+    /// <summary>Maximum number of unacknowledged blocks.</summary>
     public const int WindowMax = 128;
 
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
@@ -23,20 +25,20 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     private static readonly TimeSpan ShortPollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A window that moves nothing for this long was lost, and is handed over again.</summary>
+    /// <summary>A window without progress for this long is considered lost and is sent again.</summary>
     private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>An execution client gets blocks from its peers within this time, if it has any.</summary>
+    /// <summary>Base and per-block time allowed for an execution client to fetch blocks from its peers.</summary>
     private static readonly TimeSpan PeersMin = TimeSpan.FromSeconds(10), PeersBlock = TimeSpan.FromMilliseconds(50);
 
     private BlockId? _head, _posted, _reported;
     private bool _isPolled, _isMissing, _hasNoTip;
     private Instant _movedAt = now;
-    private Instant? _awaitsSince;   // its execution client has stood still below the block that it names
+    private Instant? _awaitsSince;   // since when its client has been stalled below the reported head
     private BlockId? _resetAt;       // the executed head at the last reset, until it changes
     private int _lost;
-    private OpNodeHeadProbe? _probe;   // while it does not say what it has
-    private OpNodeReorgRecovery? _recovery;       // while its head is of a branch that the chain has left
+    private OpNodeHeadProbe? _probe;   // while it reports no head
+    private OpNodeReorgRecovery? _recovery;       // while its head is on a branch that was reorged out
 
     protected override void OnReconnected() => _resetAt = null;
 
@@ -53,7 +55,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
             case NodeStepResult.Untold unavailable: _recovery?.OnReply(unavailable); break;
             case NodeStepResult.Pushed pushed: OnPushed(pushed, now); break;
             case NodeStepResult.Ordered backfill:
-                (_isMissing, _isPolled) = (false, false);   // meanwhile it may get blocks from elsewhere
+                (_isMissing, _isPolled) = (false, false);   // it may get blocks elsewhere in the meantime
                 BackOff(NodeState.Waiting, backfill.Text, now, WaitMax);
                 break;
             case NodeStepResult.Failed failed: Fail(failed.Response, null, now); break;
@@ -67,7 +69,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         if (tip is not { } known)
         {
             _isPolled = false;
-            SetStatus(NodeState.Waiting, "No block that it may have is stored here yet.", now);
+            SetStatus(NodeState.Waiting, "No blocks are stored for this node yet.", now);
             return new NodeStep.Wait(WaitMax, WakesOnUpdate: true);
         }
 
@@ -86,7 +88,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         {
             _isPolled = false;
             SetStatus(
-                NodeState.AtTip, UnavailableInfo is null ? "" : "It does not say what its execution client has of it.", now);
+                NodeState.AtTip, UnavailableInfo is null ? "" : "The head of the node's execution client is unknown.", now);
             return new NodeStep.Wait(WaitMax, WakesOnUpdate: true);
         }
 
@@ -94,15 +96,17 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         BlockId posted = _posted ?? head;
         ulong last = Math.Min(known.Top.Number, head.Number + WindowMax);
 
-        // Half a window at a time: op-node works on the one half while the other one comes.
+        // Send half a window at a time, so that op-node processes one half while the other arrives.
         if (posted.Number < last && (last == known.Top.Number || last - posted.Number >= WindowMax / 2))
             return new NodeStep.Push(posted.Number + 1, last, posted.Hash);
         _isPolled = false;
         return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
     }
 
-    /// <summary>op-node names a block that its execution client lacks, and takes none below that. The client may be fetching them
-    /// from its peers. If nothing moves, op-node finds its heads anew, and takes the block after that client's head.</summary>
+    /// <summary>
+    /// Handles an op-node that reports a block that its execution client does not have, and accepts none below it. The client may
+    /// be fetching from its peers. If it stalls, one reset makes op-node continue from the client's head.
+    /// </summary>
     private NodeStep AwaitPeers(BlockId head, BlockId reported, Instant now)
     {
         _isPolled = false;
@@ -136,8 +140,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         if (probe.Next(top, now) is { } step) return step;
         _isPolled = false;
         SetStatus(probe.IsExhausted ? NodeState.Refusing : NodeState.Waiting, probe.IsExhausted
-            ? "It takes blocks, but its execution client does not get them. Look at both logs, and restart it."
-            : "It has just started, and knows its heads when the right block has come.", now);
+            ? "The node accepts blocks, but its execution client does not receive them. Check both logs, and restart it."
+            : "The node reports no head yet. OpSync is searching for the block from which it can continue.", now);
         return new NodeStep.Wait(ShortPollInterval, WakesOnUpdate: false);
     }
 
@@ -145,14 +149,14 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     {
         BlockId head = heads.Unsafe;
         (_isPolled, _probe, _reported) = (true, null, heads.Reported);
-        UnavailableInfo = heads.ReportsExecuted ? null : "What its execution client has executed.";
+        UnavailableInfo = heads.ReportsExecuted ? null : "The head of its execution client.";
         if (head != _head || heads.Reported.Number <= head.Number) _awaitsSince = null;
         if (relation is not (HeadRelation.Replaced or HeadRelation.Left)) _recovery = null;
         else if (_recovery?.OrphanedHead != head) _recovery = new OpNodeReorgRecovery(head, genesis);
         _recovery?.Safe = heads.Safe;
         if (head != _head)
         {
-            // It may have gone back, or heard newer blocks by gossip.
+            // The node may have rewound, or received newer blocks by gossip.
             bool hasMoved = head.Number > _head?.Number;
             if (head != _resetAt) _resetAt = null;
             if (!hasMoved || head.Number >= _posted?.Number) _posted = null;
@@ -171,7 +175,8 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         {
             (_posted, _movedAt) = (null, now);
             if (++_lost < 2) return;
-            string text = $"It takes blocks, but its head stays at {head.Number}. Look at its log, and at its execution client.";
+            string text =
+                $"The node accepts blocks, but its head stays at {head.Number}. Check its log and its execution client.";
             BackOff(NodeState.Refusing, text, now);
         }
     }
@@ -181,7 +186,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
         if (pushed.End == PushStopReason.Refused) Fail(pushed.Response!, pushed.At, now);
         if (_probe is not null || _recovery is not null)
         {
-            _isPolled = false;   // the next look shows what came of it
+            _isPolled = false;   // the next poll shows the effect
             if (pushed.End != PushStopReason.Missing || _probe is null) return;
             _probe.Repeat();
             (_isPolled, _isMissing) = (true, true);
@@ -198,7 +203,7 @@ public sealed class OpNodeDriver(Instant now, ulong? seen = null, ulong genesis 
     }
 
     private static string OtherFork(BlockId head) =>
-        $"Its block {head.Number} is not on this chain. It finds the way back by itself, from L1.";
+        $"The node's block {head.Number} is not canonical. It will recover by deriving from L1.";
 
     private void Fail(NodeRpcResponse response, BlockId? at, Instant now)
     {

@@ -2,19 +2,21 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Finds where to go on with an op-node that does not say what its execution client has. It gets one block, and knows
-/// its heads as soon as that client could run it.</summary>
+/// <summary>
+/// Finds where to resume with an op-node that reports no head. It is sent one block at a time, and reports its heads as soon as
+/// its execution client can execute one.
+/// </summary>
 /// <remarks>
 /// <code>
 /// stored  ====|============|=======|=|=======     the first try: above the block that it was seen at, or else the newest one
 ///             4            3       2 1            the next ones: 128, 512, 2,048 ... blocks below, down to the first one
 /// </code>
 /// </remarks>
-/// <param name="seen">Height of its newest block when it was seen last, or null.</param>
+/// <param name="seen">Its last known head height, or null.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
 internal sealed class OpNodeHeadProbe(ulong? seen, ulong genesis)
 {
-    /// <summary>Time in which it takes a block and names its heads.</summary>
+    /// <summary>Time allowed for the node to process a block and report its heads.</summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     private int _tries;
@@ -26,7 +28,7 @@ internal sealed class OpNodeHeadProbe(ulong? seen, ulong genesis)
     /// <summary>True if even the first block of the chain did not help.</summary>
     public bool IsExhausted { get; private set; }
 
-    /// <summary>The block to hand over; null to wait for what becomes of the last one.</summary>
+    /// <summary>Returns the block to send; null to keep waiting for the previous one.</summary>
     public NodeStep? Next(BlockId top, Instant now)
     {
         if (_last is { } last)

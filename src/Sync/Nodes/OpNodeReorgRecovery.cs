@@ -2,15 +2,15 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Brings an op-node back whose newest block the chain has left.</summary>
+/// <summary>Recovers an op-node whose head was reorged out.</summary>
 /// <remarks>
 /// <code>
 /// where both part ──► the new branch from there on ──► after 3 s a reset, once ──► L1
 ///   ▲                                                    │
 ///   └────────────────── every 10 s ◄─────────────────────┘
 /// </code>
-/// base-consensus and kona-node may take the new branch. op-node takes nothing below its head; a reset brings it back to the last
-/// block that L1 still supports, and costs it some seconds of reading L1. Where neither helps, the next batch does.
+/// base-consensus and kona-node may accept the new branch. op-node accepts nothing below its head; a reset takes it back to the
+/// last block that L1 supports, at the cost of a few seconds of reading L1. If neither works, the next batch does.
 /// </remarks>
 /// <param name="orphaned">Its newest block.</param>
 /// <param name="genesis">Height of the first block of the chain.</param>
@@ -21,7 +21,7 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
     private CommonAncestorSearch _common = new(orphaned.Number, genesis);
     private Instant? _sentAt;
 
-    /// <summary>The block that it is to leave.</summary>
+    /// <summary>The head that was reorged out.</summary>
     public BlockId OrphanedHead => orphaned;
 
     /// <summary>Its safe block, or null. It may fall while the head stays.</summary>
@@ -42,15 +42,15 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
                 return new NodeStep.Reset();
             }
 
-            // The chain may have gone over once more since.
+            // The chain may have reorged again.
             (_common, _sentAt) = (new CommonAncestorSearch(orphaned.Number, genesis), null);
         }
 
-        // The chain has left the common block too.
+        // The common ancestor was reorged out too.
         if (_common.Found?.Number > top.Number) _common = new CommonAncestorSearch(orphaned.Number, genesis);
         if (!_common.IsOver) return new NodeStep.Compare(_common.Next(top.Number));
 
-        // One that does not say what it has shares its safe block.
+        // If the node cannot report its blocks, assume that its safe block is shared.
         BlockId? shared = _common.IsAssumed ? Safe ?? _common.Found : _common.Found ?? Safe;
         if (shared is not { } fork || fork.Number > top.Number) return Wait(now);
         if (fork.Number == top.Number) return null;   // the new branch has yet to come
@@ -59,10 +59,10 @@ internal sealed class OpNodeReorgRecovery(BlockId orphaned, ulong genesis)
             fork.Number + 1, Math.Min(top.Number, fork.Number + OpNodeDriver.WindowMax), fork.Hash);
     }
 
-    /// <summary>Takes both blocks of a height.</summary>
+    /// <summary>Records the node's block and the stored block at a height.</summary>
     public void OnReply(NodeStepResult.Compared both) => _common.OnCompared(both.Theirs, both.Ours);
 
-    /// <summary>It does not say which block it has there.</summary>
+    /// <summary>Records that the node cannot report its block at a height.</summary>
     public void OnReply(NodeStepResult.Untold unavailable) => _common.OnUnavailable(unavailable.Ours);
 
     private NodeStep? Wait(Instant now)

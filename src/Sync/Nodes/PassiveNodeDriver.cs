@@ -2,21 +2,25 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Looks where a node stands, and tells it nothing: somebody has paused it, or its op-supernode bears no second
-/// driver.</summary>
+/// <summary>
+/// Polls a node's heads without sending payloads or forkchoice updates. Used when the node is paused, or is driven by an
+/// op-supernode, which must be its only driver.
+/// </summary>
 public sealed class PassiveNodeDriver : NodeDriver
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>An op-supernode leads its clients in jumps, and away and back when it replaces a block.</summary>
+    /// <summary>
+    /// Stall threshold. An op-supernode advances its clients in jumps, and rewinds them when it replaces a block.
+    /// </summary>
     private static readonly TimeSpan StallMax = TimeSpan.FromSeconds(30);
 
     private readonly NodeKind _kind;
     private Instant _movedAt;
     private bool _isPolled, _isResponding;
 
-    /// <param name="kind">How it would take blocks.</param>
-    /// <param name="refused">The block that it called invalid before, or null.</param>
+    /// <param name="kind">The kind of node.</param>
+    /// <param name="refused">The block that it rejected earlier, or null.</param>
     public PassiveNodeDriver(NodeKind kind, BlockId? refused, Instant now) : base(now) =>
         (_kind, Refused, _movedAt) = (kind, refused, now);
 
@@ -26,11 +30,11 @@ public sealed class PassiveNodeDriver : NodeDriver
         switch (reply)
         {
             case NodeStepResult.Looked { Heads: var heads }:
-                UnavailableInfo = heads.ReportsExecuted ? null : "What its execution client has executed.";
+                UnavailableInfo = heads.ReportsExecuted ? null : "The head of its execution client.";
                 if (heads.Unsafe != Head) (Head, _movedAt) = (heads.Unsafe, now);
                 break;
             case NodeStepResult.Headless:
-                SetStatus(NodeState.Waiting, "It has just started and knows no heads yet.", now);
+                SetStatus(NodeState.Waiting, "The node reports no head yet: it is starting or in execution-layer sync.", now);
                 break;
             case NodeStepResult.Failed failed:
                 (NodeState state, string text) = NodeErrorMessages.Explain(_kind, failed.Response, null);
@@ -45,9 +49,10 @@ public sealed class PassiveNodeDriver : NodeDriver
         _isPolled = false;
         bool isStalled = tip?.Top.Number > Head?.Number && now - _movedAt >= StallMax;
         if (_isResponding && isStalled)
-            SetStatus(NodeState.Waiting, "Only its op-supernode may bring it on: look at that one.", now);
+            SetStatus(
+                NodeState.Waiting, "The client is stalled, and only its op-supernode may drive it. Check the op-supernode.", now);
         else if (_isResponding)
-            SetStatus(NodeState.Standby, "Its op-supernode drives it. OpSync looks on, and never steps in.", now);
+            SetStatus(NodeState.Standby, "An op-supernode drives this client. OpSync only monitors it.", now);
         return new NodeStep.Wait(PollInterval, WakesOnUpdate: false);
     }
 }

@@ -2,20 +2,20 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Which stored blocks an execution client gets next, from the highest one on that both have.</summary>
+/// <summary>Selects the stored blocks to send to an execution client next, starting from the common ancestor.</summary>
 internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
 {
-    private ulong _known;        // it had the blocks up to here before
-    private bool _isAssumed;     // nobody has seen that it shares the block where it goes on
-    private int _first;          // blocks of another branch that it gets before it hears of a head there
+    private ulong _known;        // the client already had the blocks up to this height
+    private bool _isAssumed;     // the common ancestor is unverified
+    private int _first;          // blocks of a new branch to send before the first forkchoice update
     private bool _isOnStoredBranch;        // its head is on the stored branch
-    private BlockId? _brokenAt;  // the last block on which the next stored one did not hang
+    private BlockId? _brokenAt;  // the last block that was not the parent of the next stored one
     private ulong? _missing;     // the lowest block that it needs and that is not stored here
 
-    /// <summary>The highest stored block that the client has; null if nobody knows.</summary>
+    /// <summary>The highest stored block that the client has; null if unknown.</summary>
     public BlockId? Delivered { get; private set; }
 
-    /// <summary>True if it does not say whether it has the block where it goes on.</summary>
+    /// <summary>True if the client cannot report whether it has the common ancestor.</summary>
     public bool IsBlind { get; private set; }
 
     /// <summary>The highest block that both had when they were compared.</summary>
@@ -24,16 +24,16 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>True if the client had other blocks above that one.</summary>
     public bool IsFork { get; private set; }
 
-    /// <summary>Blocks that it took since it heard of its head.</summary>
+    /// <summary>Number of blocks accepted since the last forkchoice update.</summary>
     public int SinceForkchoice { get; private set; }
 
-    /// <summary>True if it is to hear of its head before it gets more.</summary>
+    /// <summary>True if a forkchoice update must precede the next payload.</summary>
     public bool NeedsForkchoice { get; set; }
 
-    /// <summary>Times in a row that the next block hung on another one than the client has.</summary>
+    /// <summary>Number of consecutive times that the next block's parent was not the client's block.</summary>
     public int Detached { get; private set; }
 
-    /// <summary>True while the client goes over to another branch.</summary>
+    /// <summary>True while the client is switching to another branch.</summary>
     public bool IsReorging => IsFork && !_isOnStoredBranch;
 
     /// <summary>Begins at a block that was found.</summary>
@@ -46,18 +46,19 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         (_isAssumed, IsBlind) = (common.IsAssumed, common.IsBlind);
         (_known, _isOnStoredBranch) = (IsFork ? found.Number : newest, false);
 
-        // On another branch than that of its head a client is many times slower: one block there, and it goes over. Where both
-        // part is not known in every case. Then the first blocks may be its own, and one above its head is not.
+        // A client executes side-branch blocks many times slower, so it switches after the first one. If the common ancestor is
+        // unverified, the first blocks may be its own, so send up to one block above its head.
         _first = IsBlind && newest > found.Number ? (int)Math.Min(newest - found.Number + 1, int.MaxValue) : 1;
     }
 
     /// <summary>Begins at the client's head, which it fetched by itself.</summary>
     public void Begin(BlockId head) => (Delivered, _known) = (head, head.Number);
 
-    /// <summary>The next blocks to hand over or to fetch; null if there are none, or if the client must hear of its head
-    /// first.</summary>
+    /// <summary>
+    /// Returns the next blocks to send or backfill; null if there are none or a forkchoice update must come first.
+    /// </summary>
     /// <param name="top">The highest stored block.</param>
-    /// <param name="refused">Height of a block that the client called invalid, or null.</param>
+    /// <param name="refused">Height of a block that the client rejected, or null.</param>
     public NodeStep? Next(BlockId top, ulong? refused)
     {
         if (_missing is { } missing) return SinceForkchoice == 0 ? new NodeStep.Fetch(missing, top.Number) : null;
@@ -70,7 +71,7 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         return last > delivered.Number ? new NodeStep.Push(delivered.Number + 1, last, delivered.Hash) : null;
     }
 
-    /// <summary>Blocks were handed over.</summary>
+    /// <summary>Records sent payloads.</summary>
     /// <returns>True if the client did not have them before.</returns>
     public bool OnPushed(NodeStepResult.Pushed pushed)
     {
@@ -82,24 +83,23 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
         return true;
     }
 
-    /// <summary>The next stored block hangs on another one than the client has.</summary>
-    /// <param name="isFirst">True if it is the first one that was to be handed over.</param>
-    /// <returns>True if older blocks are fetched, to find out where both part. False if the client has to be compared
-    /// anew.</returns>
+    /// <summary>Handles a stored block whose parent is not the client's block.</summary>
+    /// <param name="isFirst">True if it was the first block of the batch.</param>
+    /// <returns>True if older blocks are backfilled to find the common ancestor; false if the search must be repeated.</returns>
     public bool TryLower(bool isFirst)
     {
         int before = Detached++;
         if (!isFirst || !_isAssumed)
         {
-            // Twice at one block is no reorganisation. An older version has left two branches side by side, and a range down to
-            // there has the chain mend that.
+            // Twice at the same block is not a reorg: an older release left two branches adjacent in the index. A backfill down
+            // to that block repairs it.
             bool isBroken = _brokenAt == Delivered;
             _brokenAt = Delivered;
             if (isBroken) _missing = Delivered!.Value.Number + 1;
             return isBroken;
         }
 
-        // Its own is not stored here: each time, more of the stored chain is needed.
+        // The client's block is not stored here, so backfill further down each time.
         ulong at = Delivered!.Value.Number;
         _missing = at - Math.Min(at - Math.Min(at, options.Genesis), (1UL << Math.Min(before, 20)) - 1);
         return true;
@@ -108,10 +108,10 @@ internal sealed class PayloadDeliveryCursor(EngineDriverOptions options)
     /// <summary>The client made the block its head.</summary>
     public void OnForkchoiceAccepted() => (SinceForkchoice, NeedsForkchoice, _isOnStoredBranch) = (0, false, true);
 
-    /// <summary>It stays on its own branch all the same, until it gets a block that is no ancestor of its head.</summary>
+    /// <summary>Records that the client stays on its branch until it gets a block that is not an ancestor of its head.</summary>
     public void OnBranchKept() => _isOnStoredBranch = false;
 
-    /// <summary>Nobody knows what the client has.</summary>
+    /// <summary>Marks the client's position as unknown.</summary>
     public void Reset() =>
         (Delivered, CommonAncestor, IsFork, SinceForkchoice, NeedsForkchoice, _missing) = (null, null, false, 0, false, null);
 }

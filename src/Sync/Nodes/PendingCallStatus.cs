@@ -1,12 +1,12 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>How a node stands while a call is under way. What it said before is as old as that call.</summary>
+/// <summary>Derives a node's status while a call is pending, during which its last status goes stale.</summary>
 public static class PendingCallStatus
 {
-    /// <summary>So long an answer may take, and what was true before still is.</summary>
+    /// <summary>How long a call may be pending before the last status is considered stale.</summary>
     public static readonly TimeSpan ResponseGracePeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>A client executes some blocks within seconds. To give up thousands takes it many minutes.</summary>
+    /// <summary>A batch of blocks takes seconds to execute, while a reorg of thousands takes many minutes.</summary>
     private static readonly TimeSpan ExecutionMax = TimeSpan.FromMinutes(10), ReorgMax = TimeSpan.FromMinutes(20);
 
     /// <summary>A step that takes longer, outside a reorg, is hanging. Each further block of a batch adds to the limit.</summary>
@@ -17,8 +17,8 @@ public static class PendingCallStatus
         step is NodeStep.Push && elapsed >= ExecutionMax || step is NodeStep.Choose && elapsed >= ReorgMax;
 
     /// <summary>The status to show.</summary>
-    /// <param name="before">That of the last answer.</param>
-    /// <param name="step">What the node is asked to do.</param>
+    /// <param name="before">The status after the last response.</param>
+    /// <param name="step">The pending step.</param>
     /// <param name="isReorging">True if the node is switching to another branch, when calls may take minutes.</param>
     public static NodeStatus During(NodeStatus before, NodeStep step, Instant since, Instant now, bool isReorging = false)
     {
@@ -35,35 +35,38 @@ public static class PendingCallStatus
                     + $"{time}. Check its log and disk, and restart it if the call hangs.",
                 since),
             NodeStep.Push push => new NodeStatus(
-                NodeState.Syncing, $"It has been working on blocks {push.First} to {push.Last} {time}.", since),
+                NodeState.Syncing, $"The node has been working on blocks {push.First} to {push.Last} {time}.", since),
             NodeStep.Choose forkchoice => new NodeStatus(
                 NodeState.Syncing,
-                $"It has been going over to block {forkchoice.Head.Number} {time}. To give up many blocks takes minutes.",
+                $"The node has been switching to block {forkchoice.Head.Number} {time}. A deep reorg takes minutes.",
                 since),
-            NodeStep.FindHeads => before with { Text = $"L1 has been asked {time} which of its blocks still count." },
+            NodeStep.FindHeads => before with { Text = $"Checking the client's heads against L1 {time}." },
             _ when before.State is NodeState.Unreachable or NodeState.Refusing or NodeState.Stopped => before,
-            _ => new NodeStatus(NodeState.Unreachable, $"It has not answered {time}.", since),
+            _ => new NodeStatus(NodeState.Unreachable, $"The node has not answered {time}.", since),
         };
     }
 
-    /// <summary>The status of a node that has all that is stored here, while the chain itself is late. Why that is so, the chain
-    /// says, and not each of its nodes.</summary>
-    /// <param name="state">How the chain stands.</param>
-    /// <param name="due">When the first block was due that the chain lacks here.</param>
+    /// <summary>
+    /// Returns the status of a node that has all stored blocks while the chain itself is lagging. The cause is reported for the
+    /// chain.
+    /// </summary>
+    /// <param name="state">The chain's sync state.</param>
+    /// <param name="due">Scheduled time of the first missing block.</param>
     public static NodeStatusView WithChainState(NodeStatusView status, FollowState state, DateTimeOffset due) =>
         status.State == NodeState.AtTip && state is FollowState.Behind or FollowState.CaughtUp
-            ? new NodeStatusView(NodeState.Waiting, "It has every block that is stored here; the chain itself is late.", due)
+            ? new NodeStatusView(NodeState.Waiting, "The node has all stored blocks, but the chain itself is lagging.", due)
             : status;
 
-    /// <summary>How old a node's newest block is: that is how fresh the node is, whoever drives it and wherever it is
-    /// kept.</summary>
+    /// <summary>Returns the age of a node's head, which measures its freshness regardless of its driver or target.</summary>
     /// <param name="head">When that block was due.</param>
     public static TimeSpan AgeOf(DateTimeOffset head, DateTimeOffset now) => now > head ? now - head : TimeSpan.Zero;
 
-    /// <summary>How much older that is than it should be.</summary>
-    /// <param name="due">When the newest block was due that it should have. It counts in place of the clock where nobody knows
-    /// the tip, and for a client that is kept behind.</param>
-    /// <param name="state">How the chain stands.</param>
+    /// <summary>Returns how much older the head is than it should be.</summary>
+    /// <param name="due">
+    /// Scheduled time of the block that the node should have. Replaces the clock if the tip is unknown or the client is held at a
+    /// lagging head.
+    /// </param>
+    /// <param name="state">The chain's sync state.</param>
     public static TimeSpan LateBy(DateTimeOffset head, DateTimeOffset due, FollowState state, DateTimeOffset now) =>
         AgeOf(head, state >= FollowState.Behind ? now : due);
 }

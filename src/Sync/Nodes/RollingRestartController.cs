@@ -1,41 +1,45 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Decides which nodes of a fleet may be restarted now, one after the other. A command where the operator is runs the
-/// scripts, and says all the time which of them run: so no answer that is lost matters.</summary>
+/// <summary>
+/// Decides which nodes may be restarted now in a rolling restart. The CLI runs the scripts and reports them in every heartbeat,
+/// so a lost response has no effect.
+/// </summary>
 /// <remarks>
 /// <code>
 /// Waiting ──► Leaving ──► Away ──► Returning ──► Done
-///    ▲           │          │          └──────► Absent   it got no nearer to the tip
+///    ▲           │          │          └──────► Absent   no progress toward the tip
 ///    └───────────┘          └─────────────────► Failed   its script did
 ///  too few others at the tip
 /// </code>
-/// After one that is Absent or Failed nobody goes. The next call of the command goes on there.
+/// After a node is Absent or Failed, no further node is restarted. Running the command again resumes there.
 /// </remarks>
-/// <param name="order">What was written down last, or null.</param>
+/// <param name="order">The last persisted state, or null.</param>
 public sealed class RollingRestartController(RollingRestartState? order, Instant now)
 {
-    /// <summary>If the command is silent for so long, its nodes are no longer out: it may have been killed.</summary>
+    /// <summary>Without a heartbeat for this long, the command may have been killed, and its nodes return to service.</summary>
     public static readonly TimeSpan HolderTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, StageTimer> _timers = [];
     private Instant _heartbeatAt = now;
 
-    /// <summary>The nodes and how far each is; null if nobody has asked yet. It must be stored before it is told.</summary>
+    /// <summary>
+    /// The nodes and their stages; null before the first rolling restart. Must be persisted before it is reported.
+    /// </summary>
     public RollingRestartState? State { get; private set; } = order;
 
-    /// <summary>What the next node waits for; null if for nothing but those that are out.</summary>
+    /// <summary>What the next node is waiting for; null if only for nodes that are out of service.</summary>
     public RollingRestartWaitReason? Wait { get; private set; }
 
-    /// <summary>The nodes that balancers are to leave.</summary>
+    /// <summary>The nodes that load balancers must not use.</summary>
     public IEnumerable<string> Out =>
         State is { IsHeld: true } held ? held.Nodes.Where(static n => n.IsOut).Select(static n => n.Name) : [];
 
-    /// <summary>Begins, or goes on where the same nodes were left.</summary>
-    /// <returns>Why not; null if it has begun.</returns>
+    /// <summary>Starts a rolling restart, or resumes an unfinished one for the same nodes.</summary>
+    /// <returns>The reason for rejecting it; null if it started.</returns>
     public string? Begin(RollingRestartSpec spec, IReadOnlyList<FleetNode> fleet, Instant now)
     {
         if (State is { IsHeld: true, IsOver: false } held && held.Holder != spec.Holder && now - _heartbeatAt < HolderTimeout)
-            return "Another command restarts nodes in turn. If that one was killed, try again in a minute.";
+            return "Another command is running a rolling restart. If it was killed, retry in a minute.";
 
         FleetNode[] wanted = spec.Names is { } names
             ? [.. names.Distinct().SelectMany(n => fleet.Where(f => f.Name == n))]   // in the order that was given
@@ -44,13 +48,13 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (wanted.FirstOrDefault(static f => f.IsPaused) is { } paused) return $"{paused.Name} is paused: resume it first.";
         if (wanted.Length == 0) return "There is no node, or all are paused.";
         if (wanted.FirstOrDefault(f => spec.Rules.MinAvailable(SizeOf(f, fleet)) >= SizeOf(f, fleet)) is { } first)
-            return $"{first.Name} could never go: its chain has {SizeOf(first, fleet)} nodes that are not paused, and "
-                + $"{spec.Rules.LeastAtTip} others are to stay at the tip.";
+            return $"{first.Name} can never be restarted: its chain has {SizeOf(first, fleet)} nodes that are not paused, and "
+                + $"{spec.Rules.LeastAtTip} others must stay at the tip.";
 
         RollingRestartState? previous =
             spec.IsFromStart || State?.Nodes.All(static n => n.Stage == RollingRestartStage.Done) == true ? null : State;
         if (previous is not null && !IsSame(previous, spec))
-            return "An earlier turn is not over. Go on with its nodes, or begin anew.";
+            return "An earlier rolling restart is unfinished. Resume it with the same nodes, or start over.";
         State = new RollingRestartState(spec.Holder, spec.Names is null, spec.Rules,
             [
                 .. wanted.Select(
@@ -61,16 +65,16 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         return null;
     }
 
-    /// <summary>The command says which scripts run, and which have ended.</summary>
+    /// <summary>Handles a heartbeat with the running and finished scripts.</summary>
     /// <param name="scripts">Exit codes by node; null for a script that runs.</param>
-    /// <returns>False if the turn is another command's by now.</returns>
+    /// <returns>False if another command now holds the rolling restart.</returns>
     public bool OnHeartbeat(string holder, IReadOnlyDictionary<string, int?> scripts, Instant now)
     {
         if (State is not { } order || order.Holder != holder) return false;
         _heartbeatAt = now;
         if (!order.IsHeld)
         {
-            // It was silent for a while, and balancers had the nodes again. Only scripts that run count.
+            // The command timed out and its nodes returned to service. Only scripts that are running still count.
             State =
                 order with { IsHeld = true, Nodes = [.. order.Nodes.Select(n => scripts.ContainsKey(n.Name) ? n : Requeue(n))] };
         }
@@ -84,15 +88,15 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         return true;
     }
 
-    /// <summary>The command ends. No node is out any more.</summary>
+    /// <summary>Releases the rolling restart and returns all nodes to service.</summary>
     public void Leave(string holder)
     {
         if (State is { IsHeld: true } order && order.Holder == holder) State = order with { IsHeld = false };
     }
 
-    /// <summary>Takes how all nodes stand, and decides who goes and who is back.</summary>
-    /// <param name="isBusy">True while a client is restarted for another reason: nobody goes then.</param>
-    /// <param name="yieldsToPair">True if the second service of the fleet has begun at the same time, and goes first.</param>
+    /// <summary>Advances the stages from the current status of all nodes.</summary>
+    /// <param name="isBusy">True while a client is being restarted for another reason, which blocks further restarts.</param>
+    /// <param name="yieldsToPair">True if the other instance of the HA pair started at the same time and has priority.</param>
     public void Reconcile(IReadOnlyList<FleetNode> fleet, bool isBusy, Instant now, bool yieldsToPair = false)
     {
         Wait = null;
@@ -111,7 +115,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         if (!isBusy) StartDraining(fleet, now);
     }
 
-    /// <summary>Has the next nodes leave, as many as may be away.</summary>
+    /// <summary>Starts draining the next nodes, up to the maximum that may be unavailable.</summary>
     private void StartDraining(IReadOnlyList<FleetNode> fleet, Instant now)
     {
         foreach (RollingRestartNode next in State!.Nodes.Where(static n => n.Stage == RollingRestartStage.Waiting))
@@ -123,14 +127,14 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         }
     }
 
-    /// <summary>Balancers had time to leave it. If others have gone meanwhile, it stays.</summary>
+    /// <summary>Ends the drain after its duration, or cancels it if too few other nodes remain.</summary>
     private void AdvanceDraining(FleetNode node, IReadOnlyList<FleetNode> fleet, Instant now)
     {
         if (FindWaitReason(node, fleet) is not null) Set(node.Name, RollingRestartStage.Waiting, now);
         else if (now - TimerOf(node.Name, now).Since >= State!.Rules.Drain) Set(node.Name, RollingRestartStage.Away, now);
     }
 
-    /// <summary>It is back once it has been at the tip for a while.</summary>
+    /// <summary>Marks a node as done once it has stayed at the tip for the minimum ready time.</summary>
     private void AdvanceReturning(string name, FleetNode? current, Instant now)
     {
         StageTimer timer = TimerOf(name, now);
@@ -139,7 +143,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         else if (now - timer.ProgressAt >= State.Rules.Patience + State.Rules.Settle) Set(name, RollingRestartStage.Absent, now);
     }
 
-    /// <summary>What is missing for a node to go; null if nothing is. Who is paused stays where it is.</summary>
+    /// <summary>Returns why a node cannot be restarted yet, or null. A paused node always waits.</summary>
     private RollingRestartWaitReason? FindWaitReason(FleetNode node, IReadOnlyList<FleetNode> fleet)
     {
         if (node.IsPaused) return new RollingRestartWaitReason(node.Name, 0, 0, []);
@@ -163,14 +167,14 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
         _timers[name] = new StageTimer(now);
     }
 
-    /// <summary>After a restart of this process, times run anew.</summary>
+    /// <summary>Timers are not persisted, so they start again when this process restarts.</summary>
     private StageTimer TimerOf(string name, Instant now) =>
         _timers.TryGetValue(name, out StageTimer? timer) ? timer : _timers[name] = new StageTimer(now);
 
     private static bool IsSame(RollingRestartState previous, RollingRestartSpec spec) => spec.Names is null
         ? previous.IsAll : !previous.IsAll && previous.Nodes.Select(static n => n.Name).ToHashSet().SetEquals(spec.Names);
 
-    /// <summary>Where a node goes on when the command is called again. Its script runs again unless it had ended well.</summary>
+    /// <summary>Returns a node's stage when the command is run again. Its script is repeated unless it succeeded.</summary>
     private static RollingRestartNode Resume(RollingRestartNode node) => node.Stage switch
     {
         RollingRestartStage.Failed => new RollingRestartNode(node.Name),
@@ -181,7 +185,7 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
     private static RollingRestartNode Requeue(RollingRestartNode node) =>
         node.Stage is RollingRestartStage.Leaving or RollingRestartStage.Away ? new RollingRestartNode(node.Name) : node;
 
-    /// <summary>A node, and those of its chain that readers are sent to.</summary>
+    /// <summary>Counts the node and the other nodes of its chain that serve traffic.</summary>
     private static int SizeOf(FleetNode node, IReadOnlyList<FleetNode> fleet) =>
         fleet.Count(f => f.ChainId == node.ChainId && !f.IsPaused && (!f.IsKeptBehind || f.Name == node.Name));
 
@@ -193,18 +197,18 @@ public sealed class RollingRestartController(RollingRestartState? order, Instant
 
         public Instant Since { get; } = now;
 
-        /// <summary>Since when it is at the tip; null if it is not.</summary>
+        /// <summary>When the node reached the tip; null if it is not there.</summary>
         public Instant? TipSince { get; private set; }
 
-        /// <summary>When it was nearer to the tip than ever before.</summary>
+        /// <summary>When the node's lag last reached a new minimum.</summary>
         public Instant ProgressAt { get; private set; } = now;
 
         public void Update(FleetNode? node, Instant now)
         {
-            // One that was removed is not waited for: who took its place has another name, and counts among the others.
+            // A removed node is not awaited: its replacement has another name and counts among the others.
             TipSince = node is null or { IsAtTarget: true } ? TipSince ?? now : null;
 
-            // The first looks may still find it where it was before its restart.
+            // The first polls may still show the node's position from before its restart.
             if (TipSince is null && !_wasBehind) (_wasBehind, _least) = (true, ulong.MaxValue);
             if (!(node?.Behind < _least)) return;
             (_least, ProgressAt) = (node.Behind.Value, now);

@@ -1,66 +1,68 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>The wish to restart nodes in turn.</summary>
-/// <param name="Holder">Names the command that runs the scripts.</param>
-/// <param name="Names">The nodes; null for all that nobody has paused.</param>
+/// <summary>A request for a rolling restart.</summary>
+/// <param name="Holder">Identifies the command that runs the scripts.</param>
+/// <param name="Names">The nodes; null for all that are not paused.</param>
 public sealed record RollingRestartSpec(string Holder, string[]? Names, RollingRestartOptions Rules)
 {
-    /// <summary>True to forget how far an earlier turn came.</summary>
+    /// <summary>True to discard the progress of an earlier rolling restart.</summary>
     public bool IsFromStart { get; init; }
 }
 
-/// <summary>How nodes are restarted in turn.</summary>
+/// <summary>Options of a rolling restart.</summary>
 public sealed record RollingRestartOptions
 {
-    /// <summary>Nodes that may be away at a time.</summary>
+    /// <summary>Maximum number of unavailable nodes.</summary>
     public int AtOnce { get; init; } = 1;
 
-    /// <summary>So many nodes of a chain stay at the tip; null for <see cref="MinAvailable"/>.</summary>
+    /// <summary>Minimum number of nodes per chain that stay at the tip; null for <see cref="MinAvailable"/>.</summary>
     public int? LeastAtTip { get; init; }
 
-    /// <summary>So long a node has to be at the tip before the next one goes.</summary>
+    /// <summary>Minimum time at the tip before the next node is restarted.</summary>
     public TimeSpan Settle { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Time between the word to balancers and the script.</summary>
+    /// <summary>Drain time between marking a node unready and running its script.</summary>
     public TimeSpan Drain { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A node that gets no nearer to the tip for this long stays away.</summary>
+    /// <summary>Progress deadline: a node whose lag does not shrink for this long has failed.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>Nodes that stay at the tip: all but those that go, and a tenth that may be late for reasons of their own. One
-    /// stays in any case, unless there is only one.</summary>
+    /// <summary>
+    /// Returns how many nodes must stay at the tip: all except those being restarted and a tenth that may lag for other reasons.
+    /// At least one, unless the chain has only one node.
+    /// </summary>
     /// <param name="count">Nodes of the chain.</param>
     public int MinAvailable(int count) => LeastAtTip ?? Math.Max(count > 1 ? 1 : 0, count - AtOnce - (count / 10));
 }
 
-/// <summary>A node in a turn.</summary>
-/// <param name="ExitCode">What its script ended with; null if it has not.</param>
+/// <summary>A node in a rolling restart.</summary>
+/// <param name="ExitCode">Exit code of its script; null until that ends.</param>
 public sealed record RollingRestartNode(
     string Name, RollingRestartStage Stage = RollingRestartStage.Waiting, int? ExitCode = null)
 {
     /// <summary>True from the start of draining until the node has recovered.</summary>
     public bool IsOut => Stage is RollingRestartStage.Leaving or RollingRestartStage.Away or RollingRestartStage.Returning;
 
-    /// <summary>True if nobody goes after this one.</summary>
+    /// <summary>True if this node stops the rolling restart.</summary>
     public bool HasFailed => Stage is RollingRestartStage.Failed or RollingRestartStage.Absent;
 }
 
-/// <summary>Nodes that are restarted in turn, and how far that is. It is written down before anybody acts on it.</summary>
-/// <param name="Holder">Names the command that runs the scripts.</param>
-/// <param name="IsAll">True if all nodes were meant, and not some by name.</param>
+/// <summary>The progress of a rolling restart. Persisted before it is acted on.</summary>
+/// <param name="Holder">Identifies the command that runs the scripts.</param>
+/// <param name="IsAll">True if all nodes were requested rather than a list of names.</param>
 public sealed record RollingRestartState(string Holder, bool IsAll, RollingRestartOptions Rules, RollingRestartNode[] Nodes)
 {
-    /// <summary>False if that command has been silent for too long. Then no node is out.</summary>
+    /// <summary>False if the command timed out, in which case all nodes are in service.</summary>
     public bool IsHeld { get; init; } = true;
 
-    /// <summary>True if nothing more happens by itself: all are done, or one has failed and no other is out.</summary>
+    /// <summary>True if all nodes are done, or one has failed and no other is out of service.</summary>
     public bool IsOver => Nodes.All(static n => n.Stage == RollingRestartStage.Done)
         || Nodes.Any(static n => n.HasFailed) && !Nodes.Any(static n => n.IsOut);
 }
 
 /// <summary>What the next node waits for.</summary>
 /// <param name="Node">The next node.</param>
-/// <param name="Least">So many others must be at the tip; 0 if the node itself is paused.</param>
-/// <param name="AtTip">So many are.</param>
-/// <param name="Late">Those that are not.</param>
+/// <param name="Least">Number of other nodes that must be at the tip; 0 if the node itself is paused.</param>
+/// <param name="AtTip">Number of other nodes that are at the tip.</param>
+/// <param name="Late">The other nodes that are not at the tip.</param>
 public sealed record RollingRestartWaitReason(string Node, int Least, int AtTip, string[] Late);

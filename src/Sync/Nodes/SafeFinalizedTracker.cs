@@ -2,25 +2,26 @@ using OpSync.Codec.Primitives;
 
 namespace OpSync.Sync.Nodes;
 
-/// <summary>What an execution client hears of beside its head: the safe and finalized blocks of the trusted source, as they are,
-/// and not before it has them.</summary>
+/// <summary>
+/// Selects the safe and finalized blocks of a forkchoice update. A block is sent only once the client is known to have it.
+/// </summary>
 /// <remarks>
-/// A client moves its head first and complains of the other two later. So it is asked for its block of that height before it
-/// hears of one. What is handed over later hangs on it, until the client goes over to another branch.
+/// A client moves its head before it validates the other two hashes, so its block at that height is queried first. The
+/// confirmation holds until the client switches branches.
 /// </remarks>
 internal sealed class SafeFinalizedTracker
 {
-    /// <summary>A block that the client lacks is asked for again after this time.</summary>
+    /// <summary>Retry delay for a block that the client does not have.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>One that it did not accept is not named for this time.</summary>
+    /// <summary>Retry delay for a block that the client rejected as safe or finalized.</summary>
     private static readonly TimeSpan RejectedRetryDelay = TimeSpan.FromMinutes(1);
 
     private BlockId? _requested, _confirmed, _lacked, _refused;
     private Instant _lackedAt, _refusedAt;
 
-    /// <summary>The height of which the client's block has to be known next, or null.</summary>
-    /// <param name="tip">What the stored chain vouches for.</param>
+    /// <summary>Returns the height at which the client's block must be confirmed next, or null.</summary>
+    /// <param name="tip">The sync target.</param>
     public ulong? HeightToConfirm(BlockId head, in NodeSyncTarget tip, Instant now)
     {
         if (Highest(head, tip) is not { } block || block == _confirmed) return null;
@@ -30,18 +31,20 @@ internal sealed class SafeFinalizedTracker
         return block.Number;
     }
 
-    /// <summary>Takes the client's block of that height.</summary>
+    /// <summary>Records the client's block at that height.</summary>
     public void OnConfirmation(BlockId? theirs, Instant now)
     {
         if (theirs == _requested) _confirmed = _requested;
         else (_lacked, _lackedAt) = (_requested, now);
     }
 
-    /// <summary>The client does not say which block it has there, since it has pruned it. All that it has hangs on the stored
-    /// chain, and a forkchoice for the head that it has anyway moves nothing.</summary>
+    /// <summary>
+    /// Treats a pruned height as confirmed. The client's blocks are on the stored chain, and a forkchoice update for its current
+    /// head cannot move it.
+    /// </summary>
     public void Assume() => _confirmed = _requested;
 
-    /// <summary>What to tell the client of a head that it has.</summary>
+    /// <summary>Builds the forkchoice update for a head that the client has.</summary>
     public NodeStep.Choose BuildForkchoice(BlockId head, in NodeSyncTarget tip)
     {
         if (Highest(head, tip) is not { } highest || highest != _confirmed) return new NodeStep.Choose(head, null, null);
@@ -51,10 +54,10 @@ internal sealed class SafeFinalizedTracker
         return new NodeStep.Choose(head, tip.Safe is null ? null : highest, finalized);
     }
 
-    /// <summary>The client did not accept what it was told.</summary>
+    /// <summary>Records that the client rejected the safe and finalized blocks.</summary>
     public void Refuse(Instant now) => (_confirmed, _refused, _refusedAt) = (null, _confirmed, now);
 
-    /// <summary>Nobody knows which branch the client is on.</summary>
+    /// <summary>Clears the confirmation, because the client's branch is unknown.</summary>
     public void Reset() => (_confirmed, _lacked) = (null, null);
 
     private static BlockId? Highest(BlockId head, in NodeSyncTarget tip) =>

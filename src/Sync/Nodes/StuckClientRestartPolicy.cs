@@ -1,22 +1,23 @@
 namespace OpSync.Sync.Nodes;
 
-/// <summary>Decides which execution client whoever watches over it may restart: one that is stuck on a block that others have
-/// passed, and one at a time.</summary>
+/// <summary>
+/// Decides which execution client a supervisor may restart: one at a time, and only one stuck on a block that others have passed.
+/// </summary>
 /// <remarks>
 /// <code>
-/// asked for a stuck one ──► "restart it", for a minute ──► nothing, until it is at the tip, or for a quarter of an hour
+/// stuck client is probed ──► restart signal for 1 minute ──► no signal until it is at the tip, or for 15 minutes
 /// </code>
 /// </remarks>
-/// <param name="restarts">When each was restarted last. It must be stored before it is told.</param>
+/// <param name="restarts">Last restart time of each client. Must be persisted before a restart is signaled.</param>
 public sealed class StuckClientRestartPolicy(IReadOnlyDictionary<string, Instant> restarts)
 {
-    /// <summary>So long the answer stays: probes want to hear it several times. Then the client may start in peace.</summary>
+    /// <summary>How long the restart signal lasts, because liveness probes must fail several times.</summary>
     public static readonly TimeSpan SignalDuration = TimeSpan.FromMinutes(1);
 
-    /// <summary>After so long, the next one may be restarted, also if this one is not back.</summary>
+    /// <summary>Time after which the next client may be restarted even if this one has not recovered.</summary>
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>If a restart did not help, the next one comes so much later.</summary>
+    /// <summary>Minimum time between restarts of the same client.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromHours(1);
 
     private readonly HashSet<string> _recovered = [];
@@ -34,7 +35,7 @@ public sealed class StuckClientRestartPolicy(IReadOnlyDictionary<string, Instant
     }
 
     /// <summary>Whether a client should be restarted now.</summary>
-    /// <param name="isFree">False while other nodes are restarted in turn.</param>
+    /// <param name="isFree">False during a rolling restart.</param>
     public bool ShouldRestart(string name, IReadOnlyList<FleetNode> fleet, bool isFree, Instant now)
     {
         if (Current(fleet, now) is { } current) return current == name && now - Restarts[name] < SignalDuration;

@@ -190,7 +190,7 @@ public sealed class InitTests : IDisposable
 
         Opsync.Result result = (await Opsync.RunAsync("init", opNode.Url.ToString(), nobody, "--config", Config)).ExpectExit(1);
 
-        Assert.Contains($"{nobody}  It does not answer: connection refused", result.Output, StringComparison.Ordinal);
+        Assert.Contains($"{nobody}  Node is unreachable: connection refused", result.Output, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_temp.Path));
     }
 

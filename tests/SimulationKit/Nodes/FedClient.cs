@@ -88,7 +88,7 @@ public sealed partial class FedClient
     {
         if (_hasStrangeBlocks) return;
         NodeStatus status = Feed.Queue.Status;
-        if (status.State == NodeState.Ahead || status.Text.Contains("drives it", StringComparison.Ordinal))
+        if (status.State is NodeState.Ahead or NodeState.Standby)
             throw new SimulationException($"{this} got all of its blocks from here, but: {status}");
         if (Model.Progress is not null && _plan.Mode == NodeSyncMode.ConsensusLayer)
             throw new SimulationException($"{this} was sent to its peers");
