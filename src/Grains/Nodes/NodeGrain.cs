@@ -120,7 +120,6 @@ internal sealed partial class NodeGrain(
             PausedUntil = null,
             PausedWithAll = on ? d.PausedWithAll : null,
             IsResumed = !on,
-            Refused = null,
         });
         return BuildReport();
     }

@@ -7,9 +7,7 @@ namespace OpSync.Sync.Nodes;
 /// </summary>
 /// <param name="Reported">The head that the node reports.</param>
 /// <param name="Executed">The latest block that it has executed, which may decrease.</param>
-/// <param name="Refused">
-/// The block that it rejects, until it executes that block, the chain replaces it, or an operator resumes the node.
-/// </param>
+/// <param name="Refused">The block that it rejects, until it executes that block or the chain replaces it.</param>
 /// <param name="Unavailable">Information that the node does not provide.</param>
 public sealed record NodeFacts(NodeFact? Reported, NodeFact? Executed, NodeFact? Refused, NodeFact? Unavailable)
 {
