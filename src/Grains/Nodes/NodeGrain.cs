@@ -265,7 +265,7 @@ internal sealed partial class NodeGrain(
         ExchangeOpNodeStatus();
 
         // The chain keeps advancing while the node is busy, unresponsive or in a backoff.
-        if (_heads is not null) await targets.RefreshAsync(Document.ChainId);
+        if (_heads is not null) targets.RefreshAsync(Document.ChainId).Ignore();
     }
 
     /// <summary>

@@ -213,7 +213,7 @@ public sealed class EngineDriver : NodeDriver
 
     private string Refusal =>
         $"The client rejects block {Refused?.Number} {Refused?.Hash} as invalid: {RefusalText}. If other nodes have that "
-            + "block, upgrade the client or correct the hardfork times in its genesis. The block is resent every 10 s.";
+            + "block, upgrade it or correct the hardfork times in its genesis. The block is resent every 10 s.";
 
     /// <summary>Clears the rejection if the chain now has a different block at that height.</summary>
     private void Review(BlockId? ours)

@@ -149,6 +149,7 @@ public sealed class TurnWorld
     private void Check(string name, string what)
     {
         Trace.Add(Agenda.Now, what, name);
+        if (!Find(name).Told.IsAtTarget) return;   // it serves no traffic
         int there = _clients.Count(c => c.Name != name && !_turn!.Out.Contains(c.Name) && Now - c.TipAt <= ReportAgeMax);
         if (there < _least) throw new SimulationException($"{name} {what} while {there} others are at the tip, of {_least}");
     }

@@ -65,7 +65,9 @@ public sealed class BadDayTests
         Assert.Equal((chain[300], 1), (queue.Refused, queue.Reconnects));   // it may have come back before this feed began
         queue.On(new NodeStepResult.Failed(new NodeRpcResponse(NodeStatusCode.Unreachable)), s_start);
         queue.On(new NodeStepResult.Looked(new NodeHeads(chain[299]), HeadRelation.Canonical), s_start);
-        Assert.Equal((null, 2), (queue.Refused, queue.Reconnects));
+        Assert.Equal((null, 2), (queue.Report.Refused, queue.Reconnects));
+        Assert.Equal(
+            new NodeStep.Resend(chain[300]), queue.Next(new NodeSyncTarget(chain[299]), s_start + TimeSpan.FromSeconds(1)));
     }
 
     /// <summary>A refused block is offered to nobody. An old word that is said again would keep it so for ever.</summary>

@@ -99,13 +99,13 @@ public sealed class EngineDriverTests
         world.Top = 399;
         world.RunFor(TimeSpan.FromMinutes(1));
         Assert.Equal(NodeState.Waiting, world.Queue.Status.State);
-        Assert.Contains("left", world.Queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("reorged out", world.Queue.Status.Text, StringComparison.Ordinal);
         world.Top = 410;
         Assert.InRange(world.RunUntil(() => world.IsAtTip), TimeSpan.Zero, TimeSpan.FromSeconds(11));
     }
 
     [Theory]
-    [InlineData(NodeStatusCode.Timeout, NodeState.Unreachable, "in time")]
+    [InlineData(NodeStatusCode.Timeout, NodeState.Unreachable, "timed out")]
     [InlineData(NodeStatusCode.Forbidden, NodeState.Refusing, "JWT")]
     [InlineData(NodeStatusCode.HostRejected, NodeState.Refusing, "--authrpc.vhosts=")]
     [InlineData(NodeStatusCode.NoMethod, NodeState.Refusing, "8551")]

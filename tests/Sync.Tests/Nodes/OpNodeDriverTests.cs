@@ -73,7 +73,7 @@ public sealed class OpNodeDriverTests
         OpNodeDriver queue = new(s_start);
         NodeRpcResponse answer = new(NodeStatusCode.NoMethod, "rpc method is not whitelisted");
         queue.On(new NodeStepResult.Failed(answer), s_start);
-        Assert.Contains("a proxy before it", queue.Status.Text, StringComparison.Ordinal);
+        Assert.Contains("or its proxy", queue.Status.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("--rpc.enable-admin", queue.Status.Text, StringComparison.Ordinal);
     }
 
