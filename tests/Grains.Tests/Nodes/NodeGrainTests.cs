@@ -76,6 +76,54 @@ public sealed class NodeGrainTests
         Assert.Equal(TestChain.Right.IdAt(100), (await world.Grains.GetHeads(TestChain.Id).GetReport()).Stored);
     }
 
+    [Fact]
+    public async Task Node_in_a_backoff_reports_the_same_tip_as_the_others()
+    {
+        await using World world = await StartAsync(300);
+        await using ScriptedEngine good = new(TestChain.Right.Spec), foreign = new(TestChain.Right.Spec, chainId: 10);
+        await TellAsync(world, 300, 200, 100);
+        INodeGrain first = await FeedAsync(world, good, "http"), second = await FeedAsync(world, foreign, "http", "foreign");
+        await World.UntilAsync(async () => HasAll(await first.GetReport()), () => $"{good.Model.Head}");
+        await world.Store.AppendAsync(TestChain.Right.ItemsOf(301, 310, TrustRank.Signed), Token);
+        await TellAsync(world, 310, 200, 100);
+        await World.UntilAsync(async () => (await first.GetReport())!.Newest == 310, () => $"{good.Model.Head}");
+        Assert.Equal(310UL, (await second.GetReport())!.Newest);
+    }
+
+    [Fact]
+    public async Task Failover_is_reported_with_its_block_and_the_op_node_on_the_same_host()
+    {
+        await using World world = await StartAsync(300);
+        await using ScriptedEngine engine = new(TestChain.Right.Spec, kind: ClientKind.Reth);
+        await using ScriptedOpNode opNode = new(TestChain.Right.Spec);
+        await TellAsync(world, 300, 200, 100);
+        await world.Grains.GetNode("rollup").Configure(
+            new NodeSetup { ChainId = TestChain.Id, Kind = NodeKind.OpNode, Url = opNode.Url.ToString() });
+        INodeGrain node = await FeedAsync(world, engine, "http");
+
+        // Act as the other driver: one more block whenever OpSync has seen the previous one.
+        ulong stalledAt = 0;
+        await World.UntilAsync(
+            async () =>
+            {
+                NodeReport report = (await node.GetReport())!;
+                if (report.State == NodeState.Standby) return true;
+                if (report.Head?.Number != stalledAt) return false;
+                BlockId parent = TestChain.Right.IdAt(stalledAt), next = TestChain.Right.IdAt(++stalledAt);
+                engine.Do(model =>
+                {
+                    model.NewPayload(next, parent.Hash);
+                    model.Choose(next, null, null);
+                });
+                return false;
+            },
+            () => $"{engine.Model.Head}");
+
+        await World.UntilAsync(async () => (await node.GetReport())!.Failover?.Driver is not null, () => $"{engine.Model.Head}");
+        FailoverReport failover = (await node.GetReport())!.Failover!;
+        Assert.Equal((1, stalledAt, "rollup", null), (failover.Count, failover.Block, failover.Driver, failover.FailbackAt));
+    }
+
     /// <summary>What was safe before an outage may be dead. A source that has just started answers, and does not know it
     /// yet.</summary>
     [Fact]
