@@ -60,6 +60,14 @@ public sealed class NodeEntryTests : IDisposable
         Assert.Equal("paused", (string?)(await GetAsync("a"))!["state"]);
         Assert.NotEqual("paused", (string?)(await GetAsync("b"))!["state"]);
 
+        // The other instance of an HA pair would miss a change to this file.
+        string paired = template.Replace("\"http\":", $$"""
+            "pair": { "url": "{{_url}}" }, "http":
+            """, StringComparison.Ordinal);
+        await File.WriteAllTextAsync(Config, paired, Token);
+        Assert.Contains("HA pair", (await RunAsync(Config, change)).ExpectExit(1).Error, StringComparison.Ordinal);
+        Assert.Equal(paired, await File.ReadAllTextAsync(Config, Token));
+
         Task<JsonNode?> GetAsync(string name) => service.Http.GetFromJsonAsync<JsonNode>($"/v1/nodes/{name}", Token);
     }
 
